@@ -1,7 +1,7 @@
 //! A shared SCSI bus with the hosts that are attached to it.
 
-use super::host_state::HostId;
 use super::shared::{SharedBus, Signature};
+use crate::hosts::state::HostId;
 use winstorm_base::{SuspendedRngStream, TimerId};
 
 /// A shared bus together with the hosts attached to it.

@@ -2,8 +2,8 @@
 //! has mounted.
 
 use super::disk::{DiskPlace, DiskWrite, PendingWrites, WriteLog};
-use super::host_state::HostId;
 use super::world::World;
+use crate::hosts::state::HostId;
 
 impl World {
     /// Starts recording the writes to all disks, for [`World::take_disk_writes`]. Recording does not

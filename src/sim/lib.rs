@@ -32,7 +32,7 @@ mod attached_bus;
 pub mod clock;
 pub mod cpu;
 pub mod disk;
-mod host_state;
+mod hosts;
 pub mod kernel;
 pub mod kind;
 pub mod net;
@@ -41,40 +41,26 @@ pub mod shared;
 pub mod trace;
 
 mod disk_access;
-mod hardware;
-mod host;
-mod host_context;
-mod host_event;
-mod host_image;
-mod lifecycle;
 mod lookahead;
-mod pending_steps;
 mod ports;
-mod programs;
-mod service;
-mod service_control;
 mod sharing;
 mod shuffle;
-mod sockets;
-mod system;
-mod system_world;
-mod tcp_streams;
 mod world;
 
-pub use hardware::{Hardware, HardwareSpec};
-pub use host::{Host, PARKED_MAX};
-pub use host_context::{Adapter, HostContext};
-pub use host_event::{
+pub use hosts::context::{Adapter, HostContext};
+pub use hosts::event::{
     DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ObservedPacket,
     PacketStage, ProtocolEvent,
 };
-pub use host_state::{Halt, HostId, HostState, StopKind};
-pub use ports::{Addressees, Subscription, Topic, TopicReader};
-pub use service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};
-pub use service_control::ServiceControlEvent;
-pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
-pub use system::{
+pub use hosts::hardware::{Hardware, HardwareSpec};
+pub use hosts::host::{Host, PARKED_MAX};
+pub use hosts::service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};
+pub use hosts::service_control::ServiceControlEvent;
+pub use hosts::state::{Halt, HostId, HostState, StopKind};
+pub use hosts::system::{
     AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart, SystemSpec,
     same_program,
 };
+pub use ports::{Addressees, Subscription, Topic, TopicReader};
+pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
 pub use world::{HostSpec, World};

@@ -6,9 +6,6 @@
 
 use super::attached_bus::AttachedBus;
 use super::disk::DiskLease;
-use super::host_context::HostContext;
-use super::host_event::{HostEventKind, LogEntry};
-use super::host_state::{HostId, StopKind};
 use super::kernel::Kernel;
 use super::kind;
 use super::shared::{
@@ -16,6 +13,9 @@ use super::shared::{
     SharedDiskSpec, Signature,
 };
 use super::world::World;
+use crate::hosts::context::HostContext;
+use crate::hosts::event::{HostEventKind, LogEntry};
+use crate::hosts::state::{HostId, StopKind};
 use crate::net::InterfaceId;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, Scheduler, SimTime, SuspendedRngStream};

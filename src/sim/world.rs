@@ -6,16 +6,16 @@
 
 use super::attached_bus::AttachedBus;
 use super::cpu::CpuWork;
-use super::hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
-use super::host::{Host, PARKED_MAX, ServiceSlot};
-use super::host_context::{Adapter, HostContext};
-use super::host_event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
-use super::host_state::{Halt, HostId, HostState};
 use super::kernel::Kernel;
 use super::kind;
 use super::ports::{Ports, Sniffer, TopicReader};
-use super::service::{Control, HostNotice, Received, Service};
 use super::shared::SharedBus;
+use crate::hosts::context::{Adapter, HostContext};
+use crate::hosts::event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
+use crate::hosts::hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
+use crate::hosts::host::{Host, PARKED_MAX, ServiceSlot};
+use crate::hosts::service::{Control, HostNotice, Received, Service};
+use crate::hosts::state::{Halt, HostId, HostState};
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PAYLOAD_MAX, PacketHandle,
     PacketHeader, StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError,

@@ -6,17 +6,17 @@ use winstorm_base::sorted_map::Entry;
 
 /// A program's next step.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct PendingProgramStep {
+pub(crate) struct PendingProgramStep {
     /// The program's index on its host.
-    pub(super) program: usize,
+    pub(crate) program: usize,
     /// The program's generation when the step was scheduled.
-    pub(super) generation: u32,
-    pub(super) step: ProgramStep,
+    pub(crate) generation: u32,
+    pub(crate) step: ProgramStep,
 }
 
 /// An action scheduled for a program.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum ProgramStep {
+pub(crate) enum ProgramStep {
     /// The program finishes starting.
     Started {
         /// Whether the start succeeded.
@@ -36,11 +36,11 @@ pub(super) enum ProgramStep {
 /// The collection needs no size limit, because the programs' configuration determines how many
 /// steps can be pending.
 #[derive(Debug, Default)]
-pub(super) struct PendingProgramSteps {
+pub(crate) struct PendingProgramSteps {
     next: u32,
-    pub(super) list: SortedMap<u32, PendingProgramStep>,
+    pub(crate) list: SortedMap<u32, PendingProgramStep>,
     /// The numbers of the steps that became due while the host was paused.
-    pub(super) overdue: Vec<u32>,
+    pub(crate) overdue: Vec<u32>,
 }
 
 impl PendingProgramSteps {
@@ -49,7 +49,7 @@ impl PendingProgramSteps {
     const NUMBERS: u32 = 1 << 24;
 
     /// Adds a step and returns the number to put in its event payload.
-    pub(super) fn add(&mut self, step: PendingProgramStep) -> u32 {
+    pub(crate) fn add(&mut self, step: PendingProgramStep) -> u32 {
         loop {
             let number = self.next;
             self.next = (self.next + 1) % PendingProgramSteps::NUMBERS;

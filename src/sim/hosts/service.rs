@@ -4,11 +4,11 @@
 //! through a [`HostContext`] and has no direct access to the world. Services on one host
 //! communicate by typed notices, which are delivered when the sender's callback returns.
 
-use super::HostContext;
-use super::cpu::CpuWork;
-use super::disk::DiskLease;
 use super::host::Host;
-use super::host_state::StopKind;
+use super::state::StopKind;
+use crate::HostContext;
+use crate::cpu::CpuWork;
+use crate::disk::DiskLease;
 use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
 use std::any::Any;
 use std::fmt::Debug;
@@ -115,7 +115,7 @@ pub trait Service: Any + Debug {
     /// Begins a graceful stop during the host's shutdown.
     ///
     /// Returns `true` if the service has already stopped. Otherwise the service must call
-    /// [`HostContext::stopped`](super::HostContext::stopped) later.
+    /// [`HostContext::stopped`](crate::HostContext::stopped) later.
     fn stop(&mut self, _cx: &mut HostContext<'_>) -> bool {
         true
     }
@@ -171,7 +171,7 @@ pub struct ServiceProcess {
 
 /// An action of a fault on a service or program.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum Control {
+pub(crate) enum Control {
     Crash,
     Restart,
 }
@@ -187,7 +187,7 @@ pub struct Received<'a> {
     pub broadcast: bool,
     /// The UDP payload.
     pub bytes: &'a [u8],
-    pub(super) packet: PacketHandle,
+    pub(crate) packet: PacketHandle,
 }
 
 /// The address and shared disk that a clustered service uses instead of its host's own.

@@ -1,12 +1,12 @@
 //! Crashes and restarts a single service or program, by name, while its host keeps running.
 
+use super::event::ProtocolEvent;
 use super::host::Host;
-use super::host_event::ProtocolEvent;
-use super::host_state::{HostId, HostState};
-use super::kernel::Kernel;
 use super::service::{Control, Service};
+use super::state::{HostId, HostState};
 use super::system::ProgramState;
-use super::world::World;
+use crate::kernel::Kernel;
+use crate::world::World;
 use winstorm_base::Scheduler;
 
 /// The event emitted when a [`Service`] has crashed, or has been restarted after a crash.
@@ -61,7 +61,7 @@ impl World {
         self.control(id, name, Control::Restart, sched);
     }
 
-    pub(super) fn apply_deferred_controls(&mut self, id: HostId, sched: &mut Kernel) {
+    pub(crate) fn apply_deferred_controls(&mut self, id: HostId, sched: &mut Kernel) {
         let due = Vec::from_iter(self.deferred_controls.extract_if(.., |it| it.0 == id));
         due.into_iter().for_each(|(_, name, control)| self.control(id, &name, control, sched));
     }

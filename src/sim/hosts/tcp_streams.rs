@@ -1,11 +1,11 @@
 //! Connects a host's services, its TCP stack and the network.
 
-use super::host_context::HostContext;
-use super::host_state::HostId;
-use super::kernel::Kernel;
+use super::context::HostContext;
 use super::sockets::StreamSockets;
-use super::world::{PendingNotification, World};
+use super::state::HostId;
+use crate::kernel::Kernel;
 use crate::net::{StreamOutput, TcpConfig, TcpOutbox, TcpStreamId};
+use crate::world::{PendingNotification, World};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Scheduler, SimTime};
 
@@ -65,7 +65,7 @@ impl World {
     /// Runs `act` on the host's TCP stack, or returns the default value if there is none. Segments
     /// are sent immediately; stream events are delivered after the current service callback
     /// returns.
-    pub(super) fn with_sockets<R: Default>(
+    pub(crate) fn with_sockets<R: Default>(
         &mut self,
         h: usize,
         sched: &mut Kernel,
@@ -79,7 +79,7 @@ impl World {
     }
 
     /// Sends the segments and queues the stream events in `out`, then keeps the outbox for reuse.
-    pub(super) fn flush_tcp_output(
+    pub(crate) fn flush_tcp_output(
         &mut self,
         h: usize,
         mut out: Box<TcpOutbox>,

@@ -4,11 +4,11 @@
 //! that the host had written, but nothing that the host held only in memory. Shared disks are not
 //! part of an image.
 
-use super::disk::{Disk, DiskSnapshot};
-use super::host_event::DiskRestored;
-use super::host_state::{HostId, HostState};
-use super::kernel::Kernel;
-use super::world::World;
+use super::event::DiskRestored;
+use super::state::{HostId, HostState};
+use crate::disk::{Disk, DiskSnapshot};
+use crate::kernel::Kernel;
+use crate::world::World;
 use std::any::Any;
 use winstorm_base::{Scheduler, SimTime, SortedMap};
 
@@ -17,7 +17,7 @@ struct HostImage {
     disk: Option<DiskSnapshot>,
     /// The names of the registry hives on the disk.
     hives: Vec<String>,
-    /// The result of [`Service::save_image`](super::Service::save_image) for each service.
+    /// The result of [`Service::save_image`](crate::Service::save_image) for each service.
     services: Vec<Option<Box<dyn Any>>>,
 }
 

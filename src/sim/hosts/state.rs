@@ -1,6 +1,6 @@
 //! The identity of a host, its power states, and the ways in which it can stop.
 
-use super::disk::DiskLoss;
+use crate::disk::DiskLoss;
 
 winstorm_base::index_type!(
     /// A host's index in the lists of the plan and of the world, which is also its actor number.
@@ -58,7 +58,7 @@ impl StopKind {
     }
 
     /// Returns the effect on the host's disk, or `None` for a graceful shutdown.
-    pub(super) fn disk_loss(self) -> Option<DiskLoss> {
+    pub(crate) fn disk_loss(self) -> Option<DiskLoss> {
         match self {
             StopKind::ShutDown => None,
             StopKind::Crash => Some(DiskLoss::Crash),

@@ -5,10 +5,10 @@
 //! the scenario. They take time to start and stop, require and write registry values, and may
 //! crash.
 
-use super::disk::{Disk, DiskParams, LazyContent};
 use super::pending_steps::PendingProgramSteps;
-use super::shared::{Flush, Initiator};
+use crate::disk::{Disk, DiskParams, LazyContent};
 use crate::net::{InterfaceId, SubnetId};
+use crate::shared::{Flush, Initiator};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -118,54 +118,54 @@ pub enum ProgramState {
 
 /// An installed program and its run-time state.
 #[derive(Debug)]
-pub(super) struct Program {
-    pub(super) spec: ProgramSpec,
+pub(crate) struct Program {
+    pub(crate) spec: ProgramSpec,
     /// The full path of the key of each of the program's writes, or `None` if the key from the
     /// scenario is too deep once it is placed below the program's hive.
-    pub(super) written_keys: Vec<Option<KeyPath>>,
-    pub(super) state: ProgramState,
+    pub(crate) written_keys: Vec<Option<KeyPath>>,
+    pub(crate) state: ProgramState,
     /// A counter that increases whenever the program's state changes. A scheduled action is ignored
     /// if the counter has changed since it was scheduled.
-    pub(super) generation: u32,
-    pub(super) rng: SuspendedRngStream,
+    pub(crate) generation: u32,
+    pub(crate) rng: SuspendedRngStream,
 }
 
 /// The run-time state of a host's installed system: registry, disk, programs and additional
 /// adapters.
 #[derive(Debug)]
 pub struct SystemPart {
-    pub(super) interfaces: Vec<InterfaceId>,
+    pub(crate) interfaces: Vec<InterfaceId>,
     /// The subset of `interfaces` to which services are bound.
-    pub(super) bound: Vec<InterfaceId>,
-    pub(super) hives: StoredRegistry,
-    pub(super) programs: Vec<Program>,
+    pub(crate) bound: Vec<InterfaceId>,
+    pub(crate) hives: StoredRegistry,
+    pub(crate) programs: Vec<Program>,
     /// The indices of `programs`, sorted by [`program_key`].
     programs_by_name: Vec<usize>,
     /// The scheduled steps of the programs.
-    pub(super) waiting: PendingProgramSteps,
+    pub(crate) waiting: PendingProgramSteps,
     /// The number of the shared bus that the host is attached to, and the host's initiator ID on
     /// it.
-    pub(super) bus: Option<(usize, Initiator)>,
+    pub(crate) bus: Option<(usize, Initiator)>,
 }
 
 /// A registry together with its hive files on disk.
 #[derive(Debug)]
-pub(super) struct StoredRegistry {
-    pub(super) registry: Registry,
-    pub(super) disk: Disk,
+pub(crate) struct StoredRegistry {
+    pub(crate) registry: Registry,
+    pub(crate) disk: Disk,
     /// Names of the hives that have files.
-    pub(super) names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// The names of the hives that a service has taken over. The service stores these hives itself,
     /// so they have no file on the system disk.
     kept_elsewhere: Vec<String>,
     /// The hive files as they were after setup, used to reinstall the system.
     installed: Vec<(String, Arc<HiveFile>)>,
     /// The time of the next flush of dirty hives, or `SimTime::MAX` if none is scheduled.
-    pub(super) flush_at: SimTime,
+    pub(crate) flush_at: SimTime,
 }
 
 impl SystemPart {
-    pub(super) fn new(
+    pub(crate) fn new(
         spec: SystemSpec,
         interfaces: Vec<InterfaceId>,
         disk: Disk,
@@ -218,13 +218,13 @@ impl SystemPart {
 
     /// Applies `write` to the registry during setup, and flushes it so that the first boot finds it
     /// on disk.
-    pub(super) fn set_up(&mut self, write: impl FnOnce(&mut Registry)) {
+    pub(crate) fn set_up(&mut self, write: impl FnOnce(&mut Registry)) {
         write(&mut self.hives.registry);
         self.hives.flush(SimTime::ZERO);
         self.hives.remember_installed();
     }
 
-    pub(super) fn program(&self, name: &str) -> Option<usize> {
+    pub(crate) fn program(&self, name: &str) -> Option<usize> {
         let name_of = |p: usize| &self.programs[p].spec.name;
         let is_before = |&p: &usize| program_key(name_of(p)).lt(program_key(name));
         let first = self.programs_by_name.get(self.programs_by_name.partition_point(is_before));
@@ -303,7 +303,7 @@ impl StoredRegistry {
     }
 
     /// Restores the original hive files after the disk has been replaced.
-    pub(super) fn reinstall(&mut self, now: SimTime) {
+    pub(crate) fn reinstall(&mut self, now: SimTime) {
         self.names.clear();
         // A fault that keeps the disk full leaves room for the system itself.
         let is_full = self.disk.is_full();
@@ -338,7 +338,7 @@ impl StoredRegistry {
 
     /// Makes a service responsible for storing the hive `name`. The hive is unloaded, and the
     /// system no longer saves it to a file.
-    pub(super) fn hand_over_hive(&mut self, name: &str) {
+    pub(crate) fn hand_over_hive(&mut self, name: &str) {
         self.kept_elsewhere.push(name.to_string());
         if let Some(id) = self.registry.hive(name) {
             // Unloading fails only if the service itself holds a key of the hive open.
@@ -360,7 +360,7 @@ impl StoredRegistry {
     }
 
     /// Writes every dirty hive that has a file.
-    pub(super) fn flush(&mut self, now: SimTime) {
+    pub(crate) fn flush(&mut self, now: SimTime) {
         self.flush_at = SimTime::MAX;
         self.mount_new_roots();
         for id in self.registry.mounted().collect::<Vec<_>>() {
@@ -373,7 +373,7 @@ impl StoredRegistry {
     }
 
     /// Schedules a lazy flush if any hive has become dirty.
-    pub(super) fn changed(&mut self, now: SimTime) {
+    pub(crate) fn changed(&mut self, now: SimTime) {
         self.mount_new_roots();
         if self.registry.has_dirtied() {
             self.registry.take_dirtied();
@@ -382,7 +382,7 @@ impl StoredRegistry {
     }
 
     /// Replaces the in-memory registry with the contents of the disk, as at boot.
-    pub(super) fn load(&mut self) {
+    pub(crate) fn load(&mut self) {
         self.registry = self.stored();
         self.flush_at = SimTime::MAX;
     }

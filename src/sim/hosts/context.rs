@@ -1,16 +1,16 @@
 //! A service's interface to its host (clock, addresses, registry, disk and TCP streams) and to the
 //! network. Services have no direct access to the world.
 
-use super::disk::Drive;
+use super::event::{HostEventKind, PacketStage, ProtocolEvent};
 use super::hardware::Hardware;
-use super::host_event::{HostEventKind, PacketStage, ProtocolEvent};
-use super::host_state::{Halt, HostId, HostState};
-use super::kernel::Kernel;
-use super::ports::{Sniffer, Subscription, Topic};
 use super::service::{Received, ServicePlacement};
+use super::state::{Halt, HostId, HostState};
 use super::system::SystemPart;
-use super::world::{PendingNotification, World};
+use crate::disk::Drive;
+use crate::kernel::Kernel;
 use crate::net::{InterfaceId, PacketHeader, Station, SubnetId};
+use crate::ports::{Sniffer, Subscription, Topic};
+use crate::world::{PendingNotification, World};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::{
@@ -23,11 +23,11 @@ pub type Adapter = (InterfaceId, SubnetId, Ipv4Addr);
 
 /// The context through which a service accesses its host and the network during a callback.
 pub struct HostContext<'a> {
-    pub(super) world: &'a mut World,
-    pub(super) sched: &'a mut Kernel,
-    pub(super) h: usize,
+    pub(crate) world: &'a mut World,
+    pub(crate) sched: &'a mut Kernel,
+    pub(crate) h: usize,
     /// The index of the calling service in its host's list of services.
-    pub(super) slot: usize,
+    pub(crate) slot: usize,
 }
 
 /// Access to the host.
@@ -81,7 +81,7 @@ impl HostContext<'_> {
     }
 
     /// Returns the phase with which the service's periodic timers start. Call this in
-    /// [`Service::boot`](super::Service::boot).
+    /// [`Service::boot`](crate::Service::boot).
     ///
     /// If the scenario does not say when a server boots, the server stands for one that has been
     /// running for a long time, and the first start of its services gets a random phase. A scenario
@@ -128,7 +128,7 @@ impl HostContext<'_> {
     }
 
     /// Returns `true` if the host has a service or program called `name` that
-    /// [`HostNotice::Run`](super::HostNotice::Run) can start.
+    /// [`HostNotice::Run`](crate::HostNotice::Run) can start.
     pub fn has_program(&self, name: &str) -> bool {
         let host = &self.world.hosts[self.h];
         host.services().any(|service| service.has_service_name(name))
@@ -148,8 +148,8 @@ impl HostContext<'_> {
         self.world.hosts[self.h].system.as_mut().expect("the host has no registry")
     }
 
-    /// Returns the host's local disk; see [`Host::disk`](super::Host::disk).
-    pub fn disk(&self) -> Option<&super::disk::Disk> {
+    /// Returns the host's local disk; see [`Host::disk`](crate::Host::disk).
+    pub fn disk(&self) -> Option<&crate::disk::Disk> {
         self.world.hosts[self.h].disk()
     }
 
@@ -202,14 +202,14 @@ impl HostContext<'_> {
     }
 
     /// Queues `notice` for the host's other services, which receive it when the current callback
-    /// returns. The notice is a [`HostNotice`](super::HostNotice) or a value of any type that the
+    /// returns. The notice is a [`HostNotice`](crate::HostNotice) or a value of any type that the
     /// sender and the recipients agree on.
     pub fn notify(&mut self, notice: impl Any) {
         self.world.queue_notice(self.h, self.slot, notice);
     }
 
     /// Reports that the service has completed the graceful stop requested by
-    /// [`Service::stop`](super::Service::stop).
+    /// [`Service::stop`](crate::Service::stop).
     pub fn stopped(&mut self) {
         self.world.pending.push_back((self.h, PendingNotification::Stopped));
     }
@@ -407,7 +407,7 @@ impl HostContext<'_> {
     /// Starts (`wants` is `true`) or stops sniffing the broadcasts to `port` on the subnet `on`.
     ///
     /// A sniffing service receives every such broadcast through
-    /// [`Service::on_sniffed`](super::Service::on_sniffed), even if another service owns the port
+    /// [`Service::on_sniffed`](crate::Service::on_sniffed), even if another service owns the port
     /// or the host has not subscribed to the broadcast's topic. Use this sparingly, because every
     /// broadcast wakes the service.
     pub fn sniff(&mut self, on: SubnetId, port: u16, wants: bool) {

@@ -1,19 +1,19 @@
 //! Runs a host's programs: starting, writing, stopping and crashing. Each step is an event of the
 //! host.
 
-use super::host_event::HostEventKind;
-use super::host_state::{HostState, StopKind};
-use super::kernel::Kernel;
-use super::kind;
+use super::event::HostEventKind;
 use super::pending_steps::{PendingProgramStep, ProgramStep};
 use super::service::HostNotice;
+use super::state::{HostState, StopKind};
 use super::system::{Program, ProgramState, ProgramWrite, SystemPart};
-use super::world::World;
+use crate::kernel::Kernel;
+use crate::kind;
+use crate::world::World;
 use winstorm_base::{ActorId, RngStream, Scheduler, SimDuration};
 use winstorm_registry::Value;
 
 /// A context for acting on program `p` of host `h`.
-pub(super) struct ProgramContext<'a> {
+pub(crate) struct ProgramContext<'a> {
     world: &'a mut World,
     sched: &'a mut Kernel,
     h: usize,
@@ -24,7 +24,7 @@ type ProgramAction = fn(&mut ProgramContext);
 
 impl World {
     /// Runs `act` on the program `name` of host `h`, if there is one.
-    pub(super) fn with_program(
+    pub(crate) fn with_program(
         &mut self,
         h: usize,
         name: &str,
@@ -36,7 +36,7 @@ impl World {
         }
     }
 
-    pub(super) fn each_program(&mut self, h: usize, sched: &mut Kernel, act: ProgramAction) {
+    pub(crate) fn each_program(&mut self, h: usize, sched: &mut Kernel, act: ProgramAction) {
         for p in 0..self.hosts[h].system().map_or(0, |system| system.programs.len()) {
             act(&mut ProgramContext { world: self, sched, h, p });
         }
@@ -46,7 +46,7 @@ impl World {
     /// or detaching a virtual address.
     ///
     /// Called after all services on the host have received the notice.
-    pub(super) fn apply_notice(&mut self, h: usize, notice: &HostNotice, sched: &mut Kernel) {
+    pub(crate) fn apply_notice(&mut self, h: usize, notice: &HostNotice, sched: &mut Kernel) {
         let (name, act): (_, ProgramAction) = match notice {
             HostNotice::Run(name, _) => (name, |program| program.start()),
             HostNotice::Halt(name, StopKind::ShutDown) => (name, |program| program.stop()),
@@ -58,7 +58,7 @@ impl World {
     }
 
     /// Carries out the program step `number` of host `h`, or defers it while the host is paused.
-    pub(super) fn on_waiting(&mut self, h: usize, number: u32, sched: &mut Kernel) {
+    pub(crate) fn on_waiting(&mut self, h: usize, number: u32, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         let system = host.system.as_mut().expect("only programs schedule steps");
         if host.state == HostState::Paused {
@@ -76,7 +76,7 @@ impl World {
 impl ProgramContext<'_> {
     /// Starts the program after its host has booted or after a crash, if it is configured to start
     /// automatically.
-    pub(super) fn boot(&mut self) {
+    pub(crate) fn boot(&mut self) {
         if self.program().spec.automatic && self.program().state == ProgramState::Stopped {
             self.start();
         }
@@ -117,7 +117,7 @@ impl ProgramContext<'_> {
 
     /// Terminates the program immediately, without notifying the host's services. The program's
     /// open registry keys are closed only if `closes_keys` is set.
-    pub(super) fn end(&mut self, closes_keys: bool) {
+    pub(crate) fn end(&mut self, closes_keys: bool) {
         if self.program().state == ProgramState::Stopped {
             return;
         }
@@ -128,7 +128,7 @@ impl ProgramContext<'_> {
         self.emit_state(false);
     }
 
-    pub(super) fn crash(&mut self) {
+    pub(crate) fn crash(&mut self) {
         if self.program().state != ProgramState::Stopped {
             self.end(true);
             self.notify(HostNotice::NotRunning);

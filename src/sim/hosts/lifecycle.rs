@@ -6,14 +6,14 @@
 //! | shutdown | services in reverse order, each after the previous one has stopped, then programs |
 //! | abrupt stop | disk, services, shared bus and programs, all at the same instant |
 
+use super::event::{DiskWiped, HostEventKind};
 use super::host::Host;
-use super::host_event::{DiskWiped, HostEventKind};
-use super::host_state::{HostId, HostState, StopKind};
-use super::kernel::Kernel;
 use super::service::Service;
-use super::shared::SharedBus;
-use super::world::World;
+use super::state::{HostId, HostState, StopKind};
+use crate::kernel::Kernel;
 use crate::net::{PacketHeader, SubnetId, TopologyError};
+use crate::shared::SharedBus;
+use crate::world::World;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime, SortedSet, TimerPhase};
 
@@ -33,7 +33,7 @@ impl World {
     }
 
     /// Makes the boot in progress stand for a host that is already running: its services start with
-    /// the [`timer_phase`](super::HostContext::timer_phase) `phase`. Does nothing unless the host is
+    /// the [`timer_phase`](crate::HostContext::timer_phase) `phase`. Does nothing unless the host is
     /// booting.
     pub fn set_timer_phase(&mut self, id: HostId, phase: TimerPhase) {
         if self.hosts[id.0 as usize].state == HostState::Booting {
@@ -61,7 +61,7 @@ impl World {
     }
 
     /// Updates [`World::hosts_without_address`] after the state or address of host `h` has changed.
-    pub(super) fn update_unaddressed(&mut self, h: usize) {
+    pub(crate) fn update_unaddressed(&mut self, h: usize) {
         let host = &self.hosts[h];
         let key = (host.subnet, HostId(h as u32));
         match host.is_up() && host.address.is_unspecified() {
@@ -70,7 +70,7 @@ impl World {
         };
     }
 
-    pub(super) fn start_services(&mut self, h: usize, sched: &mut Kernel) {
+    pub(crate) fn start_services(&mut self, h: usize, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         host.state = HostState::On;
         self.net.set_interface_up(host.interface, true);
@@ -115,7 +115,7 @@ impl World {
     ///
     /// `by` is the index of the service that changed the address. Only the services listed after it
     /// are affected. If the address was removed, they stop until the host has an address again.
-    pub(super) fn address_changed(&mut self, h: usize, by: usize, sched: &mut Kernel) {
+    pub(crate) fn address_changed(&mut self, h: usize, by: usize, sched: &mut Kernel) {
         let host = &self.hosts[h];
         if !host.is_running() {
             return;
@@ -153,7 +153,7 @@ impl World {
     }
 
     /// Continues a shutdown with the next service, and powers the host off when none is left.
-    pub(super) fn stop_next(&mut self, h: usize, sched: &mut Kernel) {
+    pub(crate) fn stop_next(&mut self, h: usize, sched: &mut Kernel) {
         while self.hosts[h].state == HostState::ShuttingDown {
             let Some(slot) = self.hosts[h].to_stop.checked_sub(1) else {
                 self.shut_down_system(h, sched);
@@ -176,7 +176,7 @@ impl World {
         }
     }
 
-    pub(super) fn power_off(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
+    pub(crate) fn power_off(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let was_up = self.hosts[h].is_up();
         self.deferred_controls.retain(|control| control.0.0 as usize != h);
         self.timer_phases.remove(&h);

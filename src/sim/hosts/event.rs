@@ -1,9 +1,9 @@
 //! The events that a world emits to its observers, as plain data in chronological order. Emitting
 //! an event does not affect the simulation. Protocol-specific events implement [`ProtocolEvent`].
 
-use super::host_state::{HostId, StopKind};
-use super::shared::BusViolation;
+use super::state::{HostId, StopKind};
 use crate::net::{PacketHeader, Transport};
+use crate::shared::BusViolation;
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
@@ -90,7 +90,7 @@ pub trait ProtocolEvent: Any + Debug + Send {
 }
 
 /// The event emitted when a host sends a packet or receives a datagram, if
-/// [`World::emits_packets`](super::World::emits_packets) is set.
+/// [`World::emits_packets`](crate::World::emits_packets) is set.
 #[derive(Clone, Debug)]
 pub struct ObservedPacket {
     /// The point at which the packet was seen.
@@ -240,7 +240,7 @@ impl<T: ProtocolEvent> EventStore for Vec<T> {
 }
 
 impl HostEvents {
-    pub(super) fn push(&mut self, at: SimTime, host: HostId, kind: HostEventKind<'static>) {
+    pub(crate) fn push(&mut self, at: SimTime, host: HostId, kind: HostEventKind<'static>) {
         self.list.push((at, host, BufferedEvent::Plain(kind)));
     }
 

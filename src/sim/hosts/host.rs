@@ -3,13 +3,13 @@
 //! A client consists of little more than its services. The server-only parts (processor queues and
 //! disk) are behind one optional pointer, and the TCP stack is behind another.
 
-use super::clock::Clock;
-use super::disk::Disk;
 use super::hardware::{Hardware, LocalDisk};
-use super::host_state::HostState;
 use super::service::Service;
 use super::sockets::StreamSockets;
+use super::state::HostState;
 use super::system::SystemPart;
+use crate::clock::Clock;
+use crate::disk::Disk;
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -21,45 +21,45 @@ pub const PARKED_MAX: usize = 512;
 
 /// A service installed on a host, with its cached deadline.
 #[derive(Debug)]
-pub(super) struct ServiceSlot {
+pub(crate) struct ServiceSlot {
     /// The service, or `None` while one of its callbacks is running.
-    pub(super) service: Option<Box<dyn Service>>,
+    pub(crate) service: Option<Box<dyn Service>>,
     /// The deadline that the service reported after its last callback, in simulation time. Cached
     /// because polling every service for each packet would cost more than handling the packet.
-    pub(super) next: SimTime,
+    pub(crate) next: SimTime,
 }
 
 /// A simulated computer with its services, clock and network attachment.
 #[derive(Debug)]
 pub struct Host {
-    pub(super) state: HostState,
-    pub(super) interface: InterfaceId,
-    pub(super) subnet: SubnetId,
-    pub(super) address: Ipv4Addr,
-    pub(super) clock: Clock,
-    pub(super) timer: TimerId,
+    pub(crate) state: HostState,
+    pub(crate) interface: InterfaceId,
+    pub(crate) subnet: SubnetId,
+    pub(crate) address: Ipv4Addr,
+    pub(crate) clock: Clock,
+    pub(crate) timer: TimerId,
     /// The timer's deadline, or `SimTime::MAX` if it is not armed.
-    pub(super) armed: SimTime,
-    pub(super) boots: u32,
+    pub(crate) armed: SimTime,
+    pub(crate) boots: u32,
     /// The installed services, in start order.
-    pub(super) services: Vec<ServiceSlot>,
+    pub(crate) services: Vec<ServiceSlot>,
     /// The number of services started since the last boot.
-    pub(super) started: usize,
+    pub(crate) started: usize,
     /// During a shutdown, the number of services still to be stopped.
-    pub(super) to_stop: usize,
-    pub(super) hardware: Option<Box<Hardware>>,
-    pub(super) local_disk: Option<Box<LocalDisk>>,
-    pub(super) sockets: Option<Box<StreamSockets>>,
+    pub(crate) to_stop: usize,
+    pub(crate) hardware: Option<Box<Hardware>>,
+    pub(crate) local_disk: Option<Box<LocalDisk>>,
+    pub(crate) sockets: Option<Box<StreamSockets>>,
     /// The earliest deadline in `sockets`, or `SimTime::MAX`. Cached because it is needed after
     /// every event, and most events do not otherwise touch the TCP stack.
     tcp_deadline: SimTime,
-    pub(super) system: Option<Box<SystemPart>>,
+    pub(crate) system: Option<Box<SystemPart>>,
     /// The packets buffered while the host is paused. Empty and unallocated otherwise.
-    pub(super) parked: Vec<PacketHandle>,
+    pub(crate) parked: Vec<PacketHandle>,
 }
 
 impl Host {
-    pub(super) fn new(spec: super::HostSpec, interface: InterfaceId, timer: TimerId) -> Host {
+    pub(crate) fn new(spec: crate::HostSpec, interface: InterfaceId, timer: TimerId) -> Host {
         Host {
             state: HostState::Off,
             interface,
@@ -122,7 +122,7 @@ impl Host {
     }
 
     /// Returns the installed services, except one whose callback is running.
-    pub(super) fn services(&self) -> impl Iterator<Item = &dyn Service> {
+    pub(crate) fn services(&self) -> impl Iterator<Item = &dyn Service> {
         self.services.iter().filter_map(|slot| slot.service.as_deref())
     }
 
@@ -133,12 +133,12 @@ impl Host {
     }
 
     #[inline]
-    pub(super) fn slot_of<T: Service>(&self) -> Option<usize> {
+    pub(crate) fn slot_of<T: Service>(&self) -> Option<usize> {
         self.slot_with(|service| (service as &dyn Any).is::<T>())
     }
 
     #[inline]
-    pub(super) fn slot_for_datagram(&self, port: u16, payload: &[u8]) -> Option<usize> {
+    pub(crate) fn slot_for_datagram(&self, port: u16, payload: &[u8]) -> Option<usize> {
         self.slot_with(|service| service.accepts_datagram(port, payload))
     }
 
@@ -165,7 +165,7 @@ impl Host {
     /// Returns the earliest deadline of the host's services, registry flush and TCP stack, or
     /// `SimTime::MAX` if there is none.
     #[inline]
-    pub(super) fn next_deadline(&self) -> SimTime {
+    pub(crate) fn next_deadline(&self) -> SimTime {
         let mut next = self.system.as_ref().map_or(SimTime::MAX, |system| system.hives.flush_at);
         for slot in &self.services {
             next = next.min(slot.next);
@@ -174,14 +174,14 @@ impl Host {
     }
 
     #[inline]
-    pub(super) fn next_tcp_deadline(&self) -> SimTime {
+    pub(crate) fn next_tcp_deadline(&self) -> SimTime {
         debug_assert_eq!(self.tcp_deadline, self.find_tcp_deadline());
         self.tcp_deadline
     }
 
     /// Updates the cached deadline. Call this after every change to the TCP stack's streams.
     #[inline]
-    pub(super) fn streams_changed(&mut self) {
+    pub(crate) fn streams_changed(&mut self) {
         self.tcp_deadline = self.find_tcp_deadline();
     }
 

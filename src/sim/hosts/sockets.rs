@@ -6,20 +6,20 @@ use winstorm_base::SortedMap;
 /// A TCP stack with the owners of its ports and streams. Services are identified by their index on
 /// the host.
 #[derive(Debug)]
-pub(super) struct StreamSockets {
-    pub(super) tcp: TcpStack,
+pub(crate) struct StreamSockets {
+    pub(crate) tcp: TcpStack,
     /// The listening ports, each with the index of its service.
     listeners: Vec<(u16, usize)>,
     /// The index of the service that owns each stream.
-    pub(super) users: SortedMap<TcpStreamId, usize>,
+    pub(crate) users: SortedMap<TcpStreamId, usize>,
 }
 
 impl StreamSockets {
-    pub(super) fn new(config: TcpConfig) -> StreamSockets {
+    pub(crate) fn new(config: TcpConfig) -> StreamSockets {
         StreamSockets { tcp: TcpStack::new(config), listeners: Vec::new(), users: SortedMap::new() }
     }
 
-    pub(super) fn listen(&mut self, port: u16, slot: usize) {
+    pub(crate) fn listen(&mut self, port: u16, slot: usize) {
         self.tcp.listen(port);
         self.listeners.retain(|(other, _)| *other != port);
         self.listeners.push((port, slot));
@@ -29,7 +29,7 @@ impl StreamSockets {
     ///
     /// Also keeps the table of stream owners up to date. A newly opened stream is assigned to the
     /// service that listens on its port, and a closed stream is removed.
-    pub(super) fn user_of(&mut self, id: TcpStreamId, event: &StreamEvent) -> Option<usize> {
+    pub(crate) fn user_of(&mut self, id: TcpStreamId, event: &StreamEvent) -> Option<usize> {
         if let StreamEvent::Opened(_, port) = *event {
             let &(_, slot) = self.listeners.iter().find(|(own, _)| *own == port)?;
             self.users.insert(id, slot);
@@ -41,7 +41,7 @@ impl StreamSockets {
     /// `None`. Peers are not notified.
     ///
     /// If no ports or streams remain afterwards, resets the TCP stack and returns `true`.
-    pub(super) fn drop_sockets(&mut self, of: Option<usize>) -> bool {
+    pub(crate) fn drop_sockets(&mut self, of: Option<usize>) -> bool {
         let is_lost = |slot: usize| of.is_none_or(|of| of == slot);
         for (port, _) in self.listeners.extract_if(.., |(_, slot)| is_lost(*slot)) {
             self.tcp.stop_listening(port);

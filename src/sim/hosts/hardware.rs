@@ -1,7 +1,7 @@
 //! Hardware that plain clients lack: a processor with queues, and a local disk.
 
-use super::cpu::{Cpu, CpuConfig};
-use super::disk::{Disk, DiskParams};
+use crate::cpu::{Cpu, CpuConfig};
+use crate::disk::{Disk, DiskParams};
 use crate::net::{PacketHandle, TcpConfig};
 use winstorm_base::{SuspendedRngStream, TimerId};
 
@@ -19,21 +19,21 @@ pub struct HardwareSpec {
 /// A packet that waits for the processor.
 #[derive(Copy, Clone, Debug)]
 pub struct QueuedPacket {
-    pub(super) packet: PacketHandle,
+    pub(crate) packet: PacketHandle,
     /// The index of the service that will handle the packet; `None` for a TCP segment.
-    pub(super) slot: Option<usize>,
+    pub(crate) slot: Option<usize>,
 }
 
 /// The run-time state of a server's processor.
 #[derive(Debug)]
 pub struct Hardware {
-    pub(super) cpu: Cpu<QueuedPacket>,
-    pub(super) cpu_timer: TimerId,
+    pub(crate) cpu: Cpu<QueuedPacket>,
+    pub(crate) cpu_timer: TimerId,
 }
 
 impl Hardware {
     /// Creates an idle processor.
-    pub(super) fn new(cpu: CpuConfig, cpu_timer: TimerId) -> Hardware {
+    pub(crate) fn new(cpu: CpuConfig, cpu_timer: TimerId) -> Hardware {
         Hardware { cpu: Cpu::new(cpu), cpu_timer }
     }
 
@@ -45,15 +45,15 @@ impl Hardware {
 
 /// The one local disk of a host, which holds its registry and the files of all its services.
 #[derive(Debug)]
-pub(super) struct LocalDisk {
-    pub(super) disk: Disk,
+pub(crate) struct LocalDisk {
+    pub(crate) disk: Disk,
     /// The source of the fate of unfinished writes when the host stops.
-    pub(super) rng: SuspendedRngStream,
+    pub(crate) rng: SuspendedRngStream,
 }
 
 impl LocalDisk {
     /// Creates an empty disk that draws its random numbers from the stream named `stream`.
-    pub(super) fn new(params: DiskParams, stream: &str) -> Box<LocalDisk> {
+    pub(crate) fn new(params: DiskParams, stream: &str) -> Box<LocalDisk> {
         Box::new(LocalDisk { disk: Disk::new(params), rng: SuspendedRngStream::new(stream) })
     }
 }

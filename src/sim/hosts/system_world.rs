@@ -1,12 +1,12 @@
 //! The `World` methods that manage a host's installed system.
 
+use super::event::HostEventKind;
 use super::hardware::LocalDisk;
-use super::host_event::HostEventKind;
-use super::host_state::{HostId, StopKind};
-use super::kernel::Kernel;
+use super::state::{HostId, StopKind};
 use super::system::{SystemPart, SystemSpec};
-use super::world::World;
+use crate::kernel::Kernel;
 use crate::net::TopologyError;
+use crate::world::World;
 use winstorm_base::{ActorId, Scheduler, SimTime};
 use winstorm_registry::{KeyPath, Registry};
 
@@ -59,13 +59,13 @@ impl World {
 
     /// Schedules a flush of dirty hives and notifies the services. `key` is the modified key, if
     /// known.
-    pub(super) fn registry_changed(&mut self, h: usize, key: Option<&KeyPath>, sched: &mut Kernel) {
+    pub(crate) fn registry_changed(&mut self, h: usize, key: Option<&KeyPath>, sched: &mut Kernel) {
         self.record_registry_change(h, sched);
         self.call_all(h, sched, |service, cx| service.registry_changed(key, cx));
     }
 
     /// Schedules a flush of dirty hives and emits a registry event.
-    pub(super) fn record_registry_change(&mut self, h: usize, sched: &mut Kernel) {
+    pub(crate) fn record_registry_change(&mut self, h: usize, sched: &mut Kernel) {
         if let Some(system) = &mut self.hosts[h].system {
             system.hives.changed(sched.now());
             self.emit(h, HostEventKind::Registry, sched);
@@ -76,14 +76,14 @@ impl World {
 /// Host lifecycle.
 impl World {
     /// Terminates the programs and flushes the hives during a graceful shutdown.
-    pub(super) fn shut_down_system(&mut self, h: usize, sched: &mut Kernel) {
+    pub(crate) fn shut_down_system(&mut self, h: usize, sched: &mut Kernel) {
         self.each_program(h, sched, |program| program.end(true));
         if let Some(system) = &mut self.hosts[h].system {
             system.hives.flush(sched.now());
         }
     }
 
-    pub(super) fn power_off_system(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
+    pub(crate) fn power_off_system(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let Some(system) = &mut self.hosts[h].system else { return };
         system.waiting.list.clear();
         system.waiting.overdue.clear();
@@ -98,7 +98,7 @@ impl World {
     }
 
     /// Runs the program steps that became due while the host was paused.
-    pub(super) fn system_resumed(&mut self, h: usize, sched: &mut Kernel) {
+    pub(crate) fn system_resumed(&mut self, h: usize, sched: &mut Kernel) {
         let Some(system) = &mut self.hosts[h].system else { return };
         for number in std::mem::take(&mut system.waiting.overdue) {
             self.on_waiting(h, number, sched);
@@ -106,7 +106,7 @@ impl World {
     }
 
     /// Writes the dirty hives of host `h` if their lazy flush is due.
-    pub(super) fn flush_hives_if_due(&mut self, h: usize, sched: &mut Kernel) {
+    pub(crate) fn flush_hives_if_due(&mut self, h: usize, sched: &mut Kernel) {
         if let Some(system) = &mut self.hosts[h].system
             && system.hives.flush_at <= sched.now()
         {
