@@ -92,7 +92,7 @@ pub mod language {
 
 /// The declaration of a plugin, and the services, actions and invariants that it adds to a plan.
 pub mod plugin {
-    pub use winstorm_scenario::serving::is_serving;
+    pub use winstorm_scenario::observation::serving::is_serving;
     pub use winstorm_scenario::{
         ActionContext, Checking, CompletedLookup, Condition, ConditionEvaluation, Describer,
         Detail, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts, Fault,

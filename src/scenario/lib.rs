@@ -25,146 +25,100 @@
 //! assert_eq!(plan.hosts[2].name, "client-3");
 //! ```
 
-mod action_context;
 pub mod actions;
-pub mod adapters;
-mod assumption;
-mod cascading_errors;
-mod causes;
-mod condition;
-mod drawn;
-mod entry;
-mod expansion_limits;
-mod expectation;
 mod explain;
-mod facts;
-mod failover;
-mod failure_domain;
-mod fault;
 mod faults;
-mod history;
-mod host_history;
-mod host_view;
-mod include;
-mod inquiry;
-mod installed;
-mod invariant;
-mod keyword;
-mod later_windows;
-mod load;
+mod investigation;
+mod loading;
 mod lower;
-mod memory;
-mod memory_use;
 pub mod metrics;
-mod normalize;
-mod observations;
-mod occurrence;
-mod origins;
-mod overrides;
-mod pace;
+pub mod observation;
 mod plan;
-mod plugin_conflicts;
-mod plugins;
+mod plugin;
 mod reference;
-mod registry_file;
-mod required_plugins;
-mod service_description;
-pub mod serving;
-mod setup;
-mod source;
-mod source_paths;
-mod step;
-mod suspect;
-mod swarm;
-mod target;
-mod trigger;
-mod types;
-mod variants;
-mod workload;
-mod world_plan;
+mod runtime;
 
-pub use condition::{
-    AffectedHosts, AffectedNames, Condition, ConditionEvaluation, Confirmation, EventFilter,
-    IntervalCondition, Level, MetricCondition, NameFilter, Offenders, PerHostCondition, Tally,
-    View, ViewFn, first_mismatch,
-};
-pub use drawn::{DrawnActions, DrawnFault, WorkloadAction};
-pub use entry::EntryRef;
-pub use expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub use explain::{
     Describer, amounts, changes, data_of, describe_hosts, explain, host_row, hosts_by_name,
     value_name,
 };
-pub use facts::{
-    AffectedPart, Boots, DependsOnHistory, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress,
-    ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests, SetsClocks,
-};
-pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
-pub use failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
-pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
-pub use history::{
-    CloneHistory, Deadlines, Detail, History, HistorySink, Recording, RecordingOutputs,
-};
-pub use host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents};
-pub use host_view::{HostView, NameReader};
-pub use inquiry::{
+pub use investigation::inquiry::{
     CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, LeaseOption,
     MissingAddress, MissingName, UnexpectedEvent, Unreachable,
 };
-pub use installed::{InstalledPlan, InstalledService};
-pub use invariant::{Checking, Invariant, InvariantLog, InvariantSet};
-pub use later_windows::LaterWindows;
-pub use load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
+pub use loading::load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
+pub use loading::source::{FileSource, InputFile, ScenarioSource};
 pub use lower::{PlanBuilder, bundle_members, disk_params, netbios_uppercase};
-pub use memory::MemoryEstimate;
-pub use memory_use::MemoryUse;
 pub use metrics::lookups::FailedLookup;
-pub use occurrence::{Occurrence, Undo};
-pub use pace::{PaceKeys, WorkPace};
-pub use plan::Plan;
-pub use plugin_conflicts::PluginError;
-pub use plugins::Plugins;
-pub use reference::{KeyHelp, key_index, reference};
-pub use registry_file::{
+pub use observation::condition::{
+    AffectedHosts, AffectedNames, Condition, ConditionEvaluation, Confirmation, EventFilter,
+    IntervalCondition, Level, MetricCondition, NameFilter, Offenders, PerHostCondition, Tally,
+    View, ViewFn, first_mismatch,
+};
+pub use observation::history::{
+    CloneHistory, Deadlines, Detail, History, HistorySink, Recording, RecordingOutputs,
+};
+pub use observation::host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents};
+pub use observation::host_view::{HostView, NameReader};
+pub use observation::invariant::{Checking, Invariant, InvariantLog, InvariantSet};
+pub use plan::entry::EntryRef;
+pub use plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
+pub use plan::facts::{
+    AffectedPart, Boots, DependsOnHistory, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress,
+    ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests, SetsClocks,
+};
+pub use plan::failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
+pub use plan::failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
+pub use plan::fault::{Fault, FaultPlan, FaultSchedule, off_already};
+pub use plan::installed::{InstalledPlan, InstalledService};
+pub use plan::later_windows::LaterWindows;
+pub use plan::memory::MemoryEstimate;
+pub use plan::memory_use::MemoryUse;
+pub use plan::pace::{PaceKeys, WorkPace};
+pub use plan::registry_file::{
     KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
 };
-pub use service_description::{NameServer, ServiceDescription, ServiceRole};
-pub use setup::{
+pub use plan::scenario_plan::Plan;
+pub use plan::service_description::{NameServer, ServiceDescription, ServiceRole};
+pub use plan::step::{EffectCheck, Step, StepPlan};
+pub use plan::world_plan::{
+    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
+    RunsProgram, SubnetPlan, WorldPlan,
+};
+pub use plugin::conflicts::PluginError;
+pub use plugin::list::Plugins;
+pub use plugin::setup::{
     Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,
     KeywordMatch, ReadPass, Reported, Setup, WorldBuilder,
 };
-pub use source::ScenarioSource;
-pub use source::{FileSource, InputFile};
-pub use step::{EffectCheck, Step, StepPlan};
+pub use reference::{KeyHelp, key_index, reference};
+pub use runtime::drawn::{DrawnActions, DrawnFault, WorkloadAction};
+pub use runtime::occurrence::{Occurrence, Undo};
 pub use winstorm_language::diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
 pub use winstorm_language::document::Span;
 pub use winstorm_language::limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub use winstorm_language::paths::{is_replaced, keys_of, path_of};
 pub use winstorm_language::schema::{SCHEMA_TITLE, schema};
-pub use world_plan::{
-    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
-    RunsProgram, SubnetPlan, WorldPlan,
-};
 
-pub use action_context::{
-    ActionContext, ActionState, MessageKindFn, PlanActors, unavailable_reason,
-};
-pub use assumption::Assumption;
-pub use keyword::{
-    ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, PacketFormat,
-    Plugin, Reporting, keyword, table_keyword,
-};
-pub use observations::{Annotation, CompletedLookup, host_at, host_name_at};
-pub use suspect::Suspect;
-pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
-pub use target::{DynamicTarget, HostTarget, Selection};
-pub use trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
-pub use types::{
+pub use investigation::suspect::Suspect;
+pub use observation::observations::{Annotation, CompletedLookup, host_at, host_name_at};
+pub use plan::swarm::{FaultBudget, FaultFamily, SwarmPlan};
+pub use plan::target::{DynamicTarget, HostTarget, Selection};
+pub use plan::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
+pub use plan::types::{
     BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, ImpactGuess, KbPlan,
     ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
+pub use plan::workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
+pub use plugin::assumption::Assumption;
+pub use plugin::keyword::{
+    ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, PacketFormat,
+    Plugin, Reporting, keyword, table_keyword,
+};
+pub use runtime::action_context::{
+    ActionContext, ActionState, MessageKindFn, PlanActors, unavailable_reason,
+};
 pub use winstorm_language::vary::SMALL_PICK as SMALL;
-pub use workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
 
 /// The default calendar time at the start of a run, in seconds since 1970: Monday, 2 March 1998,
 /// 00:00 UTC.

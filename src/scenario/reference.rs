@@ -3,8 +3,8 @@
 //! The page is written by walking the grammar from its root, so it cannot omit a key. Only the
 //! description of value syntax (`reference/values.md`) and a few supplements are written by hand.
 
-use super::keyword::KeywordSelector;
-use crate::plugins::Plugins;
+use crate::plugin::keyword::KeywordSelector;
+use crate::plugin::list::Plugins;
 use winstorm_language::check::describe;
 use winstorm_language::grammar::{Key, KeywordKind, Kind, Spec};
 use winstorm_language::tables::ScenarioKeys;

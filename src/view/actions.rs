@@ -7,7 +7,7 @@ use winstorm_language::document::{quoted, quoted_list};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::EntryKind::{self, Fault, Step};
 use winstorm_scenario::metrics::{HostComposite, OfferedAction};
-use winstorm_scenario::serving::is_server;
+use winstorm_scenario::observation::serving::is_server;
 use winstorm_sim::HostId;
 
 /// The maximum number of subnets, and of servers, that are offered as the other side of a partition.

@@ -27,7 +27,7 @@ use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned, values};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
-use winstorm_scenario::serving::{Hung, is_unreachable};
+use winstorm_scenario::observation::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
     Condition, CountRange, DependsOnHistory, Keyword, Offenders, PlanBuilder, View, amounts,
     hosts_by_name, keyword, table_keyword,

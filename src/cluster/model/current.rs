@@ -11,8 +11,8 @@ use crate::{
     ResourceKind, ResourceState,
 };
 use std::net::Ipv4Addr;
-use winstorm_scenario::adapters::is_severed_on;
-use winstorm_scenario::serving::is_unreachable;
+use winstorm_scenario::observation::adapters::is_severed_on;
+use winstorm_scenario::observation::serving::is_unreachable;
 use winstorm_sim::disk::Disk;
 use winstorm_sim::{HostEventKind, HostId, HostState, ServiceControlEvent, World};
 

@@ -26,7 +26,7 @@ use winstorm_base::{
     TimerPhase, earliest,
 };
 use winstorm_registry::{KeyPath, names_equal};
-use winstorm_scenario::serving::Hung;
+use winstorm_scenario::observation::serving::Hung;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{InterfaceId, StreamEvent, TcpStreamId};
 use winstorm_sim::{

@@ -7,7 +7,7 @@ use crate::Lease;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 use winstorm_scenario::metrics::Violation;
-use winstorm_scenario::serving::ClockChanged;
+use winstorm_scenario::observation::serving::ClockChanged;
 use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Recording, Setup};
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 

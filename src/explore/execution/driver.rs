@@ -10,9 +10,11 @@ use crate::recording::formatting::describe_packet;
 use crate::recording::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime, prefetch};
-use winstorm_scenario::adapters::update_adapters;
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::serving::{BootAborted, Reachability, endpoint, update_isolation};
+use winstorm_scenario::observation::adapters::update_adapters;
+use winstorm_scenario::observation::serving::{
+    BootAborted, Reachability, endpoint, update_isolation,
+};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
     ProbeSource, ServiceRole, StepRef, WorkloadPlan, WorkloadRef,

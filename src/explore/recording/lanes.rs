@@ -5,7 +5,7 @@ use super::activity::{count, count_lookup, subnet_lanes};
 use super::histories::Histories;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, LostName, Tally, TimeLane};
-use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
+use winstorm_scenario::observation::serving::{is_server, is_silent_change, is_unreachable};
 use winstorm_scenario::{CompletedLookup, HostView, Occurrence, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Up};
 use winstorm_sim::{HostEvent, HostId, HostState, World};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::Series;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::serving::is_silent_change;
+use winstorm_scenario::observation::serving::is_silent_change;
 use winstorm_scenario::{CompletedLookup, Plan, ProbePlan, ProbeSource, View};
 use winstorm_sim::{HostEvent, HostId, World};
 

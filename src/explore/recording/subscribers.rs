@@ -4,7 +4,7 @@
 //! of them would take time in proportion to the square of the number of hosts.
 
 use winstorm_base::SortedMap;
-use winstorm_scenario::serving::is_silent_change;
+use winstorm_scenario::observation::serving::is_silent_change;
 use winstorm_scenario::{AffectedNames, NameFilter};
 use winstorm_sim::{HostEventKind, HostId};
 use winstorm_wire::NetbiosName;

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::lookups::{Harm, Lookup};
-use winstorm_scenario::serving::endpoint;
+use winstorm_scenario::observation::serving::endpoint;
 use winstorm_scenario::{ActionState, Occurrence, Plan, ServiceRole};
 use winstorm_sim::{HostId, World};
 

@@ -8,7 +8,7 @@ use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Failover, FaultSpan, Heading, Metric, Readings, faults};
-use winstorm_scenario::serving::{endpoint, is_server, is_serving};
+use winstorm_scenario::observation::serving::{endpoint, is_server, is_serving};
 use winstorm_scenario::{Occurrence, PerformsLookups, Plan, Step, StepRef, View};
 use winstorm_sim::HostId;
 

@@ -17,7 +17,7 @@ use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
-use winstorm_scenario::serving::{Hung, Isolated, Reachable, is_silent_change};
+use winstorm_scenario::observation::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
     Assumption, CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan,
     FailedLookup, Level, MetricCondition, Moment, Offenders, Plan, StepRef, View, hosts_by_name,

@@ -5,7 +5,7 @@ use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
 use winstorm_scenario::metrics::{FaultSpan, HostComposite, Topology};
-use winstorm_scenario::serving::is_server;
+use winstorm_scenario::observation::serving::is_server;
 use winstorm_scenario::{AffectedPart, Plan};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, MediumConfig, RouterId, SubnetId};

@@ -1,10 +1,10 @@
 //! Protocol-independent conditions on metrics, event logs, registries and services.
 
 use super::shared_keys::RegistryPathKeys;
-use crate::causes::ServiceRuns;
-use crate::facts::DependsOnHistory;
+use crate::investigation::causes::ServiceRuns;
 use crate::lower::{METRIC_KEYWORD, MetricKeys};
 use crate::metrics::catalogue;
+use crate::plan::facts::DependsOnHistory;
 use crate::{
     Condition, ConditionEvaluation, Edits, HostTarget, Keyword, Offenders, PlanBuilder, Selection,
     View, amounts, data_of, first_mismatch, keyword, table_keyword, value_name,

@@ -1,6 +1,6 @@
 //! The `invariants_hold` condition.
 
-use crate::invariant::RequestedInvariants;
+use crate::observation::invariant::RequestedInvariants;
 use crate::{
     Checking, Condition, ConditionEvaluation, IntervalCondition, Invariant, InvariantLog,
     ObservesPackets, PlanBuilder, View, amounts,

@@ -1,6 +1,6 @@
 //! Workloads that boot, shut down and move clients. Each host has its own random number stream.
 
-use crate::workload::Work;
+use crate::plan::workload::Work;
 use crate::{
     Boot, Keyword, Moves, NextWork, PlanBuilder, Workload, WorkloadRef, amounts, table_keyword,
 };
@@ -124,7 +124,7 @@ fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> 
     let description = format!("{who} powered on within {all} of {begins}, {spread}");
     let workload =
         Workload::new(description, hosts, move |stream| at + arrival(law, within, stream), None);
-    Some(workload.with_fact(crate::workload::BootPeriod { from: at, within }))
+    Some(workload.with_fact(crate::plan::workload::BootPeriod { from: at, within }))
 }
 
 /// Draws the offset of one arrival in a period of length `within`.

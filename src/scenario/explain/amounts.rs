@@ -1,7 +1,7 @@
 //! Formats times, probabilities, sizes and counts for `check --expand`.
 
-use crate::condition::MetricCondition;
-use crate::types::DurationRange;
+use crate::observation::condition::MetricCondition;
+use crate::plan::types::DurationRange;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{Odds, SimDuration, SimTime};
 use winstorm_language::limits::{Amount, CountRange, Figure, LimitValue};

@@ -1,7 +1,7 @@
 //! Describes hosts, addresses and subnets by their names in the scenario.
 
-use crate::target::{HostTarget, Selection};
-use crate::world_plan::WorldPlan;
+use crate::plan::target::{HostTarget, Selection};
+use crate::plan::world_plan::WorldPlan;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_sim::HostId;

@@ -2,11 +2,11 @@
 
 use super::amounts::{clock, drawn, signed, size, time};
 use crate::lower::DEFAULT_CPU;
-use crate::plan::Plan;
-use crate::registry_file::RegistryFile;
-use crate::setup::Cells;
-use crate::types::{GroupRef, ParameterOverride};
-use crate::world_plan::{Boot, GroupPlan, HostPlan};
+use crate::plan::registry_file::RegistryFile;
+use crate::plan::scenario_plan::Plan;
+use crate::plan::types::{GroupRef, ParameterOverride};
+use crate::plan::world_plan::{Boot, GroupPlan, HostPlan};
+use crate::plugin::setup::Cells;
 use winstorm_base::SortedMap;
 use winstorm_language::Keys;
 use winstorm_language::document::Table;

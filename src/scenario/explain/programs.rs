@@ -2,7 +2,7 @@
 
 use super::amounts::{between, odds, time};
 use super::describer::Describer;
-use crate::setup::Cells;
+use crate::plugin::setup::Cells;
 use winstorm_registry::Value;
 use winstorm_sim::{ProgramSpec, ProgramWrite};
 

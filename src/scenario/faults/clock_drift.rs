@@ -1,6 +1,6 @@
 //! The `clock_drift` fault: a clock runs fast or slow.
 
-use crate::serving::ClockChanged;
+use crate::observation::serving::ClockChanged;
 use crate::{Fault, Keyword, amounts, table_keyword};
 use std::ops::RangeInclusive;
 use winstorm_base::Scheduler;

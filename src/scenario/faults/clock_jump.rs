@@ -1,7 +1,7 @@
 //! The `clock_jump` fault (Q246568). The jump is instantaneous; if the fault has a duration, the
 //! jump is reversed at its end.
 
-use crate::serving::ClockChanged;
+use crate::observation::serving::ClockChanged;
 use crate::{Fault, Keyword, amounts, table_keyword};
 use winstorm_base::Scheduler;
 use winstorm_language::Keys;

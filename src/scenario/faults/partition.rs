@@ -1,6 +1,6 @@
 //! The `partition` fault: nothing passes between two sides, in both directions or in one.
 
-use crate::facts::PartitionedHosts;
+use crate::plan::facts::PartitionedHosts;
 use crate::{
     AffectedPart, Describer, Fault, HostTarget, Keyword, PlanBuilder, Selection, Undo, keyword,
 };

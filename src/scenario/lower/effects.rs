@@ -3,8 +3,8 @@
 use super::PlanBuilder;
 use super::dead_ends::dead_end_links;
 use super::plan_builder::NoEffectReason;
-use crate::facts::{Boots, Moves};
-use crate::world_plan::Boot;
+use crate::plan::facts::{Boots, Moves};
+use crate::plan::world_plan::Boot;
 use winstorm_base::SortedMap;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::Item;

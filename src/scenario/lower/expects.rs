@@ -3,8 +3,8 @@
 use super::PlanBuilder;
 use super::metrics::METRIC_KEYWORD;
 use super::plan_builder::tables_in;
-use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
-use crate::types::Span;
+use crate::plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
+use crate::plan::types::Span;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::check::has_key_or_misspelling;

@@ -1,10 +1,10 @@
 //! Lowers faults: what fails, when, and for how long.
 
 use super::PlanBuilder;
-use crate::fault::{FaultPlan, FaultSchedule};
 use crate::faults::restore::{RESTORE, RestoreKeys};
 use crate::metrics::values::slug;
-use crate::types::FaultRef;
+use crate::plan::fault::{FaultPlan, FaultSchedule};
+use crate::plan::types::FaultRef;
 use crate::{Fault, Trigger};
 use winstorm_base::SimTime;
 use winstorm_language::check::has_key_or_misspelling;

@@ -2,12 +2,12 @@
 
 use super::PlanBuilder;
 use super::hosts::group;
-use crate::installed::{InstalledPlan, InstalledService};
-use crate::keyword::KeywordSelector;
-use crate::service_description::ServiceDescription;
-use crate::setup::ReadPass;
-use crate::types::{DurationRange, GroupRef};
-use crate::world_plan::{GroupPlan, HostPlan};
+use crate::plan::installed::{InstalledPlan, InstalledService};
+use crate::plan::service_description::ServiceDescription;
+use crate::plan::types::{DurationRange, GroupRef};
+use crate::plan::world_plan::{GroupPlan, HostPlan};
+use crate::plugin::keyword::KeywordSelector;
+use crate::plugin::setup::ReadPass;
 use winstorm_language::Keys;
 use winstorm_language::document::{Entry, Table};
 use winstorm_language::tables::HostKeys;

@@ -1,7 +1,7 @@
 //! Dispatches entries to the readers of their keywords, whichever plugin registered them.
 
 use super::PlanBuilder;
-use crate::keyword::{Keyword, KeywordReader, KeywordSelector};
+use crate::plugin::keyword::{Keyword, KeywordReader, KeywordSelector};
 use winstorm_language::document::{Entry, Table, Toml, write_value};
 
 impl PlanBuilder<'_> {

@@ -5,7 +5,7 @@
 //! names.
 
 use super::plan_builder::HostEntry;
-use crate::plugins::Plugins;
+use crate::plugin::list::Plugins;
 use winstorm_language::document::{Entry, Table, Toml};
 use winstorm_language::host_templates::HostTemplates;
 use winstorm_language::tables::HostKeys;

@@ -2,11 +2,11 @@
 //! record it, and the limit must have its unit.
 
 use super::PlanBuilder;
-use crate::condition::MetricCondition;
-use crate::fault::{FaultPlan, FaultSchedule};
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::values::slug;
-use crate::types::Span;
+use crate::observation::condition::MetricCondition;
+use crate::plan::fault::{FaultPlan, FaultSchedule};
+use crate::plan::types::Span;
 use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
 use winstorm_language::document::{Item, Table};
 use winstorm_language::limits::{Figure, Limit, LimitValue};

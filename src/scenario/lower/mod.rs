@@ -41,9 +41,9 @@ pub use plan_builder::PlanBuilder;
 pub(crate) use plan_builder::{AddressOwner, ReadFile};
 pub(crate) use steps::default_step_label;
 
-use super::plan::Plan;
-use super::setup::ReadPass;
-use crate::plugins::Plugins;
+use crate::plan::scenario_plan::Plan;
+use crate::plugin::list::Plugins;
+use crate::plugin::setup::ReadPass;
 use name_map::NameMap;
 use std::cell::OnceCell;
 use winstorm_base::{Digest, SimDuration, SortedMap, SortedSet};

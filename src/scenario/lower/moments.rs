@@ -3,9 +3,9 @@
 
 use super::PlanBuilder;
 use crate::EntryRef;
-use crate::expectation::Moment;
-use crate::fault::{FaultPlan, FaultSchedule};
-use crate::types::{DurationRange, FaultRef};
+use crate::plan::expectation::Moment;
+use crate::plan::fault::{FaultPlan, FaultSchedule};
+use crate::plan::types::{DurationRange, FaultRef};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::Item;

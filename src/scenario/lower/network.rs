@@ -1,8 +1,8 @@
 //! Lowers subnets, routers and links, and tracks the assignment of addresses.
 
 use super::{AddressOwner, PlanBuilder};
-use crate::types::DurationRange;
-use crate::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
+use crate::plan::types::DurationRange;
+use crate::plan::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, SortedMap};

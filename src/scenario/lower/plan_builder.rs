@@ -2,10 +2,10 @@
 
 use super::name_map::NameMap;
 use crate::explain::Describer;
-use crate::plan::Plan;
-use crate::plugins::Plugins;
-use crate::source::InputFile;
-use crate::types::{FaultRef, KbPlan, StepRef};
+use crate::loading::source::InputFile;
+use crate::plan::scenario_plan::Plan;
+use crate::plan::types::{FaultRef, KbPlan, StepRef};
+use crate::plugin::list::Plugins;
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime, SortedMap, SortedSet, sorted_by_key};

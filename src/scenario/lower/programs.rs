@@ -5,7 +5,7 @@
 //! registry while it runs, and may crash.
 
 use super::PlanBuilder;
-use crate::registry_file::RegistryFile;
+use crate::plan::registry_file::RegistryFile;
 use std::sync::Arc;
 use winstorm_base::SortedMap;
 use winstorm_language::Keys;

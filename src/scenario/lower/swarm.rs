@@ -1,10 +1,10 @@
 //! Lowers `[swarm]`: fault families, budgets and the healing time.
 
 use super::PlanBuilder;
-use crate::expectation::{ExpectKind, Moment};
 use crate::metrics::values::slug;
-use crate::swarm::{FaultBudget, FaultFamily, SwarmPlan};
-use crate::types::FaultRef;
+use crate::plan::expectation::{ExpectKind, Moment};
+use crate::plan::swarm::{FaultBudget, FaultFamily, SwarmPlan};
+use crate::plan::types::FaultRef;
 use winstorm_base::{Odds, SimTime};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::{Basis, Diagnostic};

@@ -2,9 +2,9 @@
 
 use super::PlanBuilder;
 use crate::ConditionEvaluation;
-use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::metrics::values::slug;
-use crate::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, ordinal};
+use crate::plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
+use crate::plan::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, ordinal};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_language::diagnose::Diagnostic;

@@ -3,8 +3,8 @@
 use super::PlanBuilder;
 use super::plan_builder::tables_in;
 use crate::metrics::impact::Unread;
-use crate::types::ImpactGuess;
-use crate::workload::{ProbePlan, WorkloadPlan};
+use crate::plan::types::ImpactGuess;
+use crate::plan::workload::{ProbePlan, WorkloadPlan};
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Span};

@@ -2,7 +2,7 @@
 
 use super::definition::{MetricDefinition, Prominence};
 use super::{Caption, Heading, Rank};
-use crate::invariant::{Checking, Invariant, InvariantSet};
+use crate::observation::invariant::{Checking, Invariant, InvariantSet};
 use std::sync::{Arc, LazyLock};
 use winstorm_base::{StateMachine, sort_by_key};
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};

@@ -1,7 +1,7 @@
 //! The results of diagnosing a failure, as plain data.
 
 use super::outcomes::{ExpectationResult, Reason, Verdict};
-use crate::types::StepRef;
+use crate::plan::types::StepRef;
 use winstorm_base::SimTime;
 
 /// A similar run with which a failing run is compared.

@@ -2,7 +2,7 @@
 //!
 //! Each function returns the reason why a plan can never record a metric, or `None` if it can.
 
-use crate::service_description::ServiceRole;
+use crate::plan::service_description::ServiceRole;
 use crate::{FaultPlan, Plan};
 
 type Unmet = Option<&'static str>;

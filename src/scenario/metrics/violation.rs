@@ -4,7 +4,7 @@
 //! people.
 
 use super::lookups::{FailedLookup, LookupResult};
-use crate::invariant::Invariant;
+use crate::observation::invariant::Invariant;
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 use winstorm_base::SimTime;
 use winstorm_sim::HostId;

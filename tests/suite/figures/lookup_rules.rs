@@ -1,8 +1,7 @@
 //! Examples of the rules in `docs/results.md` for the metrics of lookups, WINS and packets.
 
 use crate::lab::{figure, run, verdict};
-use crate::support::assert_contains;
-use crate::support::summary_of;
+use crate::support::{assert_contains, summary_of};
 use winstorm_scenario::metrics::Verdict::{Fail, Inconclusive, Pass};
 use winstorm_scenario::metrics::{Metric, RunResult};
 
@@ -196,7 +195,7 @@ fn a_filter_on_its_port_or_total_loss_on_its_link_makes_a_server_unreachable() {
         let wa = plan.host_refs().find(|&it| plan.name_of(it) == "wa").expect("the server");
         let (_, world) = winstorm_explore::run_keeping_world("", &plan, Default::default())
             .expect("a valid plan");
-        winstorm_scenario::serving::is_unreachable(wa, &world)
+        winstorm_scenario::observation::serving::is_unreachable(wa, &world)
     };
     assert!(is_unreachable("block = { to = 'wa', ports = [42, 137] }"));
     assert!(is_unreachable("loss = { on = 'wan', odds = '100%' }"));

@@ -30,7 +30,7 @@ use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::metrics::Readings;
-use winstorm_scenario::serving::Isolated;
+use winstorm_scenario::observation::serving::Isolated;
 use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, View};
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 use winstorm_wire::NetbiosName;

@@ -13,7 +13,7 @@ use crate::model::metrics;
 use crate::model::plan::ClusterPlan;
 use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_scenario::metrics::Counts;
-use winstorm_scenario::serving::{BootAborted, is_silent_change};
+use winstorm_scenario::observation::serving::{BootAborted, is_silent_change};
 use winstorm_scenario::{Detail, Recording};
 use winstorm_sim::shared::BusViolation;
 use winstorm_sim::{HostEvent, HostEventKind};

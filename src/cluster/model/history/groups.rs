@@ -14,7 +14,7 @@ use crate::{
 };
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::serving::{BootAborted, is_silent_change};
+use winstorm_scenario::observation::serving::{BootAborted, is_silent_change};
 use winstorm_sim::{HostEventKind, HostState, StopKind, World};
 
 /// The shortest time of service that ends an outage. A paused owner that resumes, for example, serves

@@ -5,7 +5,7 @@ use crate::model::ClusterProtocolEvent::{Down, Observed};
 use crate::{ClusterObservation, NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::serving::BootAborted;
+use winstorm_scenario::observation::serving::BootAborted;
 use winstorm_sim::HostEventKind;
 
 #[derive(Clone, Default, Debug)]

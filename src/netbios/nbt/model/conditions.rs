@@ -20,7 +20,7 @@ use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::serving::is_silent_change;
+use winstorm_scenario::observation::serving::is_silent_change;
 use winstorm_scenario::{
     AffectedHosts, AffectedNames, Amount, CompletedLookup, Condition, ConditionEvaluation,
     Confirmation, Keyword, NameFilter, Offenders, PerHostCondition, PlanBuilder, Tally, View,

@@ -14,7 +14,7 @@ use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::{Failover, Readings};
-use winstorm_scenario::serving::endpoint;
+use winstorm_scenario::observation::serving::endpoint;
 use winstorm_scenario::{Plan, Recording, host_at};
 use winstorm_sim::{HostId, World};
 use winstorm_wire::name_service::PORT;

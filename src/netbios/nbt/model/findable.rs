@@ -14,7 +14,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::catalogue::HOSTS_FOUND;
 use winstorm_scenario::metrics::{Activity, Heading, Headline, Readings, StepSeries, Subject};
-use winstorm_scenario::serving::is_serving;
+use winstorm_scenario::observation::serving::is_serving;
 use winstorm_scenario::{Plan, Recording, WorldPlan, host_at};
 use winstorm_sim::{HostId, World};
 use winstorm_wire::name_service::NodeType;

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::{Counts, Heading, Readings};
-use winstorm_scenario::serving::is_silent_change;
+use winstorm_scenario::observation::serving::is_silent_change;
 use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, View};
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
 use winstorm_wire::NetbiosName;

@@ -23,7 +23,7 @@ use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::metrics::Excuse;
-use winstorm_scenario::serving::is_unreachable;
+use winstorm_scenario::observation::serving::is_unreachable;
 use winstorm_scenario::{
     AffectedNames, Condition, CountRange, Keyword, Offenders, Plan, PlanBuilder, View, amounts,
     first_mismatch, keyword, table_keyword,

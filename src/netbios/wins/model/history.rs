@@ -22,7 +22,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{Activity, Counts, Heading, Metric, Readings, StepSeries};
-use winstorm_scenario::serving::{Reachable, is_unreachable};
+use winstorm_scenario::observation::serving::{Reachable, is_unreachable};
 use winstorm_scenario::{Annotation, Detail, History, Plan, Recording, View};
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};

@@ -1,0 +1,282 @@
+//! An inquiry into a failure, and the questions that any protocol can ask or answer.
+
+use crate::amounts::clock;
+use crate::metrics::faults::{FAILOVER, FAILOVER_TIME};
+use crate::metrics::values::slug;
+use crate::metrics::{Cause, CauseKind, Findings, Hop, Violation};
+use crate::observation::condition::View;
+use crate::plan::types::Port;
+use crate::runtime::occurrence::Occurrence;
+use crate::{ConditionEvaluation, LimitValue};
+use std::any::Any;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
+
+/// The maximum depth of nested questions. Protocols may refer to each other in a circle.
+const DEPTH_MAX: u32 = 8;
+
+/// An investigation in progress: the world at the time of the failure, and the findings so far.
+///
+/// A failed run is replayed up to the failure at [`Detail::Answers`](crate::Detail::Answers). The failure
+/// is then put to the [histories](crate::History::answer) as a *question*, which is a value of any
+/// type. The history that knows the type follows the path by which the missing thing should have
+/// arrived. Where that path leaves its protocol, it [asks](Inquiry::ask) a further question.
+///
+/// The first question is the [`FailedLookup`](crate::FailedLookup) if a lookup violated the
+/// expectation. Otherwise, the questions are the condition's [`Facts`](crate::Facts), a
+/// [`FailedMetric`], a [`FailedInvariant`] or an [`UnexpectedEvent`]. For a metric of lookups, a
+/// representative lookup is also investigated. A lookup is always investigated at the simulated time
+/// at which it completes.
+pub struct Inquiry<'a> {
+    /// The state of the run at the time of the failure.
+    pub view: View<'a>,
+    /// The time of the failure.
+    pub at: SimTime,
+    /// The failure that is being explained, with its hosts, objects and period. `None` while a
+    /// single lookup is investigated.
+    pub violation: Option<Violation>,
+    /// `true` if the condition should have held, and `false` if it should not have (`never`).
+    pub is_wanted: bool,
+    occurrences: &'a [Occurrence],
+    depth: u32,
+    findings: Findings,
+}
+
+impl<'a> Inquiry<'a> {
+    /// Starts an inquiry into the failure at `at`.
+    pub fn new(view: View<'a>, at: SimTime, is_wanted: bool) -> Inquiry<'a> {
+        let (occurrences, depth, findings) = Default::default();
+        Inquiry { view, at, violation: None, is_wanted, occurrences, depth, findings }
+    }
+
+    /// Supplies the fault occurrences of the run, in order of their start.
+    pub fn with_faults(self, occurrences: &'a [Occurrence]) -> Inquiry<'a> {
+        Inquiry { occurrences, ..self }
+    }
+
+    /// Returns the fault occurrences that have begun and had an effect, in order of their start.
+    pub fn faults(&self) -> impl DoubleEndedIterator<Item = &'a Occurrence> + use<'a> {
+        self.occurrences.iter().filter(|it| it.took_effect())
+    }
+
+    /// Returns the fault occurrences to which `label`, a part of a metric's name, refers.
+    pub fn occurrences_of(&self, label: &str) -> Vec<&'a Occurrence> {
+        let mut found = Vec::new();
+        for (index, fault) in self.view.plan.faults.iter().enumerate() {
+            let Some(rest) = label.strip_prefix(&slug(&fault.label)) else { continue };
+            let mut own = self.faults().filter(|one| one.fault.index() == index);
+            // The occurrences of a repeated fault are numbered from 1.
+            let number = rest.strip_prefix('.').and_then(|number| number.parse::<usize>().ok());
+            match number {
+                Some(number) => found.extend(own.nth(number.saturating_sub(1))),
+                None if rest.is_empty() => found.extend(own),
+                None => {}
+            }
+        }
+        found
+    }
+
+    /// Returns `true` if `metric` is a failover time that counts a failover from `from` to `until`,
+    /// and that failover exceeds a limit of the scenario. Several protocols contribute to such a
+    /// metric, so a protocol's longest failover need not be the one that failed.
+    pub fn is_failover_too_long(&self, metric: &str, from: SimTime, until: SimTime) -> bool {
+        let is_too_long = self.view.plan.expects.iter().any(|expect| {
+            let ConditionEvaluation::Metric(condition) = &expect.condition.evaluation else {
+                return false;
+            };
+            let limit =
+                if self.is_wanted { condition.limit.at_most } else { condition.limit.at_least };
+            condition.name == metric
+                && matches!(limit, Some(LimitValue::Duration(limit)) if until.since(from) >= limit)
+        });
+        // A request that was on its way when the fault began is lost too.
+        let overlaps =
+            |fault: &Occurrence| fault.from <= until && fault.until.is_none_or(|end| from < end);
+        is_too_long
+            && match FAILOVER_TIME.parts(metric) {
+                Some(parts) => self.occurrences_of(parts[0]).into_iter().any(overlaps),
+                None => metric == FAILOVER.name,
+            }
+    }
+
+    /// Records the cause `code`: that no client could reach `server` at the time `at`. `consequence`
+    /// is empty or a sentence.
+    pub fn cut_off(&mut self, server: HostId, at: SimTime, code: &'static str, consequence: &str) {
+        let is_active =
+            |fault: &&Occurrence| fault.from <= at && fault.until.is_none_or(|until| at < until);
+        let mut active = Vec::from_iter(self.faults().filter(is_active));
+        let first = active.iter().copied().rfind(|fault| fault.cut_off.contains(&server));
+        // The fault that cut the server off may have ended. Another one is certain only if alone.
+        active.retain(|fault| fault.acts_on_network());
+        let fault = first.or(active.first().copied().filter(|_| active.len() == 1));
+        let change = match fault {
+            Some(fault) => format!("Because of {}", self.describe_fault(fault)),
+            None => format!("At {at}"),
+        };
+        let summary =
+            format!("{change}, clients cannot reach {}. {consequence}", self.name(server));
+        self.stopped(server, CauseKind::Event, code, summary.trim_end().into()).fault =
+            fault.map(|fault| fault.label.clone());
+    }
+
+    /// Returns a noun phrase for a fault occurrence with its label, description and times.
+    pub fn describe_fault(&self, fault: &Occurrence) -> String {
+        let what = &self.view.plan.faults[fault.fault.index()].what.description;
+        let time = match fault.until {
+            Some(until) => format!("from {} to {}", clock(fault.from), clock(until)),
+            None => format!("at {}", clock(fault.from)),
+        };
+        format!("the fault `{}` {time} ({what})", fault.label)
+    }
+
+    /// Returns the latest fault occurrence that restored `host` from an image, and thereby undid
+    /// what the host wrote to its disks at some time from `since` to `until`.
+    pub fn restore_that_undid(
+        &self,
+        host: HostId,
+        (since, until): (SimTime, SimTime),
+    ) -> Option<&'a Occurrence> {
+        self.faults().rfind(|it| {
+            let image = self.view.plan.faults[it.fault.index()].what.image_at;
+            image.is_some_and(|image| image <= until)
+                && since <= it.from
+                && it.hosts.contains(&host)
+        })
+    }
+
+    /// Puts `question` to the histories until one finds a cause. Returns the first cause found,
+    /// so that the caller can add its own context to the summary, or `None` if there is none.
+    pub fn ask(&mut self, question: &dyn Any) -> Option<&mut Cause> {
+        let known = self.findings.causes.len();
+        self.depth += 1;
+        if self.depth <= DEPTH_MAX {
+            super::causes::answer(question, self);
+        }
+        for history in self.view.histories {
+            if self.depth <= DEPTH_MAX && self.findings.causes.len() == known {
+                history.answer(question, self);
+            }
+        }
+        self.depth -= 1;
+        self.findings.causes.get_mut(known)
+    }
+
+    /// Puts `question` to every history, even after one has found a cause.
+    pub fn ask_all(&mut self, question: &dyn Any) {
+        super::causes::answer(question, self);
+        for history in self.view.histories {
+            history.answer(question, self);
+        }
+    }
+
+    /// Records a hop that works. `code` becomes [`Hop::code`], and `description` is a sentence with
+    /// a subject and no final period.
+    pub fn passed(&mut self, host: HostId, code: &'static str, description: String) {
+        let hop = Hop { code, host: self.name(host).into(), description };
+        if !self.findings.ruled_out.contains(&hop) {
+            self.findings.ruled_out.push(hop);
+        }
+    }
+
+    /// Records that the path stops at `host`. The hops recorded since the previous cause become the
+    /// path of this one. Call this once for each independent cause.
+    pub fn stopped(
+        &mut self,
+        host: HostId,
+        kind: CauseKind,
+        code: &'static str,
+        summary: String,
+    ) -> &mut Cause {
+        let (host, path) = (self.name(host).into(), std::mem::take(&mut self.findings.ruled_out));
+        self.findings.causes.push(Cause { path, ..Cause::new(code, kind, host, summary) });
+        self.findings.causes.last_mut().expect("a cause was just added")
+    }
+
+    /// Records that the worst value of a failed metric concerns `host`, so that `why` lists the events
+    /// of that host. By default, it lists those of the hosts at which the path stopped.
+    pub fn concerns(&mut self, host: HostId) {
+        self.findings.subjects.push(self.name(host).into());
+    }
+
+    /// Returns the name of `host`.
+    pub fn name(&self, host: HostId) -> &'a str {
+        self.view.plan.name_of(host)
+    }
+
+    /// Returns the path of a host's key, such as `host.spoke.wins.pull_interval` for the key
+    /// `wins.pull_interval`.
+    pub fn key_of(&self, host: HostId, key: &str) -> String {
+        format!("host.{}.{key}", winstorm_language::document::quoted_key(self.name(host)))
+    }
+
+    /// Ends the inquiry and returns what it found.
+    pub fn finish(self) -> Findings {
+        self.findings
+    }
+}
+
+/// The question why the metric with this name is outside its limit.
+pub struct FailedMetric(pub String);
+
+/// The question why the invariant with this name was violated.
+pub struct FailedInvariant(pub &'static str);
+
+/// The question why the event with this ID has just been logged on one of these hosts, although it
+/// must not be.
+pub struct UnexpectedEvent(pub u32, pub Vec<HostId>);
+
+/// The question why a host is not running or has no usable address. There is no cause if it runs
+/// and has one.
+pub struct HostUnavailable(pub HostId);
+
+/// The question why a built-in service was not running on a host at some time in a period. There is
+/// no cause unless a fault crashed the service.
+pub struct CrashedService {
+    /// The host of the service.
+    pub host: HostId,
+    /// The Windows name of the service, as `service_crash` accepts it.
+    pub service: String,
+    /// The start and the end of the period.
+    pub period: (SimTime, SimTime),
+}
+
+impl CrashedService {
+    /// Creates the question about `service` on `host` in `period`.
+    pub fn new(host: HostId, service: &str, period: (SimTime, SimTime)) -> CrashedService {
+        CrashedService { host, service: service.into(), period }
+    }
+}
+
+/// The question why a host that obtains its address from a server has not obtained one.
+pub struct MissingAddress(pub HostId);
+
+/// The question why no host holds a name, or why its holder does not register it.
+pub struct MissingName(pub NetbiosName);
+
+/// The question why the lease of `host` lacks an option, or has an unsuitable value for it. The
+/// answer blames the server's setting.
+pub struct LeaseOption {
+    /// The host that holds the lease.
+    pub host: HostId,
+    /// The option's code.
+    pub option: u8,
+    /// Values that might be right, in scenario syntax, from which candidate fixes are made.
+    pub wanted: Vec<String>,
+}
+
+/// The question why packets from a host, or the replies to them, did not arrive. There is no cause
+/// if the network and the receiving host were working.
+pub struct Unreachable {
+    /// The sender.
+    pub from: HostId,
+    /// The destination address.
+    pub to: Ipv4Addr,
+    /// The destination port.
+    pub port: Port,
+    /// The start of the period in question, which ends at [`Unreachable::until`].
+    pub since: SimTime,
+    /// The end of the period in question, at most [`Inquiry::at`].
+    pub until: SimTime,
+}

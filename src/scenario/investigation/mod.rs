@@ -1,0 +1,6 @@
+//! The questions and answers with which protocols explain a failure.
+
+pub(crate) mod causes;
+pub(crate) mod inquiry;
+pub(crate) mod origins;
+pub(crate) mod suspect;

@@ -1,0 +1,487 @@
+//! Suppresses cascading errors, so that each root cause is reported once.
+//!
+//! A name whose definition has an error stays defined, but nothing can be checked against it.
+//! Errors in items that refer to it, or that depend on it ([`Basis`]), are therefore dropped until
+//! the root cause is fixed. An undefined name is always an error, and is reported once with all its
+//! locations.
+
+use crate::lower::{ReadFile, default_label, default_step_label, lower};
+use crate::metrics::values::slug;
+use crate::plan::scenario_plan::Plan;
+use crate::plugin::list::Plugins;
+use crate::plugin::setup::{EntityKind, Setup};
+use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+use winstorm_language::check::meant_key;
+use winstorm_language::diagnose::{Basis, Diagnostic, Diagnostics, nearest};
+use winstorm_language::document::{Entry, Item, Span, Table, Toml};
+use winstorm_language::expand::matches;
+use winstorm_language::grammar::{Kind, Spec, Vocabulary};
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
+use winstorm_language::vary::{Axis, axes};
+
+/// The top-level keys of the core language that define entities.
+const ENTITY_TABLES: [(&str, EntityKind); 8] = [
+    (ScenarioKeys::SUBNET, EntityKind::Subnet),
+    (ScenarioKeys::ROUTER, EntityKind::Router),
+    (ScenarioKeys::LINK, EntityKind::Link),
+    (ScenarioKeys::HOST, EntityKind::Host),
+    (ScenarioKeys::WORKLOAD, EntityKind::Workload),
+    (ScenarioKeys::FAULT, EntityKind::Action),
+    (ScenarioKeys::STEP, EntityKind::Action),
+    (ScenarioKeys::EXPECT, EntityKind::Expectation),
+];
+
+/// Something that a scenario defines, such as a subnet, a host or a fault.
+struct Entity<'a> {
+    kind: EntityKind,
+    /// The index of the enclosing entity, if any.
+    parent: Option<usize>,
+    /// The names by which other parts of the file can refer to the entity.
+    names: Vec<String>,
+    /// The strings in the entity's own table, excluding nested tables. Any of them may refer to
+    /// another entity.
+    references: Vec<&'a str>,
+    /// Whether the entity has an error, or depends on one that does.
+    broken: bool,
+    /// Whether the entity depends on one that has an error.
+    has_broken_dependency: bool,
+}
+
+/// The position of a key in the scenario document: the index of a table, and the index of the key
+/// within that table.
+///
+/// A key index of `None` refers to the table as a whole.
+type TableSlot = (usize, Option<usize>);
+
+/// A key or value in the scenario document, together with the entity and table that contain it.
+struct Token<'a> {
+    span: Span,
+    entity: Option<usize>,
+    text: Option<&'a str>,
+    slot: TableSlot,
+    /// If the token is a key whose value is a table, the index of that table.
+    below: Option<usize>,
+}
+
+struct OutlineTable<'a> {
+    /// The strings in the table itself, excluding nested tables.
+    strings: Vec<&'a str>,
+    /// The position of the table within its enclosing table, if it has one.
+    parent: Option<TableSlot>,
+}
+
+/// The structure of a document: its entities, and which entity each key and value belongs to.
+#[derive(Default)]
+struct Outline<'a> {
+    setups: Vec<&'static dyn Setup>,
+    entities: Vec<Entity<'a>>,
+    tokens: Vec<Token<'a>>,
+    tables: Vec<OutlineTable<'a>>,
+    /// The keys that have an error.
+    faulty: SortedSet<TableSlot>,
+    /// The scenario keys whose value is a table that defines further named entities, such as the
+    /// key for a host's services.
+    with_parts: Vec<&'static str>,
+    /// The scenario keys whose value is a table keyed by the names of other entities. For example,
+    /// a host's adapters are keyed by subnet name.
+    with_references: Vec<&'static str>,
+}
+
+/// Converts a parsed scenario document to a plan, adding any errors to `out`. Errors that merely
+/// follow from another error are omitted.
+///
+/// The plan is complete only if no error was added.
+pub(crate) fn plan_of(
+    plugins: &Plugins,
+    root: &Table,
+    opening_comment: Vec<String>,
+    out: &mut Diagnostics,
+    read_file: &ReadFile<'_>,
+) -> Plan {
+    let structural = out.len();
+    let mut plan = lower(plugins, root, opening_comment, out, read_file);
+    plan.vary = axes(plugins.vocabulary(), root, out).iter().map(Axis::plan).collect();
+    drop_cascading_errors(plugins, root, structural, out);
+    plan
+}
+
+/// Removes from `out` the errors that merely follow from other errors.
+///
+/// `structural` is the number of errors at the start of `out` that were found by validating the
+/// document's structure. These errors are always kept.
+fn drop_cascading_errors(
+    plugins: &Plugins,
+    root: &Table,
+    structural: usize,
+    out: &mut Diagnostics,
+) {
+    if out.len() < 2 || out.len() == structural {
+        return;
+    }
+    let mut outline = Outline::read(plugins, root);
+    // Undefined names, each with the locations where it is used.
+    let mut undefined: SortedMap<&str, Vec<Span>> = SortedMap::new();
+    let mut malformed_values = SortedSet::new();
+    let mut visited = 0;
+    out.retain(|diagnostic| {
+        visited += 1;
+        let is_structural = visited <= structural;
+        if diagnostic.basis == Basis::Value {
+            malformed_values.insert(diagnostic.span);
+        } else if malformed_values.contains(&diagnostic.span) {
+            return is_structural;
+        }
+        let Some(token) = outline.token_at(diagnostic.span) else { return true };
+        let mut keep = is_structural || !outline.is_cascading(diagnostic, token);
+        let Token { text, slot, entity, .. } = outline.tokens[token];
+        let is_unknown_name = diagnostic.basis == Basis::Name;
+        if let Some(name) = text.filter(|_| keep && !is_structural && is_unknown_name) {
+            let spans = undefined.entry(name).or_default();
+            spans.push(diagnostic.span);
+            keep = spans.len() == 1;
+        }
+        for enclosing in Vec::from_iter(outline.self_and_ancestors(entity)) {
+            outline.mark_broken(enclosing);
+        }
+        outline.faulty.extend((is_structural || is_unknown_name).then_some(slot));
+        keep
+    });
+    undefined.values().for_each(|spans| out.repeat(spans));
+}
+
+impl<'a> Outline<'a> {
+    fn read(plugins: &Plugins, root: &'a Table) -> Outline<'a> {
+        let vocabulary = plugins.vocabulary();
+        let mut outline = Outline { setups: plugins.setups().collect(), ..Outline::default() };
+        for key in ScenarioKeys::SPEC.all_keys(vocabulary) {
+            if let Kind::Named(_, Kind::Table(spec)) = key.kind {
+                outline.collect_named_keys(vocabulary, spec);
+            }
+        }
+        for entry in &root.entries {
+            // The entries under a misspelled `host` key are still treated as hosts.
+            let key = ScenarioKeys::SPEC.find(vocabulary, &entry.key).map(|key| key.name);
+            let key = key.or_else(|| meant_key(vocabulary, &entry.key, ScenarioKeys::SPEC));
+            let core = ENTITY_TABLES.iter().find(|(name, _)| Some(*name) == key).map(|it| it.1);
+            let kind = core.or_else(|| plugins.setups().find_map(|it| it.entity_kind_of(key?)));
+            let from = outline.entities.len();
+            match (&entry.node.value, kind) {
+                (Toml::Table(named), Some(kind)) => {
+                    for entry in &named.entries {
+                        outline.add_named_entity(kind, entry, None, None);
+                    }
+                }
+                (Toml::List(items), Some(kind)) => {
+                    for node in items {
+                        let names = node.table().map(|table| labels(vocabulary, &entry.key, table));
+                        let entity =
+                            outline.add_entity(kind, names.unwrap_or_default(), node, None);
+                        let slot = outline.add_wrapper_table(None);
+                        outline.walk(node, Some(entity), slot);
+                    }
+                }
+                _ => {
+                    let (span, slot) = (entry.key_span, outline.add_wrapper_table(None));
+                    outline.tokens.push(Token {
+                        span,
+                        entity: None,
+                        text: None,
+                        slot,
+                        below: None,
+                    });
+                    outline.walk(&entry.node, None, slot);
+                }
+            }
+            if key != Some(&*entry.key) {
+                (from..outline.entities.len())
+                    .for_each(|entity| outline.mark_dependent_broken(entity));
+            }
+        }
+        sort_by_key(&mut outline.tokens, |token| (token.span.source, token.span.start));
+        outline
+    }
+
+    /// Finds the scenario keys in `spec` whose value is a table indexed by name.
+    ///
+    /// A key is added to `with_parts` if each name introduces a nested table, and to
+    /// `with_references` otherwise.
+    fn collect_named_keys(&mut self, vocabulary: &Vocabulary, spec: &Spec) {
+        for key in spec.all_keys(vocabulary) {
+            match key.kind {
+                Kind::Named(_, Kind::Table(part)) => {
+                    self.with_parts.push(key.name);
+                    self.collect_named_keys(vocabulary, part);
+                }
+                Kind::Named(..) | Kind::Either([Kind::Named(..), ..]) => {
+                    self.with_references.push(key.name)
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Adds a named entity and everything nested in it.
+    fn add_named_entity(
+        &mut self,
+        kind: EntityKind,
+        entry: &'a Entry,
+        parent: Option<usize>,
+        slot: Option<TableSlot>,
+    ) {
+        let mut names = vec![entry.key.clone()];
+        let others =
+            [HostKeys::COMPUTER, "name", HostKeys::ADDRESS].map(|key| entry.node.keys().text(key));
+        names.extend(others.into_iter().flatten().map(str::to_string));
+        let entity = self.add_entity(kind, names, &entry.node, parent);
+        let slot = self.add_wrapper_table(slot);
+        // Missing keys are reported at the table's name.
+        let table = entry.node.table().map(|_| (self.tables.len(), None));
+        let (span, entity, text) = (entry.key_span, Some(entity), Some(&*entry.key));
+        self.tokens.push(Token { span, entity, text, slot: table.unwrap_or(slot), below: None });
+        self.walk(&entry.node, entity, slot);
+    }
+
+    /// Wraps one entity in a synthetic table of its own, and returns the entity's position in that
+    /// table.
+    ///
+    /// An error can suppress other errors in the same table. The wrapper keeps an error in one
+    /// entity from suppressing errors in its siblings.
+    fn add_wrapper_table(&mut self, parent: Option<TableSlot>) -> TableSlot {
+        self.tables.push(OutlineTable { strings: Vec::new(), parent });
+        (self.tables.len() - 1, Some(0))
+    }
+
+    fn add_entity(
+        &mut self,
+        kind: EntityKind,
+        names: Vec<String>,
+        node: &'a Item,
+        parent: Option<usize>,
+    ) -> usize {
+        let mut references = Vec::new();
+        for entry in &node.keys().entries {
+            references.extend(entry.node.items().iter().filter_map(Item::text));
+            if let Some(inner) = entry.node.table()
+                && self.with_references.contains(&&*entry.key)
+            {
+                references.extend(inner.entries.iter().map(|entry| &*entry.key));
+            }
+        }
+        let (broken, has_broken_dependency) = (false, false);
+        self.entities.push(Entity {
+            kind,
+            parent,
+            names,
+            references,
+            broken,
+            has_broken_dependency,
+        });
+        self.entities.len() - 1
+    }
+
+    fn walk(&mut self, node: &'a Item, entity: Option<usize>, slot: TableSlot) {
+        self.tokens.push(Token { span: node.span, entity, text: node.text(), slot, below: None });
+        match &node.value {
+            Toml::Text(text) => self.tables[slot.0].strings.push(text),
+            Toml::List(items) => items.iter().for_each(|node| self.walk(node, entity, slot)),
+            Toml::Table(inner) => {
+                let table = self.tables.len();
+                self.tables.push(OutlineTable { strings: Vec::new(), parent: Some(slot) });
+                for (key, entry) in inner.entries.iter().enumerate() {
+                    let slot = (table, Some(key));
+                    let has_parts = entity.is_some_and(|entity| self.has_parts(entity, &entry.key));
+                    let parts = entry.node.table().filter(|_| has_parts);
+                    let below = entry.node.table().filter(|_| parts.is_none());
+                    let (text, below) = (Some(&*entry.key), below.map(|_| self.tables.len()));
+                    self.tokens.push(Token { span: entry.key_span, entity, text, slot, below });
+                    let Some(parts) = parts else {
+                        self.walk(&entry.node, entity, slot);
+                        continue;
+                    };
+                    for entry in &parts.entries {
+                        self.add_named_entity(EntityKind::Part, entry, entity, Some(slot));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns `true` if the value of `key` in the entity at index `entity` is a table that defines
+    /// further named entities. A slightly misspelled `key` is recognised too.
+    fn has_parts(&self, entity: usize, key: &str) -> bool {
+        use EntityKind::{Host, HostComposite, Part};
+        matches!(self.entities[entity].kind, Host | HostComposite | Part)
+            && nearest(key, self.with_parts.iter().copied()).is_some()
+    }
+
+    /// Returns the index of the key or value that `span` points at or into.
+    fn token_at(&self, span: Span) -> Option<usize> {
+        let start = (span.source, span.start);
+        let after =
+            self.tokens.partition_point(|token| (token.span.source, token.span.start) <= start);
+        after.checked_sub(1).filter(|&at| self.tokens[at].span.source == span.source)
+    }
+
+    fn is_cascading(&self, diagnostic: &Diagnostic, token: usize) -> bool {
+        let Token { entity, text, slot: (table, _), below, .. } = &self.tokens[token];
+        let broken = |kinds: std::ops::RangeInclusive<EntityKind>| {
+            self.entities.iter().any(|other| other.broken && kinds.contains(&other.kind))
+        };
+        let names_broken = |text: &&str| self.refers_to_broken(text, *entity);
+        match diagnostic.basis {
+            // An undefined name is a root error, unless it may refer to a broken entity.
+            Basis::Name => {
+                return text
+                    .is_some_and(|text| names_in(&self.setups, text).iter().any(names_broken));
+            }
+            Basis::Literal => return false,
+            Basis::Scenario if broken(EntityKind::Host..=EntityKind::Workload) => return true,
+            Basis::Faults if broken(EntityKind::Action..=EntityKind::Action) => return true,
+            Basis::Network if broken(EntityKind::Subnet..=EntityKind::Link) => return true,
+            _ => {}
+        }
+        let around = || {
+            self.self_and_ancestors(*entity)
+                .any(|entity| self.entities[entity].has_broken_dependency)
+                || self.has_sibling_error(self.tokens[token].slot)
+        };
+        let texts = |table: usize| self.tables[table].strings.iter();
+        diagnostic.basis == Basis::Around && around()
+            || texts(*table).any(names_broken)
+            || below.is_some_and(|table| texts(table).any(names_broken))
+    }
+
+    /// Returns `true` if any table that encloses `slot` has an error that is unrelated to `slot`.
+    /// Such an error is either in another key or is a missing required key.
+    fn has_sibling_error(&self, slot: TableSlot) -> bool {
+        let mut slots = std::iter::successors(Some(slot), |(table, _)| self.tables[*table].parent);
+        slots.any(|(table, key)| {
+            self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
+        })
+    }
+
+    /// Returns an entity and its ancestors, innermost first.
+    fn self_and_ancestors(&self, entity: Option<usize>) -> impl Iterator<Item = usize> {
+        std::iter::successors(entity, |&entity| self.entities[entity].parent)
+    }
+
+    /// Returns `true` if `text` may refer to an entity that has an error or depends on an entity
+    /// with an error.
+    ///
+    /// `own` is the entity in which `text` appears. That entity and the entities that enclose it
+    /// are not considered.
+    fn refers_to_broken(&self, text: &str, own: Option<usize>) -> bool {
+        let is_around = |entity: usize| self.self_and_ancestors(own).any(|outer| outer == entity);
+        let is_broken = |entity: &Entity<'_>| {
+            let outer = entity.parent.filter(|&outer| !is_around(outer));
+            entity.broken || outer.is_some_and(|outer| self.entities[outer].broken)
+        };
+        let mut all = self.entities.iter().enumerate();
+        all.any(|(i, entity)| {
+            is_broken(entity) && !is_around(i) && entity.may_be_named_by(&self.setups, text)
+        })
+    }
+
+    /// Marks `entity` as having an error, and with it every entity that depends on `entity`.
+    fn mark_broken(&mut self, entity: usize) {
+        if std::mem::replace(&mut self.entities[entity].broken, true) {
+            return;
+        }
+        let root = &self.entities[entity];
+        let depends_on_root = |other: &Entity<'_>| {
+            !other.has_broken_dependency
+                && (other.kind > root.kind
+                    || other.kind == EntityKind::Part && root.kind == EntityKind::Part)
+                && other.references.iter().any(|text| root.may_be_named_by(&self.setups, text))
+        };
+        let all = self.entities.iter().enumerate();
+        let found = all.filter(|(i, other)| *i != entity && depends_on_root(other)).map(|(i, _)| i);
+        found.collect::<Vec<_>>().into_iter().for_each(|other| self.mark_dependent_broken(other));
+    }
+
+    fn mark_dependent_broken(&mut self, entity: usize) {
+        self.entities[entity].has_broken_dependency = true;
+        self.mark_broken(entity);
+    }
+}
+
+impl Entity<'_> {
+    /// Returns `true` if `text` may refer to this entity, either directly or as one of a set of
+    /// entities, such as `hosts` or `wins-*`.
+    fn may_be_named_by(&self, setups: &[&dyn Setup], text: &str) -> bool {
+        let text = text.trim();
+        match text {
+            "hosts" | "clients" => {
+                return matches!(self.kind, EntityKind::Host | EntityKind::HostComposite);
+            }
+            "heal" => return self.kind == EntityKind::Action,
+            _ => {}
+        }
+        if setups.iter().any(|setup| setup.may_refer_to(text, self.kind)) {
+            return true;
+        }
+        let called = |word: &str| self.names.iter().any(|name| may_mean(word, name));
+        // Handle forms such as `one of wins-*`, `owner-of files`, `heal of the cut` and
+        // `mars/files/disk`.
+        let rest = text.rsplit_once(" of ").or(text.split_once(' ')).map(|(_, rest)| rest);
+        let dotted = || self.names.iter().any(|name| has_part(text, &slug(name)));
+        called(text)
+            || rest.is_some_and(called)
+            || rest.unwrap_or(text).split('/').any(called)
+            || text.contains('.') && dotted()
+    }
+}
+
+/// Returns the parts of `text` that must be the names of entities.
+///
+/// For text of the form `ROLE of A` or `ROLE of A on B`, where `ROLE` is a role that a protocol
+/// defines, the parts are `A` and `B`. Any other text is a single name.
+fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
+    let is_role = |word| setups.iter().any(|setup| setup.may_refer_to(word, EntityKind::Host));
+    match text.split_once(" of ") {
+        Some((role, names)) if is_role(role) => names.split(" on ").collect(),
+        _ => vec![text],
+    }
+}
+
+/// Returns the labels by which other parts of the scenario may refer to the fault or step in
+/// `table`.
+///
+/// The result includes any explicit label, even under a misspelled key, and the default label that
+/// is derived from the table's contents.
+fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
+    let made = if kind == ScenarioKeys::STEP {
+        default_step_label(table)
+    } else {
+        default_label(vocabulary, table)
+    };
+    let is_label = |key: &str| nearest(key, ["label", "name", "title"].into_iter()).is_some();
+    let text = table.entries.iter().filter(|entry| is_label(&entry.key));
+    text.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()
+}
+
+/// Returns `true` if the reference `word` could refer to an entity called `name`.
+///
+/// `word` may contain a `*` wildcard, and either argument may contain a placeholder in braces.
+/// Where an exact match cannot be determined, only the text before the first wildcard or
+/// placeholder is compared.
+fn may_mean(word: &str, name: &str) -> bool {
+    let fixed = |text: &str| text.find(['*', '{']).map(|at| text[..at].to_lowercase());
+    let plain = word.split_once('#').map_or(word, |(base, _)| base).to_lowercase();
+    match (fixed(word), fixed(name)) {
+        (None, None) => plain == name.to_lowercase(),
+        (Some(_), None) if !word.contains('{') => matches(word, name),
+        (Some(word), None) => name.to_lowercase().starts_with(&word),
+        (None, Some(name)) => plain.starts_with(&name),
+        (Some(word), Some(name)) => word.starts_with(&name) || name.starts_with(&word),
+    }
+}
+
+/// Returns `true` if a dotted name, such as a metric's, has the component `part`.
+fn has_part(text: &str, part: &str) -> bool {
+    let mut at = text.match_indices(part);
+    let ends = |i: usize| i == text.len() || text[i..].starts_with('.');
+    !part.is_empty()
+        && at.any(|(i, _)| (i == 0 || text[..i].ends_with('.')) && ends(i + part.len()))
+}

@@ -1,0 +1,317 @@
+//! The top-level key `include`, which builds a scenario on other files.
+//!
+//! The files are merged into one document whose spans still point into the original files. Tables
+//! merge key by key, the arrays in [`APPENDED`] are concatenated, and any other value of the
+//! including file replaces the included one. A host template that contains a template of an earlier
+//! file takes its place and inherits its keys.
+
+use super::expansion_limits::check_expansion;
+use super::normalize::Normalizer;
+use crate::plugin::list::Plugins;
+use std::path::PathBuf;
+use winstorm_language::diagnose::{Diagnostic, Diagnostics};
+use winstorm_language::document::{self, Entry, Item, Span, Table, Toml};
+use winstorm_language::expand::{PrefixIndex, covers, expand, may_overlap, size};
+use winstorm_language::host_templates::enclosing_template;
+use winstorm_language::paths::split_path;
+use winstorm_language::sources::Sources;
+use winstorm_language::tables::{HostKeys, ScenarioKeys, SubnetKeys};
+use winstorm_language::vary::{REMOVE, pin};
+
+/// The top-level arrays to which an including file adds entries.
+const APPENDED: [&str; 5] = [
+    ScenarioKeys::FAULT,
+    ScenarioKeys::STEP,
+    ScenarioKeys::EXPECT,
+    ScenarioKeys::PROBE,
+    ScenarioKeys::PLUGINS,
+];
+/// The tables whose entries may be a plain string, each with the key that the string stands for.
+const SHORTHANDS: [(&str, &str); 2] =
+    [(ScenarioKeys::SUBNET, SubnetKeys::NETWORK), ("domain", "name")];
+/// The maximum number of files that one scenario may include, directly or indirectly.
+const FILES_MAX: usize = 64;
+
+/// The reason given for a path that leads out of the scenario's folder.
+pub(crate) const OUTSIDE: &str = "the file must be in the scenario's folder or below it";
+
+/// Reads an included file, given its path relative to the scenario's folder. Returns a path that is
+/// the same for all names of the file, and the file's text.
+pub(crate) type ReadIncluded<'a> = dyn Fn(&str) -> Result<(PathBuf, String), String> + 'a;
+
+/// Reads a scenario and the files that it includes.
+pub(crate) struct Includer<'a> {
+    plugins: &'a Plugins,
+    read: &'a ReadIncluded<'a>,
+    out: &'a mut Diagnostics,
+    /// The files that are being read, outermost first.
+    open: Vec<String>,
+    /// The canonical paths of the files that have been included.
+    seen: Vec<PathBuf>,
+    /// Whether a syntax error or an unreadable file has left a gap in the document.
+    pub has_gaps: bool,
+    /// The first syntax error of each file that has one.
+    pub syntax_errors: Vec<Span>,
+}
+
+impl<'a> Includer<'a> {
+    /// Creates an includer for the scenario file called `name`.
+    pub(crate) fn new(
+        plugins: &'a Plugins,
+        name: String,
+        read: &'a ReadIncluded<'a>,
+        out: &'a mut Diagnostics,
+    ) -> Includer<'a> {
+        let (seen, has_gaps, syntax_errors) = Default::default();
+        Includer { plugins, read, out, open: vec![name], seen, has_gaps, syntax_errors }
+    }
+
+    /// Parses the text of source number `source`, and merges it onto the files that it includes.
+    pub(crate) fn document(&mut self, source: u32, text: &str) -> Table {
+        let mut found = Diagnostics::default();
+        let mut own = document::parse_source(source, text, &mut found);
+        let mut errors = found.sorted().into_iter().cloned();
+        if let Some(first) = errors.next() {
+            self.has_gaps = true;
+            self.syntax_errors.push(first.span);
+            self.out
+                .add(first.note("the keys and values in the rest of the file were not checked"));
+        }
+        errors.for_each(|error| self.out.add(error));
+        Normalizer { plugins: self.plugins, out: self.out }.document(&mut own);
+        let Some(include) = own.remove(ScenarioKeys::INCLUDE) else { return own };
+        if !self.is_within_limits(&own) {
+            return Table::default();
+        }
+        let mut merged = Table::default();
+        for item in include.node.items() {
+            match self.included(item) {
+                Ok(table) if self.is_within_limits(&table) => {
+                    merge_files(&mut merged, table, self.out);
+                    if !self.is_within_limits(&merged) {
+                        return Table::default();
+                    }
+                }
+                Ok(_) => return Table::default(),
+                Err(error) => {
+                    self.has_gaps = true;
+                    self.out.add(error);
+                }
+            }
+        }
+        // `kb` describes what one particular file demonstrates.
+        merged.remove(ScenarioKeys::KB);
+        merge_files(&mut merged, own, self.out);
+        merged
+    }
+
+    /// Checks the limits on expansion, because merging files expands their host templates.
+    fn is_within_limits(&mut self, table: &Table) -> bool {
+        let Err(error) = check_expansion(self.plugins, table) else { return true };
+        self.has_gaps = true;
+        self.out.add(error);
+        false
+    }
+
+    fn included(&mut self, item: &Item) -> Result<Table, Diagnostic> {
+        let Some(name) = item.text() else {
+            let message = format!("expected a file name for `include`, found {}", item.type_name());
+            return Err(Diagnostic::new(item.span, message));
+        };
+        let error =
+            |why: &str| Diagnostic::new(item.span, format!("cannot include `{name}`")).hint(why);
+        let path =
+            confined(self.out.sources.folder_of(item.span), name).ok_or_else(|| error(OUTSIDE))?;
+        if let Some(first) = self.open.iter().position(|open| *open == path) {
+            let cycle = format!("the cycle is {} -> {path}", self.open[first..].join(" -> "));
+            return Err(error("the file includes itself").note(cycle));
+        }
+        let (canonical, text) = (self.read)(&path).map_err(|why| error(&why))?;
+        if self.seen.contains(&canonical) {
+            return Ok(Table::default());
+        }
+        if self.seen.len() == FILES_MAX {
+            return Err(error(&format!("a scenario can include at most {FILES_MAX} files")));
+        }
+        self.seen.push(canonical);
+        let text = document::with_unix_lines(&text);
+        let source = self.out.sources.include(&path, &text);
+        self.open.push(path);
+        let table = self.document(source, &text);
+        self.open.pop();
+        Ok(table)
+    }
+}
+
+/// Resolves `name` against `folder`, and returns the path relative to the scenario's folder.
+/// Returns `None` if `name` is absolute or leaves the scenario's folder.
+pub(crate) fn confined(folder: &str, name: &str) -> Option<String> {
+    if name.starts_with(['/', '\\']) || name.contains(':') {
+        return None;
+    }
+    let mut parts = Vec::new();
+    for part in folder.split('/').chain(name.split(['/', '\\'])) {
+        match part {
+            "" | "." => {}
+            ".." => drop(parts.pop()?),
+            part => parts.push(part),
+        }
+    }
+    Some(parts.join("/"))
+}
+
+/// Merges the top-level table of a later file into `base`.
+fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
+    let old = base.inner(ScenarioKeys::HOST).entries.iter().map(|it| it.key.as_str());
+    let old = PrefixIndex::new(&mut old.enumerate());
+    let new = later.inner(ScenarioKeys::HOST).entries.iter().map(|it| &it.key);
+    for key in Vec::from_iter(new.filter(|key| !old.candidates(key).is_empty()).cloned()) {
+        extend_template(base, &mut later, &key).unwrap_or_else(|error| out.add(error));
+    }
+    // Like `--set`, a value in the later file stops its path from varying.
+    let axes = &base.inner(ScenarioKeys::VARY).entries;
+    for path in Vec::from_iter(axes.iter().map(|axis| axis.key.clone())) {
+        let mut keys = split_path(0, &path).into_iter();
+        if keys.try_fold(&later, |table, (key, _)| table.get(&key).map(Item::keys)).is_some() {
+            pin(base, &path);
+        }
+    }
+    for mut entry in later.entries {
+        let key = entry.key.as_str();
+        let old = base.entries.iter_mut().find(|old| old.key == key).map(|old| &mut old.node.value);
+        match (old, &mut entry.node.value) {
+            (Some(Toml::List(old)), Toml::List(new)) if APPENDED.contains(&key) => {
+                old.append(new);
+                continue;
+            }
+            (Some(Toml::Table(old)), Toml::Table(new))
+                if key == ScenarioKeys::VARY || key == ScenarioKeys::SMALL =>
+            {
+                old.entries.retain(|old| new.get(&old.key).is_none());
+            }
+            (Some(Toml::Table(old)), Toml::Table(new)) => {
+                if let Some((_, inner)) = SHORTHANDS.iter().find(|(table, _)| *table == key) {
+                    spell_out(old, new, inner);
+                    spell_out(new, old, inner);
+                }
+            }
+            _ => {}
+        }
+        base.merge(Table { entries: vec![entry] });
+    }
+}
+
+/// Handles the host entry `key` of `later` if it is a template that contains hosts of `base`.
+/// Left alone, their entries would count as overrides of the template, and the earlier file would
+/// win.
+///
+/// # Errors
+///
+/// Fails if the template adds hosts, and `base` has no single template for them to inherit from.
+fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(), Diagnostic> {
+    let (old, new) = (base.inner(ScenarioKeys::HOST), later.inner(ScenarioKeys::HOST));
+    let is_outermost = |hosts, key| enclosing_template(hosts, key).is_none();
+    if !key.contains('{') || old.get(key).is_some() {
+        return Ok(());
+    }
+    let Some(own_size) = size(key).filter(|_| is_outermost(old, key) && is_outermost(new, key))
+    else {
+        return Ok(());
+    };
+    // An entry without `on` defines no hosts, and is meant as an override.
+    let contained = old.entries.iter().filter(|it| {
+        it.node.keys().get(HostKeys::ON).is_some()
+            && size(&it.key) <= Some(own_size)
+            && may_overlap(&it.key, key)
+            && expand(&it.key).is_ok_and(|names| names.iter().all(|it| covers(key, &it.name)))
+            && is_outermost(old, &it.key)
+    });
+    let contained = Vec::from_iter(contained.map(|it| it.key.clone()));
+    let span = new.key_span(key).unwrap_or_default();
+    let (Some(old), Some(new)) =
+        (base.inner_mut(ScenarioKeys::HOST), later.inner_mut(ScenarioKeys::HOST))
+    else {
+        return Ok(());
+    };
+    match &contained[..] {
+        [] => {}
+        [template] if template.contains('{') => {
+            for entry in old.entries.iter_mut().filter(|it| it.key == *template) {
+                (entry.key, entry.key_span) = (key.to_string(), span);
+                if let Toml::Table(keys) = &mut entry.node.value {
+                    // The old count would exclude the added hosts.
+                    keys.remove(HostKeys::COUNT);
+                }
+            }
+            let variants = base.entries.iter_mut().filter(|entry| {
+                entry.key == ScenarioKeys::VARY || entry.key == ScenarioKeys::SMALL
+            });
+            variants.for_each(|it| rename_host(&mut it.node, template, key));
+        }
+        several => {
+            let entry = new.remove(key).expect("`key` is a key of the later file");
+            if several.iter().filter_map(|it| size(it)).sum::<usize>() < own_size {
+                let message = format!("`{key}` contains both new hosts and hosts of another file");
+                let hint = "give the new hosts a table of their own";
+                let note = format!("the other file defines `{}`", several.join("`, `"));
+                return Err(Diagnostic::new(span, message).hint(hint).note(note));
+            }
+            let copies = several.iter().map(|key| Entry { key: key.clone(), ..entry.clone() });
+            old.merge(Table { entries: copies.collect() });
+        }
+    }
+    Ok(())
+}
+
+/// Replaces the host entry `old` by `new` in the paths of a `vary` or `small` table.
+fn rename_host(node: &mut Item, old: &str, new: &str) {
+    let rename = |path: &mut String| {
+        if let [(top, _), (name, _), ..] = &split_path(0, path)[..]
+            && top == ScenarioKeys::HOST
+            && name == old
+        {
+            *path = path.replacen(old, new, 1);
+        }
+    };
+    let Toml::Table(table) = &mut node.value else { return };
+    for entry in &mut table.entries {
+        rename(&mut entry.key);
+        rename_host(&mut entry.node, old, new);
+        for item in entry.node.items_mut().iter_mut().filter(|_| entry.key == REMOVE) {
+            if let Toml::Text(path) = &mut item.value {
+                rename(path);
+            }
+        }
+    }
+}
+
+/// Rewrites each string in `table` as `{ key = string }` if `other` has a table of the same name.
+fn spell_out(table: &mut Table, other: &Table, key: &str) {
+    for entry in &mut table.entries {
+        if entry.node.text().is_some() && other.get(&entry.key).and_then(Item::table).is_some() {
+            let inner = Entry { key: key.to_string(), ..entry.clone() };
+            entry.node.value = Toml::Table(Table { entries: vec![inner] });
+        }
+    }
+}
+
+/// Makes the file names from included files relative to the scenario's folder, so that the document
+/// keeps its meaning when it is written out as one file. `was_read` identifies the file names.
+pub(crate) fn rebase_file_names(
+    node: &mut Item,
+    sources: &Sources,
+    was_read: &dyn Fn(&str) -> bool,
+) {
+    let rebase = |item| rebase_file_names(item, sources, was_read);
+    match &mut node.value {
+        Toml::List(items) => items.iter_mut().for_each(rebase),
+        Toml::Table(table) => table.entries.iter_mut().map(|it| &mut it.node).for_each(rebase),
+        Toml::Text(text) => {
+            let path = sources.resolve(node.span, text);
+            if path != *text && was_read(&path) {
+                *text = path;
+            }
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,595 @@
+//! Loads a scenario file into a plan, or reports all its errors.
+
+use super::cascading_errors::plan_of;
+use super::expansion_limits::check_expansion;
+use super::include::{Includer, OUTSIDE, ReadIncluded, confined, rebase_file_names};
+use super::overrides::apply_options;
+use super::required_plugins::check_required_plugins;
+use super::source::{FileSource, InputFile, ScenarioSource};
+use super::variants::VariantChecker;
+use crate::lower::ReadFile;
+use crate::plan::scenario_plan::Plan;
+use crate::plugin::list::Plugins;
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use winstorm_base::{NAMED_BYTES_MAX, SimDuration, SimTime, SortedMap, file_mode, read_bytes};
+use winstorm_language::check::check_scenario;
+use winstorm_language::diagnose::{Basis, Diagnostic, Diagnostics};
+use winstorm_language::document::{Span, Table, span_of, with_unix_lines};
+use winstorm_language::paths::is_replaced;
+use winstorm_language::vary::{
+    Axis, apply, axes, base, combinations, combined, guess_axes, without_guesses,
+};
+
+/// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
+/// far smaller.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// Loads a scenario from its text.
+///
+/// `path` is the name used in messages, and `overrides` are `path=value` strings. `read_file` reads
+/// the files that the scenario refers to, by paths relative to it.
+///
+/// # Errors
+///
+/// Returns all errors in the file and the overrides. No partial plan is produced.
+pub fn load(
+    plugins: &Plugins,
+    path: &str,
+    text: &str,
+    overrides: &[String],
+    read_file: &dyn Fn(&str) -> Result<String, String>,
+) -> Result<Plan, Diagnostics> {
+    let read_bytes = |file: &str| read_file(file).map(|text| text.into_bytes().into());
+    let read_included = |file: &str| Ok((file.into(), read_file(file)?));
+    let loaded = load_checked(plugins, path, text, overrides, &[], &read_bytes, &read_included);
+    loaded.map(|(plan, ..)| plan)
+}
+
+/// Parses and validates a scenario. Returns the plan, the document it was built from, and an empty
+/// collection of diagnostics that knows the document's sources.
+fn load_checked(
+    plugins: &Plugins,
+    path: &str,
+    text: &str,
+    overrides: &[String],
+    varied: &[String],
+    read_file: &ReadFile<'_>,
+    read_included: &ReadIncluded<'_>,
+) -> Result<(Plan, Table, Diagnostics), Diagnostics> {
+    let files = RefCell::new(SortedMap::new());
+    let read_file = &|file: &str| {
+        read_file(file).inspect(|read| drop(files.borrow_mut().insert(file.into(), read.clone())))
+    };
+    let text = with_unix_lines(text);
+    let mut diagnostics = Diagnostics::new(path, &text, overrides, varied);
+    let name = Path::new(path).file_name().unwrap_or_default().to_string_lossy().into();
+    let mut includer = Includer::new(plugins, name, read_included, &mut diagnostics);
+    let mut root = includer.document(0, &text);
+    let start = span_of(0, 0..text.lines().next().map_or(0, str::len));
+    if includer.has_gaps {
+        let syntax_errors = includer.syntax_errors;
+        check_incomplete(plugins, &root, start, &syntax_errors, &mut diagnostics);
+        return Err(diagnostics);
+    }
+    apply_options(plugins, &mut root, overrides, varied, &mut diagnostics);
+    if let Err(error) = check_expansion(plugins, &root) {
+        diagnostics.add(error);
+        return Err(diagnostics);
+    }
+    check_required_plugins(plugins, &root, &mut diagnostics)?;
+    check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
+    let mut plan = plan_of(plugins, &root, opening_comment(&text), &mut diagnostics, read_file);
+    let included = diagnostics.sources.included.iter();
+    let included = included.map(|(path, file)| format!("\n# Included: {path}\n{}", file.text));
+    (plan.notes, plan.text) = (diagnostics.notes(), text + &String::from_iter(included));
+    let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
+    variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
+    // An alternative may conflict with an override. That is reported when it is simulated.
+    if overrides.is_empty() {
+        variants.check_guesses(&root, &mut diagnostics);
+    }
+    variants.check_small(&root, &mut diagnostics);
+    variants.check_kb(&root, &mut diagnostics);
+    let (texts, files) = (variants.no_errors.clone(), files.take());
+    plan.source =
+        Arc::new(ScenarioSource { root: root.clone(), texts, files, ..Default::default() });
+    if diagnostics.is_empty() { Ok((plan, root, variants.no_errors)) } else { Err(diagnostics) }
+}
+
+impl Plan {
+    /// Returns a loader for other texts in place of this plan's scenario file.
+    pub fn loader(&self) -> Loader {
+        let named = || self.source.texts.sources.scenario.path.clone().into();
+        let path = self.files.first().cloned().unwrap_or_else(named);
+        Loader { plugins: self.plugins.clone(), path, files: self.source.file_source }
+    }
+
+    /// Returns the text of the scenario file, without that of the included files.
+    pub fn own_text(&self) -> &str {
+        &self.source.texts.sources.scenario.text
+    }
+
+    /// Returns the scenario and then every file that it refers to, as they were when the plan was loaded.
+    /// Each comes with its path relative to the scenario's folder, with `/` as the separator.
+    pub fn input_files(&self) -> Vec<(String, Vec<u8>)> {
+        let sources = &self.source.texts.sources;
+        let name = Path::new(&sources.scenario.path).file_name().unwrap_or_default();
+        let mut files = SortedMap::new();
+        for (path, file) in &sources.included {
+            files.insert(path.clone(), file.text.clone().into_bytes());
+        }
+        for (path, InputFile { bytes, .. }) in &self.source.files {
+            // The scenario would not find a copy of a file that it names by an absolute path.
+            files.extend(confined("", path).map(|path| (path, bytes.clone())));
+        }
+        let name = name.to_string_lossy().replace(char::is_control, "_");
+        files.remove(&name);
+        [(name, self.own_text().into())].into_iter().chain(files).collect()
+    }
+
+    /// Loads this plan's scenario again with further `path=value` overrides. No file is read again.
+    /// A new override replaces an earlier one of the same path.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors that the overrides cause.
+    pub fn with_overrides(&self, overrides: &[String]) -> Result<Plan, Diagnostics> {
+        self.reload(|old| !is_replaced(old, overrides), overrides)
+    }
+
+    /// Returns a plan with the same runs, in which each step has the time that it had in one run, so
+    /// that investigators can find the steps that wait for an event. `times` is that run's
+    /// [`step_times`](crate::metrics::RunResult::step_times).
+    pub fn with_step_times(self: &Arc<Plan>, times: &[Option<SimTime>]) -> Arc<Plan> {
+        let waits = self.steps.iter().any(|step| step.trigger.is_some());
+        // A plan without a source cannot be loaded again, and is investigated as it is.
+        let Some(mut plan) = waits.then(|| self.with_overrides(&[]).ok()).flatten() else {
+            return self.clone();
+        };
+        for (step, time) in plan.steps.iter_mut().zip(times).filter(|it| it.0.trigger.is_some()) {
+            step.at = time.unwrap_or(SimTime::ZERO + self.duration + SimDuration(1));
+        }
+        Arc::new(plan)
+    }
+
+    /// Builds the plan in which some guesses are replaced by alternatives. Each item of `chosen`
+    /// holds an index into [`Plan::impact_guesses`] and the index of one of that guess's
+    /// alternatives. The new plan has no guesses and no source.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors that the alternatives cause together with this plan's overrides.
+    ///
+    /// # Panics
+    ///
+    /// Panics if an index is out of range.
+    pub fn with_alternatives(&self, chosen: &[(usize, usize)]) -> Result<Plan, Diagnostics> {
+        let ScenarioSource { root, texts, files, .. } = &*self.source;
+        let (plugins, mut errors) = (&self.plugins, texts.clone());
+        let axes = guess_axes(plugins.vocabulary(), root, &mut errors);
+        let changed = chosen.iter().try_fold(without_guesses(root), |root, &(guess, index)| {
+            apply(plugins.vocabulary(), &root, &axes[guess].variants[index])
+        });
+        let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
+        let plan = changed
+            .and_then(|root| check_expansion(plugins, &root).map(|()| root))
+            .map_err(|error| errors.add(error))
+            .map(|root| {
+                check_scenario(plugins.vocabulary(), &root, Span::default(), &mut errors);
+                plan_of(plugins, &root, Vec::new(), &mut errors, &read_file)
+            });
+        plan.ok().filter(|_| errors.is_empty()).ok_or(errors)
+    }
+
+    /// Returns the override that undoes `old`, one of the overrides of this plan, by restoring the
+    /// previous value. Returns `None` if the scenario is invalid without `old`.
+    pub fn inverse_of(&self, old: &str) -> Option<String> {
+        let (path, before) = (old.split_once('=')?.0, self.reload(|it| it != old, &[]).ok()?);
+        let value = before.source.get(path).map(winstorm_language::document::write_value);
+        Some(format!("{path}={}", value.unwrap_or_default()))
+    }
+
+    /// Loads the scenario with the earlier overrides that `keeps` accepts, and then `overrides`.
+    fn reload(
+        &self,
+        keeps: impl Fn(&str) -> bool,
+        overrides: &[String],
+    ) -> Result<Plan, Diagnostics> {
+        let ScenarioSource { texts, picks, files, file_source, .. } = &*self.source;
+        let texts = &texts.sources;
+        let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
+        let read_included = |file: &str| {
+            let found =
+                texts.included.iter().find(|(path, _)| path == file).ok_or_else(not_read)?;
+            Ok((file.into(), found.1.text.clone()))
+        };
+        let kept = texts.overrides.iter().chain(picks).filter(|old| keeps(old));
+        let overrides = Vec::from_iter(kept.chain(overrides).cloned());
+        let (path, text) = (&texts.scenario.path, &texts.scenario.text);
+        let (mut plan, ..) =
+            load_checked(&self.plugins, path, text, &overrides, &[], &read_file, &read_included)?;
+        Arc::make_mut(&mut plan.source).file_source = *file_source;
+        Ok(plan)
+    }
+}
+
+fn not_read() -> String {
+    "the scenario did not read this file".into()
+}
+
+/// Checks a document in which a syntax error or an unreadable included file has left gaps.
+///
+/// Adds only the errors that no gap can have caused: unknown keys and invalid values above the
+/// first syntax error of their file. `syntax_errors` holds the locations of those errors.
+fn check_incomplete(
+    plugins: &Plugins,
+    root: &Table,
+    start: Span,
+    syntax_errors: &[Span],
+    out: &mut Diagnostics,
+) {
+    if check_expansion(plugins, root).is_err()
+        || check_required_plugins(plugins, root, &mut out.emptied()).is_err()
+    {
+        return;
+    }
+    let mut found = out.emptied();
+    check_scenario(plugins.vocabulary(), root, start, &mut found);
+    for error in found.sorted() {
+        let gap = syntax_errors.iter().find(|gap| gap.source == error.span.source);
+        let is_above = gap.is_none_or(|gap| out.line_of(error.span) < out.line_of(*gap));
+        if is_above && matches!(error.basis, Basis::Value | Basis::Name) {
+            out.add(error.clone());
+        }
+    }
+}
+
+/// Loads a scenario file. The files it refers to are read relative to its folder, and must be in
+/// that folder or below it.
+///
+/// # Errors
+///
+/// Returns all errors in the scenario, including a failure to read a file.
+pub fn load_file(
+    plugins: &Plugins,
+    path: &Path,
+    overrides: &[String],
+) -> Result<Plan, Diagnostics> {
+    load_sweep(plugins, path, overrides, &[]).map(|sweep| sweep.plan)
+}
+
+/// A scenario together with the combinations of settings that a sweep runs.
+pub struct SweepPlan {
+    /// The base scenario, with no variation applied.
+    pub plan: Plan,
+    /// The combinations of settings to run, in order.
+    ///
+    /// Each combination is a list of indices, one per varied setting in the plan's `vary` list. An
+    /// index selects one of that setting's values. If nothing varies, there is one empty
+    /// combination.
+    pub combinations: Vec<Vec<usize>>,
+    /// An empty collection of diagnostics that knows the sources of `base`.
+    sources: Diagnostics,
+    loader: Loader,
+    base: Table,
+    axes: Vec<Axis>,
+}
+
+/// Loads a scenario file for a sweep.
+///
+/// `varied` holds strings of the form `path=value,value`. Each string replaces the values that the
+/// file lists for that path. If the file defines named alternatives at that path, the string
+/// selects among them instead.
+///
+/// # Errors
+///
+/// Returns all errors in the file, the overrides and the variations. Every combination is checked.
+pub fn load_sweep(
+    plugins: &Plugins,
+    path: &Path,
+    overrides: &[String],
+    varied: &[String],
+) -> Result<SweepPlan, Diagnostics> {
+    load_text(plugins, path, read_scenario(path)?, overrides, varied)
+}
+
+/// Loads `text` as if it were the content of the file at `path`.
+///
+/// # Errors
+///
+/// Fails under the same conditions as [`load_sweep`].
+pub fn load_text(
+    plugins: &Plugins,
+    path: &Path,
+    text: String,
+    overrides: &[String],
+    varied: &[String],
+) -> Result<SweepPlan, Diagnostics> {
+    let loader = Loader { plugins: plugins.clone(), path: path.into(), files: FileSource::Disk };
+    loader.load(&text, overrides, varied)
+}
+
+/// Loads texts as if they were the content of one scenario file.
+#[derive(Clone)]
+pub struct Loader {
+    /// The plugins that define the language.
+    pub plugins: Plugins,
+    /// The path of the scenario. The file itself is not read, and need not exist.
+    pub path: PathBuf,
+    /// The place from which the other files in the scenario's folder are read.
+    pub files: FileSource,
+}
+
+impl Loader {
+    /// Loads `text`. The other arguments are those of [`load_sweep`].
+    ///
+    /// # Errors
+    ///
+    /// Fails under the same conditions as [`load_sweep`].
+    pub fn load(
+        &self,
+        text: &str,
+        overrides: &[String],
+        varied: &[String],
+    ) -> Result<SweepPlan, Diagnostics> {
+        self.load_listing_files(text, overrides, varied).0
+    }
+
+    /// Like [`Loader::load`], but also returns [`Plan::files`] as far as they are known if the
+    /// scenario has errors.
+    pub fn load_listing_files(
+        &self,
+        text: &str,
+        overrides: &[String],
+        varied: &[String],
+    ) -> (Result<SweepPlan, Diagnostics>, Vec<PathBuf>) {
+        let Loader { plugins, path, .. } = self;
+        let (name, files) = (path.display().to_string(), RefCell::new(vec![path.clone()]));
+        if text.len() as u64 > FILE_BYTES_MAX {
+            let why = format!("it exceeds the limit of {FILE_BYTES_MAX} bytes");
+            return (Err(unreadable(path, &why)), files.take());
+        }
+        let recorded = |file: &str| -> Result<PathBuf, String> {
+            let (path, mut files) = (self.locate(file)?, files.borrow_mut());
+            if !files.contains(&path) {
+                files.push(path.clone());
+            }
+            Ok(path)
+        };
+        let read_file = |file: &str| self.read(&recorded(file)?);
+        let read_included = |file: &str| match (self.files, recorded(file)?) {
+            (FileSource::Disk, path) => read_included(&path),
+            (FileSource::Embedded(_), path) => Ok((path.clone(), decode(self.read(&path)?.bytes)?)),
+        };
+        let loaded =
+            load_checked(plugins, &name, text, overrides, varied, &read_file, &read_included);
+        let loaded = loaded.map(|(mut plan, root, sources)| {
+            plan.files = files.borrow().clone();
+            Arc::make_mut(&mut plan.source).file_source = self.files;
+            let axes = axes(plugins.vocabulary(), &root, &mut Diagnostics::default());
+            let combinations = combinations(&axes);
+            SweepPlan { plan, combinations, sources, base: base(&root), loader: self.clone(), axes }
+        });
+        (loaded, files.take())
+    }
+
+    fn folder(&self) -> &Path {
+        self.path.parent().unwrap_or(Path::new(""))
+    }
+
+    /// Returns the path of `file`, or an error if the file is outside the scenario's folder.
+    fn locate(&self, file: &str) -> Result<PathBuf, String> {
+        match self.files {
+            FileSource::Disk => path_inside(self.folder(), file),
+            FileSource::Embedded(_) => Ok(self.folder().join(confined("", file).ok_or(OUTSIDE)?)),
+        }
+    }
+
+    fn read(&self, path: &Path) -> Result<InputFile, String> {
+        let FileSource::Embedded(all) = self.files else { return read_named(path) };
+        let found = all.iter().find(|(name, _)| Path::new(name) == path);
+        Ok(found.ok_or("a built-in example can read only built-in files")?.1.to_vec().into())
+    }
+}
+
+impl SweepPlan {
+    /// Returns the document with the included files merged in, the overrides applied and the
+    /// variations removed. All file names in it are relative to the scenario's folder.
+    pub fn document(&self) -> Table {
+        let was_read = |file: &str| self.plan.files.contains(&self.loader.folder().join(file));
+        let mut root = self.base.clone();
+        for entry in &mut root.entries {
+            rebase_file_names(&mut entry.node, &self.sources.sources, &was_read);
+        }
+        root
+    }
+
+    /// Builds the plan of the combination at `index`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file that the scenario refers to has changed since it was checked.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `index` is out of range.
+    pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
+        let mut diagnostics = self.sources.clone();
+        let read_file = |file: &str| self.loader.read(&self.loader.locate(file)?);
+        let (plugins, comment) = (&self.plan.plugins, self.plan.opening_comment.clone());
+        let plan =
+            combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
+                .and_then(|root| check_expansion(plugins, &root).map(|()| root))
+                .map_err(|error| diagnostics.add(error))
+                .map(|root| {
+                    let plan = plan_of(plugins, &root, comment, &mut diagnostics, &read_file);
+                    let (texts, files) = (self.sources.clone(), self.plan.source.files.clone());
+                    let source = ScenarioSource {
+                        root,
+                        texts,
+                        picks: self.picks(index),
+                        files,
+                        file_source: self.loader.files,
+                        ..Default::default()
+                    };
+                    Plan { source: Arc::new(source), ..plan }
+                });
+        plan.ok().filter(|_| diagnostics.is_empty()).ok_or(diagnostics)
+    }
+
+    /// Returns the `path=value` overrides that select the combination at `index`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `index` is out of range.
+    pub fn picks(&self, index: usize) -> Vec<String> {
+        let choice = self.combinations[index].iter().zip(&self.plan.vary);
+        choice.map(|(&i, axis)| axis.values[i].pick.clone()).collect()
+    }
+}
+
+/// Reads the text of a scenario file, reporting a failure as a diagnostic.
+fn read_scenario(path: &Path) -> Result<String, Diagnostics> {
+    read_text(path).map_err(|why| unreadable(path, &why))
+}
+
+fn unreadable(path: &Path, why: &str) -> Diagnostics {
+    let mut diagnostics = Diagnostics::new(&path.display().to_string(), "", &[], &[]);
+    diagnostics.add(Diagnostic::new(Span::default(), format!("cannot read the scenario: {why}")));
+    diagnostics
+}
+
+/// Reads the text of a scenario file.
+///
+/// # Errors
+///
+/// Returns the reason if the file is unreadable, too large, or not encoded as UTF-8.
+pub fn read_text(path: &Path) -> Result<String, String> {
+    decode(read_bytes(path, FILE_BYTES_MAX)?)
+}
+
+fn decode(bytes: Vec<u8>) -> Result<String, String> {
+    // Detect UTF-16 by its byte order mark, or by the zero byte of an initial ASCII character.
+    if let [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] | [1..=0xFF, 0, ..] | [0, 1..=0xFF, ..] = bytes[..] {
+        return Err("the file is encoded as UTF-16; save it as UTF-8".to_string());
+    }
+    String::from_utf8(bytes)
+        .map_err(|_| "the file is not valid UTF-8; save it as UTF-8".to_string())
+}
+
+/// Returns the path of `file`, which a scenario in `folder` refers to.
+///
+/// # Errors
+///
+/// Fails if the path leaves the folder, as written or through a symbolic link. The error does not
+/// reveal whether the file outside exists.
+fn path_inside(folder: &Path, file: &str) -> Result<PathBuf, String> {
+    let root = folder.join(".").canonicalize().map_err(|error| error.to_string())?;
+    let below_root =
+        [&*root, folder].into_iter().find_map(|it| Path::new(file).strip_prefix(it).ok());
+    let relative = below_root.filter(|_| Path::new(file).is_absolute()).and_then(Path::to_str);
+    confined("", relative.unwrap_or(file)).ok_or(OUTSIDE)?;
+    let path = root.join(file);
+    let existing = path.ancestors().find(|it| it.symlink_metadata().is_ok());
+    match existing.and_then(|it| it.canonicalize().ok()) {
+        Some(target) if target.starts_with(&root) => Ok(folder.join(file)),
+        _ => Err(format!("the path leads through a symbolic link; {OUTSIDE}")),
+    }
+}
+
+/// Reads an included file, and returns its canonical path and its text.
+fn read_included(path: &Path) -> Result<(PathBuf, String), String> {
+    refuse_special_file(path)?;
+    Ok((path.canonicalize().unwrap_or_else(|_| path.into()), read_text(path)?))
+}
+
+/// Fails for a pipe or terminal, which would block the loader when the file is read again.
+fn refuse_special_file(path: &Path) -> Result<(), String> {
+    if path.exists() && !path.is_file() && !path.is_dir() {
+        return Err("it is a device or a pipe, not a file".to_string());
+    }
+    Ok(())
+}
+
+/// Reads a file that a scenario refers to. Detecting its encoding is left to the caller.
+fn read_named(path: &Path) -> Result<InputFile, String> {
+    refuse_special_file(path)?;
+    let is_too_large = || path.metadata().is_ok_and(|file| file.len() > NAMED_BYTES_MAX);
+    let bytes = read_bytes(path, NAMED_BYTES_MAX).map_err(|error| match path.extension() {
+        Some(kind) if kind.eq_ignore_ascii_case("reg") && is_too_large() => {
+            format!("{error}; export only the relevant keys")
+        }
+        _ => error,
+    })?;
+    Ok(InputFile { bytes, mode: file_mode(path).unwrap_or(InputFile::DEFAULT_MODE) })
+}
+
+/// Returns the lines of the file's opening comment, which describes the scenario.
+fn opening_comment(text: &str) -> Vec<String> {
+    let lines = text.lines().map(str::trim);
+    // A `#:schema` line is a directive for editors, and is not part of the description.
+    let lines = lines.filter(|line| !line.starts_with("#:")).skip_while(|line| line.is_empty());
+    let comment = lines.map_while(|line| line.strip_prefix('#'));
+    comment.map(|line| line.strip_prefix(' ').unwrap_or(line).to_string()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Loads a scenario of one subnet and one host, to which `more` is appended.
+    fn load_with(more: &str, varied: &[String]) -> Result<SweepPlan, Diagnostics> {
+        let plugins = Plugins::new(&[&crate::actions::COMMON]).unwrap();
+        let text =
+            "title = 't'\nduration = '1h'\nsubnet.a.network = '10.1.0.0/24'\nhost.h.on = 'a'";
+        load_text(&plugins, Path::new("t.toml"), format!("{text}\n{more}"), &[], varied)
+    }
+
+    #[track_caller]
+    fn only_error(more: &str, varied: &[String]) -> Diagnostic {
+        let errors = load_with(more, varied).err().expect("the scenario is invalid");
+        assert_eq!(errors.len(), 1, "{errors}");
+        errors.sorted()[0].clone()
+    }
+
+    #[test]
+    fn an_unknown_code_page_is_reported_once() {
+        for page in [1, 932, 2000] {
+            let varied = only_error("", &[format!("code_page=850,{page}")]);
+            for error in [varied, only_error(&format!("code_page = {page}"), &[])] {
+                assert!(
+                    error.message.contains(&page.to_string())
+                        && error.message.contains("code page")
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_name_outside_the_code_page_is_not_said_to_be_too_long() {
+        let error = only_error("code_page = 866\nhost.h.computer = 'MÜLLER'", &[]);
+        assert_eq!(error.hint.as_deref(), Some("set `computer` to another name"));
+    }
+
+    #[test]
+    fn a_boolean_in_place_of_a_table_gets_a_hint() {
+        let error = only_error("host.h.clock = true", &[]);
+        assert_eq!(error.message, "expected a table for `clock`, found `true`");
+        assert_eq!(error.hint.as_deref(), Some("write {} to use the defaults"));
+        assert_eq!(only_error("host.h.clock = false", &[]).hint, None);
+        assert_eq!(only_error("impact = true", &[]).hint, None, "`since` is required");
+    }
+
+    #[test]
+    fn a_key_that_takes_effect_in_an_alternative_causes_no_warning() {
+        let warnings = |more| {
+            let loaded = load_with(&format!("subnet.a.queue = '1KB'\n{more}"), &[]);
+            loaded.unwrap_or_else(|errors| panic!("{errors}")).plan.notes.len()
+        };
+        assert_eq!(warnings(""), 1);
+        assert_eq!(warnings("vary.'subnet.a.bandwidth' = ['1Mbit/s']"), 0);
+        assert_eq!(warnings("vary.line.slow = { 'subnet.a.bandwidth' = '1Mbit/s' }"), 0);
+    }
+}

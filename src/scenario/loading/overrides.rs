@@ -1,0 +1,117 @@
+//! Command-line overrides: `--set path=value` and `--vary path=value,value`.
+//!
+//! Overrides modify the document before validation, so an error in one is reported like an error in
+//! the file, but points at the override. `--set path=` removes a key.
+
+use super::normalize::Normalizer;
+use crate::plugin::list::Plugins;
+use winstorm_language::diagnose::{Diagnostic, Diagnostics};
+use winstorm_language::document::{Table, override_value, span_of};
+use winstorm_language::grammar::Vocabulary;
+use winstorm_language::paths::{remove_gaps, set, split_assignment, split_path, take};
+use winstorm_language::vary::{apply_vary, check_options, choose, pin};
+
+/// Applies the `--set` and `--vary` options to a normalized document, and normalizes the result.
+pub(crate) fn apply_options(
+    plugins: &Plugins,
+    root: &mut Table,
+    overrides: &[String],
+    varied: &[String],
+    out: &mut Diagnostics,
+) {
+    let mut paths = Vec::new();
+    for (n, text) in (1..).zip(overrides.iter().chain(varied)) {
+        let written = text.split_once('=').map_or("", |(path, _)| path);
+        let path =
+            Normalizer { plugins, out }.option_path(root, written, span_of(n, 0..written.len()));
+        let applied = if n as usize <= overrides.len() {
+            let applied = apply_override(plugins.vocabulary(), root, n, text, &path);
+            pin(root, &path);
+            applied
+        } else {
+            vary_override(plugins.vocabulary(), root, n, text, &path)
+        };
+        applied.unwrap_or_else(|error| out.add(error));
+        Normalizer { plugins, out }.document(root);
+        paths.push(path);
+    }
+    check_options(overrides, varied, &paths, out);
+}
+
+/// Applies the `path=value` override number `n`, counted from 1. `current` is its path with
+/// renamed keys replaced.
+///
+/// # Errors
+///
+/// Fails if `text` has no `=`, or if its path or alternative does not exist.
+fn apply_override(
+    vocabulary: &Vocabulary,
+    root: &mut Table,
+    n: u32,
+    text: &str,
+    current: &str,
+) -> Result<(), Diagnostic> {
+    let whole = span_of(n, 0..text.len());
+    let (path, value) = split_assignment(text, whole)?;
+    let node = override_value(n, path.len() + 1, value);
+    let segments = split_path(n, current).into_iter().zip(split_path(n, path));
+    let segments = Vec::from_iter(segments.map(|((key, _), (_, span))| (key, span)));
+    choose(vocabulary, root, current, value, whole).unwrap_or_else(|| match value {
+        "" => take(root, current, whole).map(|()| remove_gaps(root)),
+        _ => set(vocabulary, root, &segments, node),
+    })
+}
+
+/// Applies a `--vary` argument of the form `path=v1,v2`. The given values replace any values that
+/// the file lists for that path. `n` is the argument's number among the overrides, and
+/// `current` is its path with renamed keys replaced.
+///
+/// # Errors
+///
+/// Fails if the path or a value is missing, or if the variation cannot be applied.
+fn vary_override(
+    vocabulary: &Vocabulary,
+    root: &mut Table,
+    n: u32,
+    text: &str,
+    current: &str,
+) -> Result<(), Diagnostic> {
+    let whole = span_of(n, 0..text.len());
+    let parts =
+        text.split_once('=').filter(|(path, values)| !path.is_empty() && !values.is_empty());
+    let Some((path, values)) = parts else {
+        let diagnostic = Diagnostic::new(whole, "`--vary` needs a path and values");
+        return Err(diagnostic.hint("write path=value,value, such as link.wan.delay=5ms,50ms"));
+    };
+    let mut nodes = Vec::new();
+    for range in split_values(values) {
+        let offset = path.len() + 1 + range.start;
+        let value = &values[range];
+        if value.trim().is_empty() {
+            let diagnostic =
+                Diagnostic::new(span_of(n, offset..offset + value.len()), "this value is empty");
+            return Err(diagnostic.hint("remove the extra comma"));
+        }
+        nodes.push(override_value(n, offset, value));
+    }
+    apply_vary(vocabulary, root, current, span_of(n, 0..path.len()), nodes)
+}
+
+/// Returns the byte ranges of the values in a list, split at commas outside quotes and brackets.
+fn split_values(text: &str) -> Vec<std::ops::Range<usize>> {
+    let (mut ranges, mut start, mut depth, mut quoted) = (Vec::new(), 0, 0usize, false);
+    for (i, c) in text.char_indices() {
+        match c {
+            '"' => quoted = !quoted,
+            '[' | '{' if !quoted => depth += 1,
+            ']' | '}' if !quoted => depth = depth.saturating_sub(1),
+            ',' if !quoted && depth == 0 => {
+                ranges.push(start..i);
+                start = i + 1;
+            }
+            _ => {}
+        }
+    }
+    ranges.push(start..text.len());
+    ranges
+}

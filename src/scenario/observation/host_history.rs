@@ -1,0 +1,210 @@
+//! The history of the hosts: when each was up, stopped, paused or unreachable, when it lost its
+//! disks, and what it logged.
+
+use super::serving::Reachable;
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, LogEntry, StopKind};
+
+/// The history of the hosts of a run, apart from their protocols.
+#[derive(Clone, Debug)]
+pub struct HostHistory {
+    /// The record of each host, by index.
+    hosts: Vec<HostRecord>,
+    /// The periods in which servers were unreachable, in order.
+    unreachable: SortedMap<HostId, Vec<(SimTime, Option<SimTime>)>>,
+    /// The latest time at which each host's disks were wiped or restored from an image.
+    disk_losses: SortedMap<HostId, SimTime>,
+    /// The latest time at which each host's disks were wiped.
+    wipes: SortedMap<HostId, SimTime>,
+    /// The latest stop of each host before its latest pause.
+    stops_before_pause: SortedMap<HostId, HostOutage>,
+    /// The last time at which each host dropped a request because its queue was full.
+    overloads: SortedMap<HostId, SimTime>,
+    /// The last time at which each program stopped, by host and index.
+    program_stops: SortedMap<(HostId, usize), SimTime>,
+    /// The entries of all event logs, by event ID.
+    logged: SortedMap<u16, LoggedEvents>,
+}
+
+/// The entries with one event ID in the event logs of all hosts.
+#[derive(Clone, Default, Debug)]
+pub struct LoggedEvents {
+    /// The number of entries.
+    pub count: u64,
+    /// The first entry with each distinct message.
+    pub samples: Vec<LogEntry>,
+    /// The latest entry that concerns a peer.
+    pub latest_about_peer: Option<EntryAboutPeer>,
+}
+
+/// An entry of an event log that concerns another host.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct EntryAboutPeer {
+    /// The time of the entry.
+    pub at: SimTime,
+    /// The host that logged the entry.
+    pub host: HostId,
+    /// The address of the other host.
+    pub peer: Ipv4Addr,
+}
+
+/// A period in which a host that had been up was stopped or paused.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct HostOutage {
+    /// The time at which the host stopped or was paused.
+    pub from: SimTime,
+    /// The time at which the host was running again, or `None` if the outage continues.
+    pub until: Option<SimTime>,
+    /// The way in which the host stopped, or `None` if it was paused.
+    pub stop: Option<StopKind>,
+}
+
+/// The part of the history that every host has. A scenario may have a million hosts, so
+/// [`SimTime::MAX`] stands for "never", which halves the size.
+#[derive(Copy, Clone, Debug)]
+struct HostRecord {
+    first_up: SimTime,
+    /// The start of the latest outage.
+    outage_from: SimTime,
+    outage_until: SimTime,
+    stop: Option<StopKind>,
+}
+
+impl HostHistory {
+    /// Creates the history of `count` hosts, none of which has been up.
+    pub fn new(count: usize) -> HostHistory {
+        let never = SimTime::MAX;
+        let record =
+            HostRecord { first_up: never, outage_from: never, outage_until: never, stop: None };
+        HostHistory {
+            hosts: vec![record; count],
+            unreachable: SortedMap::new(),
+            disk_losses: SortedMap::new(),
+            wipes: SortedMap::new(),
+            overloads: SortedMap::new(),
+            program_stops: SortedMap::new(),
+            logged: SortedMap::new(),
+            stops_before_pause: SortedMap::new(),
+        }
+    }
+
+    /// Records a host event.
+    #[inline]
+    pub fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>) {
+        match kind {
+            HostEventKind::Up | HostEventKind::Paused(false) => {
+                let record = &mut self.hosts[host.index()];
+                record.first_up = record.first_up.min(at);
+                record.outage_until = record.outage_until.min(at);
+            }
+            HostEventKind::Down(how) => self.begin_outage(host, at, Some(how)),
+            HostEventKind::Paused(true) => {
+                if let Some(stop) = self.latest_stop(host) {
+                    self.stops_before_pause.insert(host, stop);
+                }
+                self.begin_outage(host, at, None);
+            }
+            HostEventKind::QueueFull => _ = self.overloads.insert(host, at),
+            HostEventKind::Program { program, runs: false } => {
+                self.program_stops.insert((host, program.into()), at);
+            }
+            HostEventKind::Logged(entry) => self.add_log_entry(host, at, entry),
+            HostEventKind::Protocol(..) => {
+                if let Some(&Reachable(is_reachable)) = kind.protocol_event() {
+                    self.set_reachable(host, at, is_reachable);
+                } else if kind.disk_lost_since().is_some() {
+                    self.disk_losses.insert(host, at);
+                    if kind.protocol_event::<DiskWiped>().is_some() {
+                        self.wipes.insert(host, at);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the time at which `host` first came up, or `None` if it has never been up.
+    pub fn first_up(&self, host: HostId) -> Option<SimTime> {
+        unless_never(self.hosts[host.index()].first_up)
+    }
+
+    /// Returns `true` if `host` has booted and has not stopped since. It may be paused.
+    pub fn is_up(&self, host: HostId) -> bool {
+        let is_stopped = |outage: HostOutage| outage.until.is_none() && outage.stop.is_some();
+        self.first_up(host).is_some() && !self.latest_outage(host).is_some_and(is_stopped)
+    }
+
+    /// Returns the latest period in which `host` was stopped or paused, if it has had one.
+    pub fn latest_outage(&self, host: HostId) -> Option<HostOutage> {
+        let record = &self.hosts[host.index()];
+        let from = unless_never(record.outage_from)?;
+        Some(HostOutage { from, until: unless_never(record.outage_until), stop: record.stop })
+    }
+
+    /// Like [`HostHistory::latest_outage`], but ignores pauses.
+    pub fn latest_stop(&self, host: HostId) -> Option<HostOutage> {
+        let latest = self.latest_outage(host).filter(|outage| outage.stop.is_some());
+        latest.or_else(|| self.stops_before_pause.get(&host).copied())
+    }
+
+    /// Returns the periods in which faults made the server `host`
+    /// [unreachable](super::serving::is_unreachable), in order.
+    pub fn unreachable_periods(&self, host: HostId) -> &[(SimTime, Option<SimTime>)] {
+        self.unreachable.get(&host).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the latest time at which the local disks of `host` were wiped.
+    pub fn latest_wipe(&self, host: HostId) -> Option<SimTime> {
+        self.wipes.get(&host).copied()
+    }
+
+    /// Returns the latest time at which the local disks of `host` were wiped or restored from an image.
+    pub fn latest_disk_loss(&self, host: HostId) -> Option<SimTime> {
+        self.disk_losses.get(&host).copied()
+    }
+
+    /// Returns the last time at which `host` dropped a request because its queue was full.
+    pub fn latest_overload(&self, host: HostId) -> Option<SimTime> {
+        self.overloads.get(&host).copied()
+    }
+
+    /// Returns the last time at which the program with this index stopped on `host`.
+    pub fn latest_program_stop(&self, host: HostId, program: usize) -> Option<SimTime> {
+        self.program_stops.get(&(host, program)).copied()
+    }
+
+    /// Iterates over the event IDs that any host has logged, in ascending order.
+    pub fn logged_events(&self) -> impl Iterator<Item = (u16, &LoggedEvents)> {
+        self.logged.iter().map(|(&id, logged)| (id, logged))
+    }
+
+    fn add_log_entry(&mut self, host: HostId, at: SimTime, entry: LogEntry) {
+        let logged = self.logged.entry(entry.id).or_default();
+        logged.count += 1;
+        if logged.samples.iter().all(|known| known.message != entry.message) {
+            logged.samples.push(entry);
+        }
+        if let Some(peer) = entry.peer {
+            logged.latest_about_peer = Some(EntryAboutPeer { at, host, peer });
+        }
+    }
+
+    fn begin_outage(&mut self, host: HostId, at: SimTime, stop: Option<StopKind>) {
+        let record = &mut self.hosts[host.index()];
+        *record = HostRecord { outage_from: at, outage_until: SimTime::MAX, stop, ..*record };
+    }
+
+    fn set_reachable(&mut self, host: HostId, at: SimTime, is_reachable: bool) {
+        let periods = self.unreachable.entry(host).or_default();
+        if is_reachable {
+            periods.last_mut().expect("a server starts out reachable").1 = Some(at);
+        } else {
+            periods.push((at, None));
+        }
+    }
+}
+
+fn unless_never(time: SimTime) -> Option<SimTime> {
+    (time != SimTime::MAX).then_some(time)
+}

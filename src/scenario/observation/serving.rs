@@ -1,0 +1,427 @@
+//! The definition of "serving" that metrics, conditions and timeline lanes share.
+//!
+//! A host is *running* if it has booted and is not paused ([`Host::is_running`]). A server is
+//! *serving* if it is running and is not *unreachable*, which means that faults separate it from
+//! every client. A server that some clients can still reach is serving, and the lookups of the other
+//! clients show the damage.
+//!
+//! A *client* is a host that is not a server and that uses the network. It counts from its first
+//! boot, even while it is off again. An idle host is no client, so that adding one changes no result.
+//! If no client has a route to a server, a client is assumed on each subnet without servers, or else
+//! on the server's own subnet. Such a server is also unreachable while it is cut off from all the
+//! hosts that a partition names, because the scenario evidently means them as its clients.
+//!
+//! A role that serves only its own subnet, such as an elected one, is not served while its host is
+//! *isolated*, which means that faults separate the host from all its peers on that subnet.
+//!
+//! [`Host::is_running`]: winstorm_sim::Host::is_running
+
+use crate::plan::facts::{PartitionedHosts, PerformsLookups};
+use crate::plan::scenario_plan::Plan;
+use crate::plan::workload::{ProbeSource, WorkloadPlan};
+use crate::plan::world_plan::{Boot, HostPlan, WorldPlan};
+use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
+use winstorm_sim::net::{Endpoint, InterfaceId, SubnetId};
+use winstorm_sim::{HostEventKind, HostId, HostState, ProtocolEvent, World};
+
+/// The event emitted when a server becomes reachable (`true`) or unreachable (`false`).
+#[derive(Copy, Clone, Debug)]
+pub struct Reachable(pub bool);
+
+impl ProtocolEvent for Reachable {}
+
+/// The event emitted when a host becomes isolated on its subnet (`true`) or ceases to be (`false`).
+#[derive(Copy, Clone, Debug)]
+pub struct Isolated(pub bool);
+
+impl ProtocolEvent for Isolated {}
+
+/// The event emitted when a host's clock has jumped or has changed its drift.
+#[derive(Copy, Clone, Debug)]
+pub struct ClockChanged;
+
+impl ProtocolEvent for ClockChanged {}
+
+/// The event emitted when a service hangs (`true`) or responds again (`false`).
+#[derive(Copy, Clone, Debug)]
+pub struct Hung(pub bool);
+
+impl ProtocolEvent for Hung {}
+
+/// The event emitted when a fault powers off a host that is still booting. Such a host was never
+/// up, so it emits no [`HostEventKind::Down`].
+#[derive(Copy, Clone, Debug)]
+pub struct BootAborted;
+
+impl ProtocolEvent for BootAborted {}
+
+/// The actor that stands for an assumed client. No fault names it, so only the faults on whole
+/// subnets, links and routers affect it.
+const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
+
+/// Determines which servers their clients can reach.
+pub struct Reachability {
+    destinations: SortedMap<Destination, Tracked>,
+    clients: Clients,
+}
+
+/// A server on any of its adapters, or a cluster node on one subnet.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Destination {
+    host: HostId,
+    subnet: Option<SubnetId>,
+}
+
+/// The state of a [`Destination`] at the latest update.
+struct Tracked {
+    /// The best that any client of the scenario could do. Assumed clients do not count.
+    by_clients: Reach,
+    is_cut_off: bool,
+    /// The index of the client at which the search for one that reaches the server begins: the client
+    /// that the previous search found. The result does not depend on it.
+    search_from: usize,
+}
+
+/// The clients of a scenario, and their substitutes.
+#[derive(Default)]
+struct Clients {
+    /// The clients, in order.
+    hosts: Vec<HostId>,
+    /// Whether each of `hosts` has had its first boot.
+    has_booted: Vec<bool>,
+    /// The hosts other than servers that each partition names.
+    partitioned: SortedSet<Vec<HostId>>,
+    /// The subnets on which no server has an adapter.
+    subnets: Vec<SubnetId>,
+}
+
+/// Whether a client can reach a server, from worst to best.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Reach {
+    /// The client could not, even without faults.
+    NoRoute,
+    /// The client cannot, because of faults.
+    CutOff,
+    Reached,
+}
+
+impl Reachability {
+    /// Finds the servers and clients of `plan`.
+    pub fn new(plan: &Plan) -> Reachability {
+        let mut destinations = SortedMap::new();
+        let mut track = |host, subnet| {
+            let tracked = Tracked { by_clients: Reach::Reached, is_cut_off: false, search_from: 0 };
+            destinations.insert(Destination { host, subnet }, tracked);
+        };
+        let mut has_server = vec![false; plan.subnets.len()];
+        for (id, host) in plan.host_refs().zip(&plan.hosts).filter(|(_, host)| is_server(host)) {
+            track(id, None);
+            let others = host.interfaces.iter().map(|adapter| adapter.subnet);
+            for subnet in others.chain([host.subnet]) {
+                has_server[subnet.index()] = true;
+                if !host.interfaces.is_empty() && plan.failover_set_of(id).is_some() {
+                    track(id, Some(subnet));
+                }
+            }
+        }
+        let can_change = !plan.faults.is_empty() || !plan.steps.is_empty();
+        let clients = if can_change { Clients::new(plan, &has_server) } else { Clients::default() };
+        Reachability { destinations, clients }
+    }
+
+    /// Determines which servers are unreachable, and emits [`Reachable`] for each change. Call this
+    /// after a fault or step may have changed the network.
+    ///
+    /// Returns the servers that have become unreachable.
+    pub fn update(&mut self, plan: &Plan, world: &mut World, now: SimTime) -> Vec<HostId> {
+        let mut lost = Vec::new();
+        for (&destination, tracked) in &mut self.destinations {
+            tracked.update(destination, &self.clients, plan, world, now);
+            let (server, is_cut_off) = (destination.host, tracked.is_cut_off);
+            if destination.subnet.is_some() || is_cut_off == is_unreachable(server, world) {
+                continue;
+            }
+            let unreachable = &mut world.shared_mut::<UnreachableServers>().0;
+            if is_cut_off {
+                unreachable.insert(server);
+                lost.push(server);
+            } else {
+                unreachable.remove(&server);
+            }
+            world.events.emit(now, server, Reachable(!is_cut_off));
+        }
+        lost
+    }
+
+    /// Records that `host` has booted, or begun to. Returns `true` if it is a new client.
+    pub fn add_booted(&mut self, host: HostId) -> bool {
+        let index = host.index_in(&self.clients.hosts);
+        index.is_some_and(|index| !std::mem::replace(&mut self.clients.has_booted[index], true))
+    }
+
+    /// Returns `true` if the new client `host` gets further than the earlier ones, so that an
+    /// [update](Reachability::update) is due.
+    pub fn is_improved_by(&self, host: HostId, plan: &Plan, world: &World, now: SimTime) -> bool {
+        self.destinations.iter().any(|(destination, tracked)| {
+            tracked.by_clients != Reach::Reached && {
+                let port = only_port(destination.host, plan);
+                destination.reach_from(endpoint(host, world), port, world, now) > tracked.by_clients
+            }
+        })
+    }
+
+    /// Returns `true` if faults separate the adapter of `node` on `subnet` from every client.
+    pub(crate) fn is_cut_off_on(&self, node: HostId, subnet: SubnetId) -> bool {
+        let adapter = Destination { host: node, subnet: Some(subnet) };
+        self.destinations.get(&adapter).is_some_and(|tracked| tracked.is_cut_off)
+    }
+}
+
+impl Tracked {
+    fn update(
+        &mut self,
+        destination: Destination,
+        clients: &Clients,
+        plan: &Plan,
+        world: &World,
+        now: SimTime,
+    ) {
+        let server = destination.host;
+        let mut primary = world.adapters(server).take(1);
+        let is_primary_unplugged =
+            primary.any(|(adapter, ..)| is_unplugged(server, adapter, world));
+        if !is_primary_unplugged && !world.net.has_faults(now) {
+            (self.by_clients, self.is_cut_off) = (Reach::Reached, false);
+            return;
+        }
+        let port = only_port(server, plan);
+        let reach_from = |client| destination.reach_from(client, port, world, now);
+        self.by_clients = Reach::NoRoute;
+        for index in (self.search_from..clients.hosts.len()).chain(0..self.search_from) {
+            let client = clients.hosts[index];
+            // A client that a step has powered on is added only once it is up.
+            if clients.has_booted[index] || world.host(client).state() != HostState::Off {
+                self.by_clients = self.by_clients.max(reach_from(endpoint(client, world)));
+            }
+            if self.by_clients == Reach::Reached {
+                self.search_from = index;
+                break;
+            }
+        }
+        let reach = match self.by_clients {
+            Reach::NoRoute => clients.reach_of_substitutes(destination, &reach_from, world),
+            known => known,
+        };
+        self.is_cut_off = reach == Reach::CutOff;
+    }
+}
+
+impl Clients {
+    /// Finds the clients of `plan`. `has_server` has an entry for each subnet.
+    fn new(plan: &Plan, has_server: &[bool]) -> Clients {
+        let hosts = clients_of(plan);
+        let mut partitioned = SortedSet::new();
+        for PartitionedHosts(named) in plan.faults.iter().flat_map(|fault| fault.what.facts.of()) {
+            let mut named = named.clone();
+            named.retain(|host| !is_server(&plan.hosts[host.index()]));
+            partitioned.insert(named);
+        }
+        let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
+        let subnets = subnets.filter(|subnet| !has_server[subnet.index()]).collect();
+        Clients { has_booted: vec![false; hosts.len()], hosts, partitioned, subnets }
+    }
+
+    /// Returns whether `destination`, to which no client has a route, could be reached if it had
+    /// clients.
+    fn reach_of_substitutes(
+        &self,
+        destination: Destination,
+        reach_from: &dyn Fn(Endpoint) -> Reach,
+        world: &World,
+    ) -> Reach {
+        for named in &self.partitioned {
+            if Reach::best(named.iter().map(|&host| reach_from(endpoint(host, world))))
+                == Reach::CutOff
+            {
+                return Reach::CutOff;
+            }
+        }
+        let assumed_on = |subnet| reach_from((subnet, ASSUMED_CLIENT));
+        let own_subnet = destination.subnet.unwrap_or(world.host(destination.host).subnet());
+        match Reach::best(self.subnets.iter().copied().map(assumed_on)) {
+            Reach::NoRoute => assumed_on(own_subnet),
+            known => known,
+        }
+    }
+}
+
+impl Destination {
+    /// Returns whether `client` can reach the destination on `port`, or on some port if that is `None`.
+    fn reach_from(self, client: Endpoint, port: Option<u16>, world: &World, now: SimTime) -> Reach {
+        let reach_on = |subnet| {
+            if !world.net.is_reachable_without_faults(subnet, client.0) {
+                Reach::NoRoute
+            } else if world.net.is_severed_on(port, (subnet, ActorId(self.host.0)), client, now) {
+                Reach::CutOff
+            } else {
+                Reach::Reached
+            }
+        };
+        // `World::adapters` lacks private networks, and `update_adapters` follows the link's state.
+        if let Some(subnet) = self.subnet {
+            return reach_on(subnet);
+        }
+        Reach::best(world.adapters(self.host).map(|(adapter, subnet, _)| match reach_on(subnet) {
+            Reach::Reached if is_unplugged(self.host, adapter, world) => Reach::CutOff,
+            reach => reach,
+        }))
+    }
+}
+
+impl Reach {
+    /// Returns the best of `all`, and evaluates no more of them than necessary.
+    fn best(all: impl Iterator<Item = Reach>) -> Reach {
+        let mut best = Reach::NoRoute;
+        for reach in all {
+            best = best.max(reach);
+            if best == Reach::Reached {
+                break;
+            }
+        }
+        best
+    }
+}
+
+/// The servers that are currently unreachable. Only observers read this set.
+#[derive(Default)]
+struct UnreachableServers(SortedSet<HostId>);
+
+/// The hosts that are currently isolated. Only observers read this set.
+#[derive(Default)]
+struct IsolatedHosts(SortedSet<HostId>);
+
+/// Returns `true` if `host` runs a server or a program, or is a cluster node.
+pub fn is_server(host: &HostPlan) -> bool {
+    host.has_server || host.needs_registry
+}
+
+/// Returns `true` if `host` is running and reachable.
+pub fn is_serving(host: HostId, world: &World) -> bool {
+    world.host(host).is_running() && !is_unreachable(host, world)
+}
+
+/// Returns `true` if faults separate the server `host` from every client.
+pub fn is_unreachable(host: HostId, world: &World) -> bool {
+    world.shared::<UnreachableServers>().is_some_and(|all| all.0.contains(&host))
+}
+
+/// Returns `true` if faults separate `host` from all its peers on its subnet. The peers are the
+/// hosts with the role [`ServiceRole::SubnetPeer`](crate::ServiceRole::SubnetPeer). If a subnet
+/// has only two such hosts, neither is ever isolated, because a split leaves two equal sides.
+pub fn is_isolated(host: HostId, world: &World) -> bool {
+    world.shared::<IsolatedHosts>().is_some_and(|all| all.0.contains(&host))
+}
+
+/// Returns `true` if `event` starts or ends a period in which a host is up but not serving. No
+/// service reports such a change, because the host is unaware of it.
+#[inline]
+pub fn is_silent_change(event: &HostEventKind<'_>) -> bool {
+    matches!(event, HostEventKind::Paused(_))
+        || event.protocol_event::<Reachable>().is_some()
+        || event.protocol_event::<super::adapters::AdapterChanged>().is_some()
+}
+
+/// Returns the primary adapter of `host`, as an endpoint of the network.
+pub fn endpoint(host: HostId, world: &World) -> Endpoint {
+    (world.host(host).subnet(), ActorId(host.0))
+}
+
+/// Determines which of `peers` are isolated, and emits [`Isolated`] for each change. Call this
+/// together with [`Reachability::update`].
+///
+/// Returns the hosts that have become isolated.
+pub fn update_isolation(
+    peers: &[HostId],
+    plan: &WorldPlan,
+    world: &mut World,
+    now: SimTime,
+) -> Vec<HostId> {
+    let mut lost = Vec::new();
+    if !world.net.may_split_a_subnet(now)
+        && world.shared::<IsolatedHosts>().is_none_or(|it| it.0.is_empty())
+    {
+        return lost;
+    }
+    let peers = peers.iter().filter(|&&host| !is_spare(host, plan, world));
+    let ends = winstorm_base::sorted_by_key(peers.map(|&host| endpoint(host, world)), |it| it.0);
+    for subnet in ends.chunk_by(|a, b| a.0 == b.0) {
+        for (index, &here) in subnet.iter().enumerate() {
+            // The next host is usually on the same side of a partition, which ends the search.
+            let mut others = subnet[index + 1..].iter().chain(&subnet[..index]);
+            let is_alone =
+                subnet.len() > 2 && others.all(|&there| world.net.is_severed(here, there, now));
+            let host = HostId(here.1.0);
+            if is_alone != is_isolated(host, world) {
+                let all = &mut world.shared_mut::<IsolatedHosts>().0;
+                _ = if is_alone { all.insert(host) } else { all.remove(&host) };
+                world.events.emit(now, host, Isolated(is_alone));
+                lost.extend(is_alone.then_some(host));
+            }
+        }
+    }
+    lost
+}
+
+/// Returns `true` if `host` is off, and only a step can power it on.
+fn is_spare(host: HostId, plan: &WorldPlan, world: &World) -> bool {
+    plan.hosts[host.index()].boot == Boot::Off && world.host(host).state() == HostState::Off
+}
+
+/// Returns the port on which `server` serves its clients, if the host needs no other.
+fn only_port(server: HostId, plan: &Plan) -> Option<u16> {
+    let mut ports = plan.services_of(server).map(|service| service.client_port);
+    let port = ports.next()??;
+    let has_others =
+        ports.any(|other| other != Some(port)) || !plan.group_of(server).programs.is_empty();
+    (!has_others).then_some(port)
+}
+
+/// Returns the clients of `plan`, in order.
+fn clients_of(plan: &Plan) -> Vec<HostId> {
+    let mut is_active = Vec::new();
+    for host in plan.host_refs() {
+        is_active.push(plan.group_of(host).use_servers || plan.hosts[host.index()].obtains_address);
+    }
+    let mut activate = |hosts: &[HostId]| {
+        for host in hosts {
+            is_active[host.index()] = true;
+        }
+    };
+    for WorkloadPlan { workload, .. } in &plan.workloads {
+        if workload.facts.has::<PerformsLookups>() {
+            activate(&workload.hosts);
+        }
+    }
+    for step in plan.steps.iter().filter(|step| step.action.facts.has::<PerformsLookups>()) {
+        activate(&step.action.performed_by);
+    }
+    for probe in &plan.probes {
+        if let ProbeSource::Lookup(host, ..) = probe.probe.source {
+            activate(&[host]);
+        }
+    }
+    for service in &plan.installed {
+        activate(&service.hosts);
+    }
+    let is_client = |id: &HostId| {
+        let host = &plan.hosts[id.index()];
+        // A host without a computer name runs the services of a router.
+        is_active[id.index()] && !is_server(host) && !host.computer.is_empty()
+    };
+    plan.host_refs().filter(is_client).collect()
+}
+
+fn is_unplugged(host: HostId, adapter: InterfaceId, world: &World) -> bool {
+    // The adapters of a host that is off are down too, but they come up with the host.
+    world.host(host).is_up() && !world.net.is_interface_up(adapter)
+}

@@ -1,0 +1,136 @@
+//! The plan: a fully resolved scenario, as plain data.
+//!
+//! A plan has no text left to interpret, uses indices instead of names, and has every default
+//! filled in. An index always refers to a list of the same plan. Every list is in file order, so
+//! the same file always produces the same plan.
+
+use super::expectation::ExpectPlan;
+use super::facts::PerformsLookups;
+use super::fault::FaultPlan;
+use super::installed::InstalledPlan;
+use super::step::StepPlan;
+use super::swarm::SwarmPlan;
+use super::types::{BundlePlan, ImpactGuess, KbPlan, VaryPlan};
+use super::workload::{ProbePlan, WorkloadPlan};
+use super::world_plan::WorldPlan;
+use crate::loading::source::ScenarioSource;
+use crate::metrics::Note;
+use crate::metrics::impact::Unread;
+use crate::plugin::list::Plugins;
+use std::any::Any;
+use std::path::PathBuf;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+
+/// A scenario, fully expanded and checked.
+#[derive(Default, Debug)]
+pub struct Plan {
+    /// The plugins with which the scenario was loaded.
+    pub plugins: Plugins,
+    /// The scenario's title.
+    pub title: String,
+    /// The comment at the top of the file, without `#`, line by line.
+    pub opening_comment: Vec<String>,
+    /// The source text of the scenario file, followed by that of the included files.
+    /// Empty if this plan is one of the variations that a
+    /// sweep generates.
+    pub text: String,
+    /// The simulated duration of a run.
+    pub duration: SimDuration,
+    /// The seed used if the command line gives none.
+    pub seed: u64,
+    /// Whether the seed also determines the order of simultaneous events.
+    pub shuffles_events: bool,
+    /// The calendar time of 00:00 of the first day, in seconds since 1970. Hosts' clocks,
+    /// captures and the timeline count from it.
+    pub epoch_unix_s: u64,
+    /// The network and its hosts.
+    pub world: WorldPlan,
+    /// The services that plugins install.
+    pub installed: Vec<InstalledPlan>,
+    /// The workloads, which generate client activity.
+    pub workloads: Vec<WorkloadPlan>,
+    /// The faults to inject.
+    pub faults: Vec<FaultPlan>,
+    /// The rules for selecting a subset of the faults for each seed, if the scenario is a swarm.
+    pub swarm: Option<SwarmPlan>,
+    /// The actions of operators and users.
+    pub steps: Vec<StepPlan>,
+    /// The entries of the scenario file that each expand to several faults or steps.
+    pub bundles: Vec<BundlePlan>,
+    /// The probes, which record data beyond the standard metrics.
+    pub probes: Vec<ProbePlan>,
+    /// The expectations, which determine the verdict.
+    pub expects: Vec<Arc<ExpectPlan>>,
+    /// The conditions that triggers wait for, each as a `reach` expectation without a name.
+    pub awaited: Vec<Arc<ExpectPlan>>,
+    /// A digest of the source of all workloads, faults, steps and probes, and of all files read.
+    pub source_digest: u64,
+    /// The time of the change whose impact is to be analyzed, if any.
+    pub impact_since: Option<SimTime>,
+    /// Whether the impact analysis counts a name as lost while its owner is down. No scenario key sets
+    /// this; a search does, because the failure that it adds may stop the owner.
+    pub impact_includes_owners: bool,
+    /// Limitations that readers of the impact analysis need to know about.
+    pub impact_caveats: Vec<String>,
+    /// The guesses on which the impact analysis rests.
+    pub impact_guesses: Vec<ImpactGuess>,
+    /// The input that was not read or not checked, which the impact analysis therefore ignores.
+    pub impact_unread: Vec<Unread>,
+    /// The settings that a sweep may vary.
+    pub vary: Vec<VaryPlan>,
+    /// The documented failure that the scenario reproduces.
+    pub kb: Option<KbPlan>,
+    /// Warnings about settings that have no effect or a surprising one.
+    pub notes: Vec<Note>,
+    /// The files that the plan was read from: the scenario itself, then those it refers to.
+    pub files: Vec<PathBuf>,
+    /// The document and files that the plan was built from.
+    pub source: Arc<ScenarioSource>,
+    /// Whether the scenario defines a scaled-down variant of itself. The override
+    /// [`SMALL`](crate::SMALL) selects that variant.
+    pub has_small: bool,
+}
+
+impl Plan {
+    /// Converts the names in all descriptions to the characters of the plan's code page.
+    pub(crate) fn decode_names(&mut self) {
+        let expects = self.expects.iter_mut().map(|it| Arc::get_mut(it).expect("not yet shared"));
+        (expects.map(|it| &mut it.condition.description))
+            .chain(self.workloads.iter_mut().map(|it| &mut it.workload.description))
+            .chain(self.faults.iter_mut().map(|it| &mut it.what.description))
+            .chain(self.steps.iter_mut().map(|it| &mut it.action.description))
+            .chain(self.probes.iter_mut().map(|it| &mut it.probe.description))
+            .chain(self.installed.iter_mut().map(|it| &mut it.what.description))
+            .for_each(|text| self.world.code_page.decode_escapes(text));
+    }
+
+    /// Returns `true` if any workload, step or probe performs lookups.
+    pub fn has_lookups(&self) -> bool {
+        self.facts::<PerformsLookups>().next().is_some()
+    }
+
+    /// Returns the facts of type `T` declared by workloads, steps and probes, in that order. Each
+    /// comes with the time of its step, or zero for workloads and probes.
+    pub fn facts<T: Any>(&self) -> impl Iterator<Item = (SimTime, &T)> {
+        let workloads = self.workloads.iter().map(|w| (SimTime::ZERO, &w.workload.facts));
+        let steps = self.steps.iter().map(|step| (step.at, &step.action.facts));
+        let probes = self.probes.iter().map(|probe| (SimTime::ZERO, &probe.probe.facts));
+        let all = workloads.chain(steps).chain(probes);
+        all.flat_map(|(at, facts)| facts.of().map(move |f| (at, f)))
+    }
+}
+
+/// Gives direct access to the [`WorldPlan`] that the plan contains.
+impl std::ops::Deref for Plan {
+    type Target = WorldPlan;
+    fn deref(&self) -> &WorldPlan {
+        &self.world
+    }
+}
+
+impl std::ops::DerefMut for Plan {
+    fn deref_mut(&mut self) -> &mut WorldPlan {
+        &mut self.world
+    }
+}

@@ -1,0 +1,262 @@
+//! Scenario keywords, such as the faults, and the plugins that register them.
+//!
+//! Everything about a keyword is defined in one place. The language, its schema, the reference and
+//! the completeness tests are all driven by the lists of keywords.
+
+use super::assumption::Assumption;
+use super::setup::Setup;
+use crate::lower::PlanBuilder;
+use crate::metrics::definition::MetricDefinition;
+use crate::metrics::{
+    Caption, Heading, LaneMarker, PacketDescription, PacketFields, ProgramIdentity, Rank,
+    StateTables, Topology,
+};
+use crate::observation::condition::Condition;
+use crate::observation::history::{Detail, History};
+use crate::observation::host_view::{HostView, NameReader};
+use crate::observation::invariant::InvariantSet;
+use crate::plan::fault::Fault;
+use crate::plan::installed::InstalledService;
+use crate::plan::scenario_plan::Plan;
+use crate::plan::step::Step;
+use crate::plan::trigger::WriteKind;
+use crate::plan::types::Port;
+use crate::plan::workload::{Probe, Workload};
+use std::sync::Arc;
+use winstorm_base::StateMachine;
+use winstorm_language::document::{Entry, Table};
+use winstorm_language::grammar::{Key, Synonyms};
+use winstorm_sim::net::PacketHeader;
+use winstorm_sim::{HostEventKind, LogEntry, World};
+
+/// A keyword of the scenario language, together with the function that reads an entry using the
+/// keyword and produces a `T` for the plan.
+pub struct Keyword<T: 'static> {
+    /// The key, with the type and meaning of its value.
+    pub key: Key,
+    /// Help text on what the keyword corresponds to in real networks, for administrators and
+    /// teachers.
+    pub help: &'static str,
+    /// The function that converts a scenario entry into its value in the plan. For an invalid
+    /// entry, the function reports an error and returns `None`.
+    pub read: KeywordReader<T>,
+}
+
+/// Everything that a protocol registers with the simulator. The fields are in the order in which
+/// they are used, from reading the scenario to writing the report.
+pub struct Plugin {
+    /// The name by which a scenario's `plugins` key and error messages refer to the plugin.
+    pub name: &'static str,
+    /// The ports on which the plugin's services listen. No two plugins may declare the same port.
+    pub ports: &'static [Port],
+    /// The plugin's additions to the scenario language, used while a file is read.
+    pub keywords: Keywords,
+    /// Hooks for any setup that keywords cannot express.
+    pub setup: Option<&'static dyn Setup>,
+    /// The history, metrics and invariants of a run.
+    pub instrumentation: Instrumentation,
+    /// The descriptions that traces and reports use.
+    pub reporting: Reporting,
+}
+
+impl Plugin {
+    /// Creates a plugin that registers nothing, for use with struct update syntax.
+    pub const fn named(name: &'static str) -> Plugin {
+        Plugin {
+            name,
+            ports: &[],
+            keywords: Keywords::EMPTY,
+            setup: None,
+            instrumentation: Instrumentation::EMPTY,
+            reporting: Reporting::EMPTY,
+        }
+    }
+
+    pub(crate) fn metrics(&self) -> impl Iterator<Item = &'static MetricDefinition> {
+        self.instrumentation.metrics.iter().flat_map(|(_, list)| list.iter().copied())
+    }
+}
+
+/// The keywords that a plugin adds to the scenario language.
+pub struct Keywords {
+    /// Keywords for faults that can be injected.
+    pub faults: &'static [Keyword<Fault>],
+    /// Keywords for actions of operators and users.
+    pub steps: &'static [Keyword<Step>],
+    /// Keywords for client workloads.
+    pub workloads: &'static [Keyword<Workload>],
+    /// Keywords for measurements beyond the standard metrics.
+    pub probes: &'static [Keyword<Probe>],
+    /// Keywords for conditions that expectations can require.
+    pub conditions: &'static [Keyword<Condition>],
+    /// Keys of host entries that install a service.
+    pub hosts: &'static [Keyword<InstalledService>],
+    /// The keys that install a service when they appear in a router entry of a scenario.
+    pub routers: &'static [Keyword<InstalledService>],
+    /// The names that other tools use for this plugin's keys.
+    pub aliases: Synonyms,
+}
+
+impl Keywords {
+    /// No keywords, for use with struct update syntax.
+    pub const EMPTY: Keywords = Keywords {
+        faults: &[],
+        steps: &[],
+        workloads: &[],
+        probes: &[],
+        conditions: &[],
+        hosts: &[],
+        routers: &[],
+        aliases: &[],
+    };
+}
+
+/// The means by which a plugin measures and checks a run.
+pub struct Instrumentation {
+    /// Creates the protocol's history, or returns `None` if the plan does not use the protocol.
+    pub history: fn(&Arc<Plan>, Detail) -> Option<Box<dyn History>>,
+    /// Whether questions go to this plugin's history before the others, which are asked in the
+    /// order of the plugins. A plugin that replaces the services of other plugins needs this.
+    pub answers_first: bool,
+    /// The definitions of the plugin's metrics, grouped by heading.
+    pub metrics: &'static [(Heading, &'static [&'static MetricDefinition])],
+    /// The plugin's invariants.
+    pub invariant_sets: &'static [InvariantSet],
+    /// The state machines whose coverage the plugin records.
+    pub state_machines: &'static [&'static StateMachine],
+}
+
+impl Instrumentation {
+    /// Instrumentation that observes nothing, for use with struct update syntax.
+    pub const EMPTY: Instrumentation = Instrumentation {
+        history: |_, _| None,
+        answers_first: false,
+        metrics: &[],
+        invariant_sets: &[],
+        state_machines: &[],
+    };
+}
+
+/// The means by which a plugin presents its metrics, events, packets and state to people.
+pub struct Reporting {
+    /// The codes of the causes that are documented behavior of the simulated product. A search lists the
+    /// failures with such a cause apart from bugs.
+    pub documented_causes: &'static [&'static str],
+    /// The importance of the plugin's metrics in reports. Each rank applies to the metrics whose
+    /// names start with the prefix paired with it.
+    pub ranks: &'static [(&'static str, Rank)],
+    /// The captions of the plugin's charts.
+    pub charts: &'static [Caption],
+    /// Returns the entries that the plugin's state machines can write to event logs.
+    pub events: fn() -> Vec<LogEntry>,
+    /// How the plugin's packets are recognized and shown.
+    pub packets: PacketFormat,
+    /// The kinds of disk write that the plugin's services make. The first kind that matches applies.
+    pub write_kinds: &'static [WriteKind],
+    /// Adds a host's current protocol state to the state tables.
+    pub state: fn(&HostView<'_>, &mut StateTables),
+    /// Creates the reader for the history of a name, which is given as the user wrote it. Returns
+    /// `None` if the text is not a name in this protocol.
+    pub name_reader: fn(&Plan, &str) -> Option<NameReader>,
+    /// Updates the timeline lanes of a report page for a host event.
+    pub lane: fn(&HostEventKind<'_>, &HostView<'_>, &mut dyn LaneMarker),
+    /// Returns the roles and replication partners to show in the network diagrams.
+    pub topology: fn(&Plan) -> Topology,
+    /// Returns the guesses that the plugin makes about the hosts of a plan.
+    pub assumptions: fn(&Plan) -> Vec<Assumption>,
+    /// Identifies the external programs that the plugin runs for a plan. Given the world after a run,
+    /// includes those that they have started.
+    pub programs: fn(&Plan, Option<&World>) -> Vec<ProgramIdentity>,
+    /// Returns the files that the plugin adds to the output folder, given the world after a run.
+    pub exports: fn(&Plan, &World) -> Vec<ExportedFile>,
+}
+
+impl Reporting {
+    /// A value that reports nothing. Use it with struct update syntax to fill in the fields that a
+    /// plugin does not need.
+    pub const EMPTY: Reporting = Reporting {
+        documented_causes: &[],
+        ranks: &[],
+        charts: &[],
+        events: Vec::new,
+        packets: PacketFormat::NONE,
+        write_kinds: &[],
+        state: |_, _| (),
+        name_reader: |_, _| None,
+        lane: |_, _, _| (),
+        topology: |_| Topology::default(),
+        assumptions: |_| Vec::new(),
+        programs: |_, _| Vec::new(),
+        exports: |_, _| Vec::new(),
+    };
+}
+
+/// The packets of a protocol, as traces, triggers and the view show them.
+#[derive(Copy, Clone)]
+pub struct PacketFormat {
+    /// Every label that `describe` can give. Triggers and message faults select messages by these
+    /// kinds.
+    pub kinds: &'static [&'static str],
+    /// Describes a packet, or returns `None` if it belongs to another protocol.
+    pub describe: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
+    /// Appends the decoded fields of a UDP or TCP payload that `describe` has recognized, starting
+    /// with a heading at depth 0. The payload may be corrupted or hold only part of a message.
+    pub fields: fn(&PacketHeader, &[u8], &mut PacketFields),
+}
+
+impl PacketFormat {
+    /// A format that recognizes no packet, for use with struct update syntax.
+    pub const NONE: PacketFormat =
+        PacketFormat { kinds: &[], describe: |_, _, _| None, fields: |_, _, _| () };
+}
+
+/// A file that a run writes for other tools.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ExportedFile {
+    /// The components of the path within the output folder. Characters that a file system might
+    /// reject are replaced when the file is written.
+    pub path: Vec<String>,
+    /// The bytes of the file.
+    pub contents: Vec<u8>,
+}
+
+/// The function that converts a scenario entry for a keyword into its value in the plan.
+pub enum KeywordReader<T> {
+    /// A function that reads the entry regardless of the type of its value.
+    Entry(ReadFrom<Entry, T>),
+    /// A function that reads an entry whose value is a table. Entries with any other type of value
+    /// are skipped, because validation has already reported them.
+    Table(ReadFrom<Table, T>),
+}
+
+type ReadFrom<V, T> = fn(&mut PlanBuilder<'_>, &V) -> Option<T>;
+
+/// A function that returns a plugin's list of keywords of one kind, such as its faults or its
+/// steps.
+pub type KeywordSelector<T> = fn(&'static Plugin) -> &'static [Keyword<T>];
+
+/// Creates a keyword whose reader accepts a value of any type.
+pub const fn keyword<T>(key: Key, help: &'static str, read: ReadFrom<Entry, T>) -> Keyword<T> {
+    Keyword { key, help, read: KeywordReader::Entry(read) }
+}
+
+/// Creates a keyword whose value is a table.
+pub const fn table_keyword<T>(
+    key: Key,
+    help: &'static str,
+    read: ReadFrom<Table, T>,
+) -> Keyword<T> {
+    Keyword { key, help, read: KeywordReader::Table(read) }
+}
+
+/// Implements `Debug` by printing the description, for types that contain closures.
+macro_rules! debug_as_description {
+    ($($type:ty)*) => {$(
+        impl std::fmt::Debug for $type {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str(&self.description)
+            }
+        }
+    )*};
+}
+debug_as_description!(Fault Step Workload Probe Condition InstalledService);

@@ -1,0 +1,7 @@
+//! The interface through which a protocol extends the language and the simulation.
+
+pub(crate) mod assumption;
+pub(crate) mod conflicts;
+pub(crate) mod keyword;
+pub(crate) mod list;
+pub(crate) mod setup;
