@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use winstorm_base::{escape_controls, escape_json_controls};
 use winstorm_report::{OutputError, Style};
-use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::studies::sweep::Sweep;
 use winstorm_scenario::metrics::{Note, Verdict};
 
 /// The exit code of the program. For a signal, the code is 128 plus the signal number.

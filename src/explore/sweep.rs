@@ -13,8 +13,8 @@ use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use winstorm_base::{Digest, SortedMap, SortedSet, unique_in_order};
-use winstorm_scenario::metrics::failures::role_of;
-use winstorm_scenario::metrics::sweep::{
+use winstorm_scenario::metrics::studies::failures::role_of;
+use winstorm_scenario::metrics::studies::sweep::{
     Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
 };
 use winstorm_scenario::metrics::{Cause, FailureCause, FaultSpan, RunResult};

@@ -6,7 +6,7 @@ use clap::Args;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use winstorm_scenario::metrics::sweep::VERSION;
+use winstorm_scenario::metrics::studies::sweep::VERSION;
 use winstorm_serve::{Recording, ReplayReport, ReplayVerdict, replay};
 
 #[derive(Args, Debug)]

@@ -20,8 +20,8 @@ use winstorm_report::{
     sweep_command,
 };
 use winstorm_scenario::Plugins;
-use winstorm_scenario::metrics::merge::MergeError;
-use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::studies::merge::MergeError;
+use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// The maximum number of commands suggested for running the missing parts of a sweep. A sweep with
 /// more missing parts is assumed to be launched by other means.

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf, absolute};
 use std::time::Duration;
 use winstorm_report::{Style, SuiteCase, SummaryExtras};
-use winstorm_scenario::metrics::sweep::distinct;
+use winstorm_scenario::metrics::studies::sweep::distinct;
 use winstorm_scenario::metrics::{ExpectationResult, Verdict};
 use winstorm_serve::folder_of;
 

@@ -27,7 +27,7 @@ use winstorm_report::{
     EarlyFailure, Folder, MergeGuard, OutputError, SavedSearch, SearchExtras, SearchReport,
     SummaryExtras, command_line, path_argument, search_files, search_json, search_text,
 };
-use winstorm_scenario::metrics::search::{Reproduction, SearchOutline};
+use winstorm_scenario::metrics::studies::search::{Reproduction, SearchOutline};
 use winstorm_scenario::{Plugins, load_sweep, parse_interval};
 use winstorm_serve::folder_of;
 

@@ -18,7 +18,7 @@ use winstorm_report::{
     path_argument, remove, share_command,
 };
 use winstorm_scenario::SweepPlan;
-use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// The maximum number of attempts to complete a sweep or search. An attempt is repeated if block files
 /// turn out to be damaged. After this many attempts, the process treats the disk as faulty and

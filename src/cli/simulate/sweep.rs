@@ -25,7 +25,7 @@ use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
 use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
 use winstorm_scenario::metrics::FaultSpan;
-use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::studies::sweep::Sweep;
 use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
 
 /// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to

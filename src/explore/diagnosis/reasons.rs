@@ -5,7 +5,7 @@ use super::causal_trace::{ActionTrigger, CausalTrace, TracedAction};
 use super::focus::{Focus, Relevance};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::failures::role_of;
+use winstorm_scenario::metrics::studies::failures::role_of;
 use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, Reason, Topic};
 use winstorm_sim::net::DropCause;
 

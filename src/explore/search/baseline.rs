@@ -16,7 +16,7 @@ use winstorm_language::grammar::Kind;
 use winstorm_language::tables::{
     ExpectKindKeys, FaultKeys, ImpactKeys, ScenarioKeys, StepLabelKey, SwarmKeys,
 };
-use winstorm_scenario::metrics::search::{AddedFault, Reproduction};
+use winstorm_scenario::metrics::studies::search::{AddedFault, Reproduction};
 use winstorm_scenario::{DrawnActions, FaultPlan, FaultSchedule, Loader, Plan, SweepPlan, Trigger};
 
 const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;

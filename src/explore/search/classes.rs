@@ -3,7 +3,7 @@
 use super::point::{Part, Point};
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::search::PointKind;
+use winstorm_scenario::metrics::studies::search::PointKind;
 use winstorm_sim::HostId;
 
 /// The number of evenly spaced points that a class keeps, unless the search is exhaustive.

@@ -17,12 +17,12 @@ use std::sync::Arc;
 use winstorm_base::{
     Digest, SimDuration, SimTime, SortedSet, escape_controls, sort_by_key, sorted_by_key,
 };
-use winstorm_scenario::metrics::failures::signature_of_abort;
-use winstorm_scenario::metrics::search::{
+use winstorm_scenario::metrics::studies::failures::signature_of_abort;
+use winstorm_scenario::metrics::studies::search::{
     AddedFault, Baseline, PointClass, Reproduction, SearchOutline, SearchResults,
 };
-use winstorm_scenario::metrics::single_points::SinglePoint;
-use winstorm_scenario::metrics::sweep::distinct;
+use winstorm_scenario::metrics::studies::single_points::SinglePoint;
+use winstorm_scenario::metrics::studies::sweep::distinct;
 use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
 use winstorm_scenario::{EntryRef, FaultRef, PerformsLookups, Plan, SweepPlan, Trigger};
 

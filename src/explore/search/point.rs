@@ -6,7 +6,7 @@ use crate::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::Equipment;
-use winstorm_scenario::metrics::search::AddedFault;
+use winstorm_scenario::metrics::studies::search::AddedFault;
 use winstorm_scenario::{Boots, FailureDomain, Plan, amounts, ordinal};
 use winstorm_sim::HostId;
 use winstorm_sim::net::Carrier;

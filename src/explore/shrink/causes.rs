@@ -4,7 +4,7 @@ use super::cuts::hosts_of;
 use super::node::ScenarioNode;
 use winstorm_base::SortedSet;
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
-use winstorm_scenario::metrics::failures::role_of;
+use winstorm_scenario::metrics::studies::failures::role_of;
 use winstorm_scenario::metrics::{Cause, Findings, Origin};
 
 /// Returns `true` if the investigation of a smaller scenario, `now`, agrees with the investigation

@@ -10,7 +10,7 @@ use crate::files::output::FileSet;
 use crate::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
-use winstorm_scenario::metrics::sampled::close_up;
+use winstorm_scenario::metrics::studies::sampled::close_up;
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
 /// The width and height of a chart, in pixels. A chart with few strips is shorter.

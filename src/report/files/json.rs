@@ -118,7 +118,7 @@ fn fault(fault: &FaultSpan) -> FaultJson<'_> {
 
 fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
     RunSummary {
-        version: winstorm_scenario::metrics::sweep::VERSION,
+        version: winstorm_scenario::metrics::studies::sweep::VERSION,
         scenario: &result.scenario,
         headline: crate::sections::headline::shown(result)
             .iter()

@@ -19,7 +19,7 @@ use crate::sections::summary::{self, SummaryExtras};
 use crate::sections::{causes, diagnosis};
 use winstorm_base::SimTime;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::sweep::VERSION;
+use winstorm_scenario::metrics::studies::sweep::VERSION;
 use winstorm_scenario::metrics::{Excerpt, RunResult};
 
 /// The maximum number of timeline rows shown on the page. The file `timeline.txt` contains all

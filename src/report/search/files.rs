@@ -11,8 +11,8 @@ use serde::Serialize;
 use std::path::Path;
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::search::{AddedFault, PointKind};
-use winstorm_scenario::metrics::single_points::SinglePoint;
+use winstorm_scenario::metrics::studies::search::{AddedFault, PointKind};
+use winstorm_scenario::metrics::studies::single_points::SinglePoint;
 
 /// The name of the file from which `winstorm compare` reads a [`SearchReport`].
 pub(crate) const SAVED_REPORT: &str = "search-state.json";

@@ -11,8 +11,10 @@ use std::path::Path;
 use winstorm_base::SortedSet;
 use winstorm_base::text::wrap;
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::metrics::search::{PointKind, Reproduction, SearchOutline, SearchResults};
-use winstorm_scenario::metrics::single_points::SinglePoint;
+use winstorm_scenario::metrics::studies::search::{
+    PointKind, Reproduction, SearchOutline, SearchResults,
+};
+use winstorm_scenario::metrics::studies::single_points::SinglePoint;
 use winstorm_scenario::metrics::{Catalogue, Verdict};
 
 /// The maximum number of characters that the name of a reproduction's file takes from its title.

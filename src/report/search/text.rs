@@ -16,7 +16,7 @@ use std::path::Path;
 use winstorm_base::figures::abbreviate_list;
 
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::search::Reproduction;
+use winstorm_scenario::metrics::studies::search::Reproduction;
 
 /// The number of findings, of impacts and of single points of failure in the short summary.
 const SHOWN_MAX: usize = 5;

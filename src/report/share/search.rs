@@ -12,8 +12,8 @@ use crate::search::{SAVED_REPORT, SearchReport};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use winstorm_base::{SortedMap, hash_bytes};
-use winstorm_scenario::metrics::search::SearchResults;
-use winstorm_scenario::metrics::sweep::VERSION;
+use winstorm_scenario::metrics::studies::search::SearchResults;
+use winstorm_scenario::metrics::studies::sweep::VERSION;
 
 /// A handle to the saved progress of a search.
 #[derive(Debug)]

@@ -7,8 +7,8 @@ use crate::sweep::{RowWriter, SweepHeader, resume_rows};
 use std::path::{Path, PathBuf};
 use winstorm_base::hash_bytes;
 use winstorm_scenario::metrics::Catalogue;
-use winstorm_scenario::metrics::merge::MergeError;
-use winstorm_scenario::metrics::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
+use winstorm_scenario::metrics::studies::merge::MergeError;
+use winstorm_scenario::metrics::studies::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
 
 /// A handle to a sweep in a shared folder.
 #[derive(Debug)]

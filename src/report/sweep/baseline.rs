@@ -20,7 +20,7 @@ use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::figures::number;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::sweep::{Row as Run, Sweep};
+use winstorm_scenario::metrics::studies::sweep::{Row as Run, Sweep};
 
 /// The differences between a baseline and new results. Its JSON form is a stable interface.
 #[derive(Serialize)]

@@ -16,8 +16,8 @@ use crate::format::{
 };
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 use winstorm_scenario::metrics::definition::{Better, slug};
-use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries, close_up};
-use winstorm_scenario::metrics::sweep::{CommonFaults, Sweep};
+use winstorm_scenario::metrics::studies::sampled::{CELLS, SampledSeries, close_up};
+use winstorm_scenario::metrics::studies::sweep::{CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue, faults};
 
 /// The maximum number of key metrics that have a chart among the main files.

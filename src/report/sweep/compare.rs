@@ -1,8 +1,8 @@
 //! Combines several sweeps or runs into one comparison.
 
 use crate::format::unique_in_order;
-use winstorm_scenario::metrics::merge::MergeError;
-use winstorm_scenario::metrics::sweep::{Combination, Sweep, distinct};
+use winstorm_scenario::metrics::studies::merge::MergeError;
+use winstorm_scenario::metrics::studies::sweep::{Combination, Sweep, distinct};
 
 /// The name of the axis that distinguishes the sweeps in a comparison. The axis comes first, and
 /// its values are the names of the sweeps' folders. If a varied parameter already has this name,
@@ -109,7 +109,7 @@ mod tests {
     use std::ops::RangeInclusive;
     use winstorm_base::SimDuration;
     use winstorm_scenario::metrics::Verdict;
-    use winstorm_scenario::metrics::sweep::FinishedRun;
+    use winstorm_scenario::metrics::studies::sweep::FinishedRun;
 
     /// Creates a test sweep over the range `seeds`, with one axis named `folder`. Only the seeds
     /// listed in `run` have results.

@@ -11,7 +11,7 @@ use crate::style::Paint;
 use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// The maximum number of metrics that get a difference chart or a heat map.
 const METRICS_MAX: usize = 4;

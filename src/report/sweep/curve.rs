@@ -11,7 +11,7 @@ use crate::charts::ticks::{self, Tick};
 use crate::format::{capitalize, unique_in_order};
 use winstorm_language::values::quantity;
 use winstorm_scenario::metrics::axis_label;
-use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// An axis is logarithmic if its middle value is less than this share of its highest.
 const CROWDED_SHARE: f64 = 0.15;

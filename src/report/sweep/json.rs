@@ -19,7 +19,7 @@ use crate::sections::impact::{self, ImpactLine, ImpactSummary};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::sweep::{Combination, CommonFaults, Sweep};
+use winstorm_scenario::metrics::studies::sweep::{Combination, CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, ProgramIdentity, Verdict};
 
 #[derive(Serialize)]

@@ -14,7 +14,7 @@ use winstorm_base::columnar::Cell::{
 use winstorm_language::values::quantity;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::distribution::edges;
-use winstorm_scenario::metrics::sweep::{Row, Sweep};
+use winstorm_scenario::metrics::studies::sweep::{Row, Sweep};
 
 /// The columns that every table begins with.
 const RUN: &str = "

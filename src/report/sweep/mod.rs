@@ -1,6 +1,6 @@
 //! Reports on a sweep: tables, an HTML page, charts and the terminal summary.
 //!
-//! Everything is a function of [`winstorm_scenario::metrics::sweep::Sweep`] alone, all of which is
+//! Everything is a function of [`winstorm_scenario::metrics::studies::sweep::Sweep`] alone, all of which is
 //! stored in `rows.jsonl`. Reading that file back reproduces the same files byte for byte.
 
 mod advice;
@@ -44,7 +44,9 @@ use super::{FileSet, SummaryExtras};
 use crate::charts::chart::{Chart, RenderedChart, chart_files};
 use crate::sections::coverage::coverage_files;
 use winstorm_base::SimDuration;
-use winstorm_scenario::metrics::sweep::{Combination, CommonFaults, Sweep, VERSION, distinct};
+use winstorm_scenario::metrics::studies::sweep::{
+    Combination, CommonFaults, Sweep, VERSION, distinct,
+};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// Renders the files of a sweep as (relative name, contents).

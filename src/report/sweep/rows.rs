@@ -14,10 +14,10 @@ use std::fmt::{Display, Write};
 use std::path::Path;
 use winstorm_base::columnar::runs_of;
 use winstorm_scenario::metrics::distribution::BIN_MAX;
-use winstorm_scenario::metrics::failures::RowFailure;
 use winstorm_scenario::metrics::impact::Impact;
-use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries};
-use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep, VERSION};
+use winstorm_scenario::metrics::studies::failures::RowFailure;
+use winstorm_scenario::metrics::studies::sampled::{CELLS, SampledSeries};
+use winstorm_scenario::metrics::studies::sweep::{MetricValues, Row, Sweep, VERSION};
 use winstorm_scenario::metrics::{
     Catalogue, Coverage, Dispersion, FailureCause, FaultSpan, Verdict,
 };

@@ -4,7 +4,7 @@ use super::advice::replay_command;
 use super::stats::label;
 use crate::format::{grouped, pluralize};
 use serde::Serialize;
-use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::studies::sweep::Sweep;
 use winstorm_scenario::metrics::{SomeRunResult, Verdict};
 
 /// The result of one expectation under one setting, as the reports show it.

@@ -6,7 +6,7 @@ use crate::format::{grouped, pluralize};
 use crate::limits::Limits;
 use crate::sections::coverage::{self, describe_violation};
 use crate::style::Paint;
-use winstorm_scenario::metrics::sweep::{Row, Sweep};
+use winstorm_scenario::metrics::studies::sweep::{Row, Sweep};
 use winstorm_scenario::metrics::{Coverage, CoverageCell};
 
 /// Appends the state coverage, if the sweep recorded any, and the impossible cells that occurred.

@@ -11,8 +11,8 @@ use crate::style::verdict_name;
 use std::fmt::{self, Write};
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::failures::RowFailure;
-use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
+use winstorm_scenario::metrics::studies::failures::RowFailure;
+use winstorm_scenario::metrics::studies::sweep::{MetricValues, Row, Sweep};
 
 /// Column suffixes for the six statistics of a distribution.
 const FIGURES: [&str; 6] = ["n", "min", "p50", "p90", "p99", "max"];

@@ -9,14 +9,12 @@ mod coverage;
 pub mod definition;
 mod diagnosis;
 pub mod distribution;
-pub mod failures;
 pub mod faults;
 mod headline;
 pub mod impact;
 mod incident;
 pub mod lookups;
 pub mod losses;
-pub mod merge;
 pub mod network;
 mod outcomes;
 mod packet_fields;
@@ -25,13 +23,8 @@ mod readings;
 pub mod renamed;
 pub mod requirements;
 mod result;
-pub mod sampled;
-pub mod search;
-mod setting_labels;
-pub mod single_points;
-mod some_run;
 mod state;
-pub mod sweep;
+pub mod studies;
 pub mod values;
 mod violation;
 
@@ -53,11 +46,11 @@ pub use picture::{
 };
 pub use readings::{Caption, Failover, Heading, Rank, Readings};
 pub use result::RunResult;
-pub use setting_labels::axis_label;
-pub use some_run::SomeRunResult;
 pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,
     StateTables,
 };
+pub use studies::setting_labels::axis_label;
+pub use studies::some_run::SomeRunResult;
 pub use values::{Dispersion, Histogram, Metric, Series, StepSeries};
 pub use violation::{Excuse, Violation};

@@ -131,7 +131,7 @@ impl RunResult {
     }
 
     /// Returns `true` if the scenario requests an impact analysis and has no expectations. See
-    /// [`Sweep::is_impact_only`](super::sweep::Sweep::is_impact_only).
+    /// [`Sweep::is_impact_only`](super::studies::sweep::Sweep::is_impact_only).
     pub fn is_impact_only(&self) -> bool {
         self.impact.is_some() && self.expectations.is_empty()
     }

@@ -8,7 +8,7 @@ use std::path::Path;
 use winstorm_base::{CoverageRecorder, Outbox, state_machine};
 use winstorm_explore::{RunOptions, SweepOptions, begin_sweep, sweep};
 use winstorm_report::{Style, SummaryExtras, coverage_summary, coverage_violations};
-use winstorm_scenario::metrics::sweep::FinishedRun;
+use winstorm_scenario::metrics::studies::sweep::FinishedRun;
 use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
 use winstorm_scenario::{Instrumentation, Plugin, load_sweep};
 

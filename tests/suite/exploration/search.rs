@@ -6,7 +6,7 @@ use std::path::Path;
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_explore::{Search, SearchError, SearchOptions};
 use winstorm_scenario::load_text;
-use winstorm_scenario::metrics::search::{PointKind, Reproduction, SearchResults};
+use winstorm_scenario::metrics::studies::search::{PointKind, Reproduction, SearchResults};
 
 const DEFAULT: SearchOptions = SearchOptions {
     seed: None,

@@ -11,7 +11,7 @@ use std::process::{Child, Command};
 use winstorm_base::hash_bytes;
 use winstorm_report::{SearchReport, search_json};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::search::{SearchOutline, SearchResults};
+use winstorm_scenario::metrics::studies::search::{SearchOutline, SearchResults};
 
 /// Two sites with one WINS server. The client at the far site depends on the routers and the link.
 const SITES: &str = r#"title = "two sites"

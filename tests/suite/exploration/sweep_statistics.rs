@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use winstorm_report::{
     Style, SummaryExtras, compare_sweeps, read_sweep, sweep_files, sweep_json, sweep_text,
 };
-use winstorm_scenario::metrics::sweep::{FinishedRun, Sweep};
+use winstorm_scenario::metrics::studies::sweep::{FinishedRun, Sweep};
 use winstorm_scenario::metrics::{
     ExpectationKind, ExpectationResult, Metric, RunResult, Verdict, faults, lookups,
 };

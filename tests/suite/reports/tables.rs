@@ -10,8 +10,8 @@ use winstorm_base::{SimDuration, SortedMap};
 use winstorm_report::{RowWriter, read_sweep, render_all, resume_rows, sweep_files};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::TIME;
-use winstorm_scenario::metrics::sampled::sample;
-use winstorm_scenario::metrics::sweep::{
+use winstorm_scenario::metrics::studies::sampled::sample;
+use winstorm_scenario::metrics::studies::sweep::{
     Combination, CommonFaults, FinishedRun, INTERNAL_EXPECTATION, Sweep,
 };
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Series, Verdict};

@@ -1,9 +1,9 @@
 //! Groups the failures of a sweep. Runs that fail the same expectation for the same cause count as
 //! one finding. If the cause is unknown, the code, roles and objects of the violations are compared.
 
-use super::cause::FailureCause;
 use super::sweep::{INTERNAL_EXPECTATION, Row, Sweep};
-use super::violation::Violation;
+use crate::metrics::cause::FailureCause;
+use crate::metrics::violation::Violation;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 
 /// The maximum length of the signature of an aborted run, in characters.
@@ -26,7 +26,7 @@ pub struct RowFailure {
 
 impl RowFailure {
     /// Creates the failure of a run that panicked or stalled. Its message is all that is known.
-    pub(super) fn aborted(message: String) -> RowFailure {
+    pub(crate) fn aborted(message: String) -> RowFailure {
         let signature = signature_of_abort(&message);
         RowFailure { expectation: None, detail: message, signature }
     }

@@ -3,10 +3,10 @@
 //! The effect is the difference between two runs of one seed, so the damage that the scenario's own
 //! faults and steps cause in both runs does not count.
 
-use super::attribution::Interruptions;
-use super::impact::{Impact, ImpactKind, PairEffect};
-use super::lookups::NOTICEABLE;
-use super::result::RunResult;
+use crate::metrics::attribution::Interruptions;
+use crate::metrics::impact::{Impact, ImpactKind, PairEffect};
+use crate::metrics::lookups::NOTICEABLE;
+use crate::metrics::result::RunResult;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};

@@ -1,7 +1,7 @@
 //! The verdicts of the `reach` expectations that only some run of a sweep has to meet.
 
-use super::outcomes::Verdict;
 use super::sweep::Sweep;
+use crate::metrics::outcomes::Verdict;
 use winstorm_base::SortedMap;
 
 /// The result of an expectation with `in = "some-run"` under one combination of settings.

@@ -1,9 +1,9 @@
 //! Time series as stored in a sweep's rows: [`CELLS`] + 1 samples over the whole run, and as many
 //! again around a fault that would span only a few cells.
 
-use super::outcomes::FaultSpan;
-use super::result::RunResult;
-use super::values::Series;
+use crate::metrics::outcomes::FaultSpan;
+use crate::metrics::result::RunResult;
+use crate::metrics::values::Series;
 use winstorm_base::SimDuration;
 
 /// The number of intervals into which a time series is divided for sampling. A sampled series has

@@ -4,8 +4,8 @@
 //! The results of any jobs can be merged in any order, so the jobs can be divided among threads
 //! and computers.
 
-use super::coverage::Coverage;
 use super::single_points::SinglePoint;
+use crate::metrics::coverage::Coverage;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use winstorm_base::figures::pluralize;

@@ -4,17 +4,17 @@
 //! values, and only for the first [`LINES_SEEDS_MAX`] seeds. Rows are sorted by combination and
 //! seed regardless of which worker ran them, so merging the shards of a sweep reproduces the whole.
 
-use super::catalogue::Catalogue;
-use super::cause::FailureCause;
-use super::coverage::Coverage;
-use super::definition::MetricDefinition;
 use super::failures::RowFailure;
-use super::impact::Impact;
-use super::outcomes::{ExpectationKind, FaultSpan, Verdict};
-use super::result::RunResult;
 use super::sampled::SampledSeries;
-use super::values::{Dispersion, Metric};
-use super::violation::Violation;
+use crate::metrics::catalogue::Catalogue;
+use crate::metrics::cause::FailureCause;
+use crate::metrics::coverage::Coverage;
+use crate::metrics::definition::MetricDefinition;
+use crate::metrics::impact::Impact;
+use crate::metrics::outcomes::{ExpectationKind, FaultSpan, Verdict};
+use crate::metrics::result::RunResult;
+use crate::metrics::values::{Dispersion, Metric};
+use crate::metrics::violation::Violation;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key};
 
@@ -75,7 +75,7 @@ pub struct Combination {
     /// The version of winstorm that ran the combination.
     pub version: String,
     /// The external programs that take part.
-    pub programs: Vec<super::ProgramIdentity>,
+    pub programs: Vec<crate::metrics::ProgramIdentity>,
     /// The value on each axis.
     pub values: Vec<String>,
     /// All overrides, as `path=value`.
@@ -585,7 +585,7 @@ pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::metrics::{ExpectationResult, Heading};
 
