@@ -73,7 +73,7 @@ impl Values<'_> {
         match *kind {
             Kind::Table(spec) => {
                 let mut entries = Vec::new();
-                for inner in spec.keys.iter().chain(spec.more) {
+                for inner in spec.keys.iter() {
                     let is_omitted = OMITTED.iter().any(|(name, _)| *name == inner.name);
                     if inner.required || !is_omitted && self.random.one_in(2) {
                         let value = self.value(action, inner.name, &inner.kind);
