@@ -2,7 +2,7 @@
 //!
 //! Everything here is a pure function of [`winstorm_scenario::metrics::RunResult`], so the same
 //! result produces the same bytes. The wall time of a run is passed in, and appears only in the
-//! summary. Only `output`, `folder` and `share` touch files, and each file is written completely
+//! summary. Only `files` and `share` touch files, and each file is written completely
 //! or not at all.
 //!
 //! This crate is internal to winstorm and promises no stability.

@@ -3,30 +3,15 @@
 //!
 //! | module | purpose |
 //! | --- | --- |
-//! | `settings` | validated settings of one server |
-//! | `access`, `security_log` | access lists and record limits; log lines for refusals and changes of holder |
-//! | `input` | the inputs of the served host |
-//! | `live` | the event loop: one thread polls every socket |
-//! | `options`, `startup` | startup options, and the resources opened at startup |
-//! | `listeners` | the sockets of all listen addresses |
-//! | `privileges`, `systemd` | `--user` and file modes, and notifications to the service manager |
-//! | `static_files` | compares the database with the files of static mappings |
-//! | `effects` | performs the host's outputs with real I/O |
-//! | `commit`, `store_file` | the database thread and its locked file |
-//! | `disk` | retries the file operations that a full or failing disk refuses |
-//! | `sockets`, `streams`, `flood` | UDP 137, TCP 42, and their limits |
-//! | `clock` | converts the system clocks to state machine time |
+//! | `settings`, `options`, `access` | validated settings, access lists and record limits |
+//! | `startup`, `privileges` | opens the resources of a server, and changes its user |
+//! | `live`, `input`, `clock` | the event loop, in which one thread polls every socket |
+//! | `network` | UDP 137 and TCP 42, and their limits |
+//! | `database` | the database thread, its file and its backups |
 //! | `control` | the control socket and the commands of `winstorm admin` |
-//! | `hook` | the program that runs for every change |
+//! | `monitoring`, `log` | counters, logging and notifications |
 //! | `record`, `replay` | records every input to a file, and replays it |
-//! | `backups`, `restore` | keeps generations of backups, and replaces a damaged or missing database with one |
-//! | `client` | sends queries, registrations, releases and node status requests over UDP, one at a time |
-//! | `partner` | reads a WINS server's database by replication over TCP |
-//! | `survey` | queries a network for its browsers and their lists |
-//! | `interfaces`, `sessions` | for `survey`: the local subnets, and connections on port 139 |
-//! | `counters`, `log` | counters and logging |
-//! | `metrics`, `scrape` | the counters in Prometheus format, and the port that serves them |
-//! | `copy`, `takeover` | copies another server's database to a file, and starts from the copy |
+//! | `client`, `partner`, `survey` | the clients of `winstorm net` |
 //! | `fuzz` | entry points for the fuzz targets |
 //! | `platform` | differences between Unix and Windows |
 //!

@@ -1,4 +1,4 @@
-//! Builds a world from a plan and acts on it. No other part of this crate changes a world.
+//! Builds a world from a plan, and performs the faults, steps and workloads in it.
 
 pub(crate) mod driver;
 pub(crate) mod faults;

@@ -1,4 +1,4 @@
-//! Histories, conditions and invariants. They read a running world, and never change it.
+//! Histories, conditions and invariants. They observe a running world without affecting the run.
 
 pub mod adapters;
 pub(crate) mod condition;
