@@ -32,17 +32,19 @@ impl Alternative {
         let hosts = SortedMap::from_iter(plan.host_refs().map(|host| (plan.name_of(host), host)));
         let mut baseline = baseline(&impact.pairs);
         baseline.retain(|(id, name): &Pair, _| {
-            hosts.get(&**id).is_some_and(|&host| guesses().any(|it| it.0.concerns(host, *name)))
+            hosts
+                .get(&**id)
+                .is_some_and(|&host| guesses().any(|(guess, _)| guess.concerns(host, *name)))
         });
-        let sources = unique_in_order(guesses().map(|it| &*it.0.settled_by)).join("; ");
+        let sources = unique_in_order(guesses().map(|(guess, _)| &*guess.settled_by)).join("; ");
         let unknown =
             unique_in_order(guesses().map(|(guess, _)| &*guess.unknown)).join(", together with ");
         // If two guesses set the same key, the later one wins, as in `Plan::with_alternatives`.
-        let path = |text: &str| text.split_once('=').map(|it| it.0.to_string());
+        let path = |text: &str| text.split_once('=').map(|(path, _)| path.to_string());
         let mut overrides: Vec<String> = Vec::new();
-        for later in guesses().map(|(it, index)| &it.alternatives[index]) {
-            let paths = SortedSet::from_iter(later.iter().map(|it| path(it)));
-            overrides.retain(|it| !paths.contains(&path(it)));
+        for later in guesses().map(|(guess, index)| &guess.alternatives[index]) {
+            let paths = SortedSet::from_iter(later.iter().map(|setting| path(setting)));
+            overrides.retain(|setting| !paths.contains(&path(setting)));
             overrides.extend(later.iter().cloned());
         }
         Alternative {
@@ -64,8 +66,11 @@ impl Alternative {
 
     /// Returns `true` if one of the guesses, which are those of `base`, concerns a pair of `site`.
     pub(super) fn concerns(&self, base: &Plan, site: &Site, (id, name): &Pair) -> bool {
-        let mut guesses = self.chosen.iter().filter_map(|it| base.impact_guesses.get(it.0));
-        site.hosts.get(id).is_some_and(|host| guesses.any(|it| it.concerns(host.index, *name)))
+        let mut guesses =
+            self.chosen.iter().filter_map(|&(guess, _)| base.impact_guesses.get(guess));
+        site.hosts
+            .get(id)
+            .is_some_and(|host| guesses.any(|guess| guess.concerns(host.index, *name)))
     }
 }
 
@@ -108,6 +113,6 @@ fn entries_of(guesses: &mut Item, guess: usize, index: usize) -> Option<&mut Vec
     }
     let Toml::List(all) = &mut guesses.value else { return None };
     let alternatives =
-        entries(all.get_mut(guess)?)?.iter_mut().find(|it| it.key == GuessKeys::ALTERNATIVES);
+        entries(all.get_mut(guess)?)?.iter_mut().find(|entry| entry.key == GuessKeys::ALTERNATIVES);
     entries(&mut entries(&mut alternatives?.node)?.get_mut(index)?.node)
 }

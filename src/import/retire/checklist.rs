@@ -86,7 +86,8 @@ pub(super) fn steps(
             continue;
         };
         // Hosts that need the same instruction share a step.
-        let (hosts, guess) = (std::mem::take(&mut step.hosts), guess_of(change));
+        let hosts = std::mem::take(&mut step.hosts);
+        let guess = guess_of(change);
         let shared = by_hand.entry((guess.clone(), step.title.clone()));
         shared.or_insert(Step { guess, ..step }).hosts.extend(hosts);
     }
@@ -130,26 +131,27 @@ pub(super) fn steps(
         }
     }
     let stale = site.stale_names();
-    for step in all.iter_mut().filter(|it| matches!(it.phase, Phase::DnsOptions | Phase::Resolvers))
-    {
-        step.notes.extend((!stale.is_empty()).then(|| {
-            format!(
-                "Warning: DNS has another address than NetBIOS for {}. A client that finds such a \
-                 name by broadcast, unseen by any server, may get the address from DNS afterward.",
-                abbreviate_list(&stale)
-            )
-        }));
+    if !stale.is_empty() {
+        let warning = format!(
+            "Warning: DNS has another address than NetBIOS for {}. A client that finds such a \
+             name by broadcast, unseen by any server, may get the address from DNS afterward.",
+            abbreviate_list(&stale)
+        );
+        for step in &mut all {
+            if matches!(step.phase, Phase::DnsOptions | Phase::Resolvers) {
+                step.notes.push(warning.clone());
+            }
+        }
     }
-    let keep = match changes.iter().any(|it| matches!(it, Change::StopServer(_))) {
-        true => " Keep the stopped servers and their databases until then.",
-        false => "",
-    };
+    let stops_server = changes.iter().any(|change| matches!(change, Change::StopServer(_)));
+    let keep =
+        if stops_server { " Keep the stopped servers and their databases until then." } else { "" };
     let note = format!(
         "Only names that the scenario looks up were verified.{keep} If a name is missing, undo the \
          steps in reverse order."
     );
     all.push(Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", &note));
-    sort_by_key(&mut all, |it| it.phase);
+    sort_by_key(&mut all, |step| step.phase);
     all
 }
 
@@ -182,8 +184,8 @@ fn record_steps(
         let software = site.zone(zone).map_or(DnsSoftware::Windows, |hosted| hosted.software);
         let records =
             Vec::from_iter(added.iter().flat_map(|(label, data)| Record::all(label, data)));
-        let title =
-            format!("Add {} to the zone {zone}", abbreviate_list(added.iter().map(|it| it.0)));
+        let labels = abbreviate_list(added.iter().map(|&(label, ..)| label));
+        let title = format!("Add {labels} to the zone {zone}");
         let mut servers = servers_of(site, zone);
         // dnsmasq has no zone transfers.
         let others =
@@ -203,8 +205,9 @@ fn record_steps(
             ));
         }
         let holders = servers_of(site, zone);
-        let forwarders = site.plan.dns_servers().map(|it| site.plan.name_of(it.0));
-        let forwarders = Vec::from_iter(forwarders.filter(|id| holders.iter().all(|it| it != id)));
+        let forwarders = site.plan.dns_servers().map(|(host, _)| site.plan.name_of(host));
+        let forwarders =
+            Vec::from_iter(forwarders.filter(|id| holders.iter().all(|holder| holder != id)));
         if !forwarders.is_empty() {
             step.notes.push(format!(
                 "Check with `nslookup` that these DNS servers resolve the new names too: {}. If one \
@@ -214,7 +217,9 @@ fn record_steps(
         }
         for (label, data) in added {
             match data {
-                RecordData::Addresses(all) if all.iter().any(|&it| site.is_leased(label, it)) => {
+                RecordData::Addresses(all)
+                    if all.iter().any(|&address| site.is_leased(label, address)) =>
+                {
                     step.notes.push(format!(
                         "Warning: {label} gets its address from DHCP. Reserve {} for it if you have \
                          not yet, or the record will lead to another computer later.",
@@ -243,12 +248,13 @@ fn global_names_step(
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Option<Step> {
     let is_global =
-        |it: &&Change| matches!(it, Change::Record { zone, .. } if zone == GLOBAL_NAMES);
+        |change: &&Change| matches!(change, Change::Record { zone, .. } if zone == GLOBAL_NAMES);
     let guess = changes.iter().filter(is_global).map(guess_of).min()?;
-    let (plan, first) = (&site.plan, servers_of(site, GLOBAL_NAMES).into_iter().next()?);
+    let plan = &site.plan;
+    let first = servers_of(site, GLOBAL_NAMES).into_iter().next()?;
     let servers = plan.dns_servers().filter(|(_, config)| config.software == DnsSoftware::Windows);
-    let servers = servers.map(|it| plan.name_of(it.0).to_string());
-    let others = Vec::from_iter(servers.filter(|it| *it != first));
+    let servers = servers.map(|(host, _)| plan.name_of(host).to_string());
+    let others = Vec::from_iter(servers.filter(|server| *server != first));
     let title = "Enable GlobalNames on the other DNS servers".into();
     let notes = vec![format!("Check that the zone has arrived from {first}.")];
     let step = Step::new(Phase::Records, title, others, dns::enable_global_names());
@@ -330,15 +336,16 @@ fn host_steps(
         }
         for ((is_lmhosts, guess, profile), (names, lines)) in files {
             let host = &Host { profile, ..host.clone() };
-            let (file, script) = match is_lmhosts {
-                true => ("LMHOSTS", hosts::add_lmhosts(host, &lines)),
-                false => ("hosts", hosts::add_hosts_lines(host, &lines)),
+            let (file, script) = if is_lmhosts {
+                ("LMHOSTS", hosts::add_lmhosts(host, &lines))
+            } else {
+                ("hosts", hosts::add_hosts_lines(host, &lines))
             };
             let names = abbreviate_list(unique_in_order(names.into_iter()));
             let uses = site.setting(id, &nbt_key(NbtProfile::USES_LMHOSTS));
             if is_lmhosts
                 && !host.is_samba()
-                && uses.is_some_and(|it| matches!(it.value, Toml::Switch(false)))
+                && uses.is_some_and(|setting| matches!(setting.value, Toml::Switch(false)))
             {
                 add(
                     Phase::Clients,
@@ -350,8 +357,8 @@ fn host_steps(
             add(Phase::Clients, guess, format!("Add {names} to the {file} file"), script);
         }
         if let Some(list) = search_list(site, host, &own) {
-            let suffixes = own.iter().filter(|it| matches!(it, HostChange::Suffix(_)));
-            let guess = suffixes.map(|it| guess_of(it)).min().flatten();
+            let suffixes = own.iter().filter(|change| matches!(change, HostChange::Suffix(_)));
+            let guess = suffixes.map(|change| guess_of(change)).min().flatten();
             let title = format!("Set the DNS suffix search list to {}", list.join(", "));
             add(Phase::Resolvers, guess, title, hosts::set_search_list(host, &list));
         }
@@ -365,7 +372,7 @@ fn host_steps(
 
 /// Returns the advice that goes with a script for `count` clients, if any.
 fn note_on(script: &Script, count: usize) -> Option<&'static str> {
-    let mentions = |text| script.commands.iter().any(|it| it.contains(text));
+    let mentions = |text| script.commands.iter().any(|command| command.contains(text));
     if mentions("/etc/resolv.conf") {
         Some(
             "If a DHCP client, NetworkManager or systemd-resolved writes this file, make the change there.",

@@ -83,7 +83,8 @@ pub(super) fn dhcp_steps(
             _ => {}
         }
     }
-    let (mut steps, mut leases) = (Vec::new(), SortedSet::new());
+    let mut steps = Vec::new();
+    let mut leases = SortedSet::new();
     for ((server, action, guess), mut work) in by_server {
         let own = Vec::from_iter(site.scopes.iter().filter(|scope| scope.server == *server));
         let Some(first) = own.first() else { continue };

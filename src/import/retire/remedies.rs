@@ -23,96 +23,136 @@ pub(super) type Remedy = Vec<Change>;
 /// Names that Windows DNS servers do not answer for by default (the global query block list).
 const BLOCKED_LABELS: [&str; 2] = ["wpad", "isatap"];
 
+/// Proposes remedies for the lookups that a plan breaks.
 pub(super) struct Advisor<'a> {
     site: &'a Site,
     goal: &'a Goal,
-    /// For each label, the answers that hosts expect, each with a suffix that such a host searches.
-    expected: SortedMap<String, SortedSet<(DnsName, &'a [Ipv4Addr])>>,
+    /// For each label, the answers that hosts expect.
+    expected: SortedMap<String, SortedSet<ExpectedAnswer<'a>>>,
     /// The hosts and labels for which the result before the change is known.
     known: SortedSet<(&'a str, String)>,
     /// For each label, the zones to which the hosts that lose it send their first query.
     zones_in_need: SortedMap<String, SortedSet<&'a str>>,
-    /// For each zone, the hosts that lose a name which the zone has, and the labels of those names.
-    found_in: SortedMap<&'a str, (SortedSet<String>, SortedSet<String>)>,
+    /// For each zone, the lost lookups of names that the zone has.
+    found_in: SortedMap<&'a str, LostLookups>,
+}
+
+/// The addresses that a host expects for a label.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ExpectedAnswer<'a> {
+    /// One of the suffixes that the host searches.
+    suffix: DnsName,
+    addresses: &'a [Ipv4Addr],
+}
+
+/// Hosts that lose names, and the labels of those names.
+#[derive(Default)]
+struct LostLookups {
+    hosts: SortedSet<String>,
+    labels: SortedSet<String>,
 }
 
 impl<'a> Advisor<'a> {
+    /// Creates an advisor. `lost` lists the pairs of `baseline` that no longer get their answer.
     pub(super) fn new(
         site: &'a Site,
         goal: &'a Goal,
         baseline: &'a Baseline,
         lost: &[Pair],
     ) -> Self {
-        let (expected, known, zones_in_need, found_in) = Default::default();
-        let mut advisor = Advisor { site, goal, expected, known, zones_in_need, found_in };
-        let answers = baseline.iter().flat_map(|(pair, all)| all.iter().map(move |it| (pair, it)));
-        for ((id, name), Answer { addresses: wanted, .. }) in answers {
-            let Some((host, label)) = site.hosts.get(id).zip(advisor.label(*name)) else {
-                continue;
-            };
-            let answers = site.suffixes_of(host).into_iter().map(|it| (it, &wanted[..]));
-            advisor.known.insert((id, label.clone()));
-            advisor.expected.entry(label).or_default().extend(answers);
-        }
-        for pair @ (id, name) in lost {
-            let Some((host, label)) = site.hosts.get(id).zip(advisor.label(*name)) else {
-                continue;
-            };
-            let mut answers = baseline[pair].iter();
-            if let Some(zone) = answers.find_map(|it| advisor.zone_that_has(&label, &it.addresses))
-            {
-                let (hosts, labels) = advisor.found_in.entry(zone.zone.name.as_str()).or_default();
-                hosts.insert(id.clone());
-                labels.insert(label.clone());
+        let mut advisor = Advisor {
+            site,
+            goal,
+            expected: SortedMap::new(),
+            known: SortedSet::new(),
+            zones_in_need: SortedMap::new(),
+            found_in: SortedMap::new(),
+        };
+        for (pair, answers) in baseline {
+            for answer in answers {
+                advisor.add_expected(pair, &answer.addresses);
             }
-            let own = advisor.own_zone(host).map(|it| it.zone.name.as_str());
-            advisor.zones_in_need.entry(label).or_default().extend(own);
+        }
+        for pair in lost {
+            advisor.add_lost(pair, baseline);
         }
         advisor
+    }
+
+    fn add_expected(&mut self, (id, name): &'a Pair, addresses: &'a [Ipv4Addr]) {
+        let Some(host) = self.site.hosts.get(id) else { return };
+        let Some(label) = self.label(*name) else { return };
+        self.known.insert((id, label.clone()));
+        let suffixes = self.site.suffixes_of(host);
+        let answers = suffixes.into_iter().map(|suffix| ExpectedAnswer { suffix, addresses });
+        self.expected.entry(label).or_default().extend(answers);
+    }
+
+    fn add_lost(&mut self, pair: &Pair, baseline: &Baseline) {
+        let (id, name) = pair;
+        let Some(host) = self.site.hosts.get(id) else { return };
+        let Some(label) = self.label(*name) else { return };
+        let holder =
+            baseline[pair].iter().find_map(|answer| self.zone_that_has(&label, &answer.addresses));
+        if let Some(holder) = holder {
+            let lost = self.found_in.entry(holder.zone.name.as_str()).or_default();
+            lost.hosts.insert(id.clone());
+            lost.labels.insert(label.clone());
+        }
+        if let Some(own) = self.own_zone(host) {
+            self.zones_in_need.entry(label).or_default().insert(own.zone.name.as_str());
+        }
     }
 
     /// Returns the remedies that may restore `answer` for a pair, the most central one first.
     pub(super) fn remedies(&self, (id, name): &Pair, answer: &Answer) -> Vec<Remedy> {
         let Some(host) = self.site.hosts.get(id) else { return Vec::new() };
-        let (caller, wanted) = (answer.program, &answer.addresses[..]);
-        let mut all = self.through_dns(id, host, *name, caller, wanted);
-        let has_netbios = !self.goal.disables_netbios
+        let caller = answer.program;
+        let wanted = &answer.addresses[..];
+        let mut remedies = self.through_dns(id, host, *name, caller, wanted);
+        let keeps_netbios = !self.goal.disables_netbios
             || host.needs_netbios()
             || self.goal.keeps_netbios.contains_key(id);
         // Samba's lmhosts is not read by nss_wins, which serves socket programs.
-        if has_netbios && host.has_netbios && !(host.is_samba() && caller == CallerKind::Sockets) {
-            all.extend(self.lmhosts(host, *name, wanted).map(|it| vec![on_host(id, it)]));
+        let ignores_lmhosts = host.is_samba() && caller == CallerKind::Sockets;
+        if keeps_netbios
+            && host.has_netbios
+            && !ignores_lmhosts
+            && let Some(change) = self.lmhosts(host, *name, wanted)
+        {
+            remedies.push(vec![on_host(id, change)]);
         }
-        if let Some(label) = self.label(*name).and_then(|it| it.parse().ok())
+        if let Some(label) = self.label(*name).and_then(|label| label.parse().ok())
             && matches!(caller, CallerKind::Sockets | CallerKind::Smb)
             && let Some(mut remedy) = self.use_resolver(id, host, caller, NameSource::HostsFile)
         {
             remedy.push(on_host(id, HostChange::HostsLine(label, wanted[0])));
-            all.push(remedy);
+            remedies.push(remedy);
         }
-        all.push(self.exemption(id, *name, wanted));
-        all
+        remedies.push(self.exemption(id, *name, wanted));
+        remedies
     }
 
     /// Returns records for the static mappings and file servers that no zone knows. They go into the
     /// zones of all clients, because it is unknown which clients need them.
     pub(super) fn precautions(&self) -> Changes {
         let site = self.site;
-        let zones = site.hosts.values().filter_map(|it| self.own_zone(it));
-        let zones = SortedMap::from_iter(zones.map(|it| (it.zone.name.as_str(), it)));
-        let mut all = Changes::new();
+        let zones = site.hosts.values().filter_map(|host| self.own_zone(host));
+        let zones = SortedMap::from_iter(zones.map(|hosted| (hosted.zone.name.as_str(), hosted)));
+        let mut changes = Changes::new();
         for (label, addresses) in site.fixed_names(&self.goal.stopped) {
             if fits_microsoft_dns(label.as_bytes())
                 && !self.expected.contains_key(&label)
                 && self.zone_that_has(&label, &addresses).is_none()
-                && site.zones.iter().all(|it| self.in_zone(&label, &it.zone.name).is_none())
+                && site.zones.iter().all(|hosted| self.in_zone(&label, &hosted.zone.name).is_none())
             {
-                let records =
-                    zones.values().filter_map(|it| self.records(it, &label, None, &addresses));
-                all.extend(records.flatten());
+                let records = zones
+                    .values()
+                    .filter_map(|hosted| self.records(hosted, &label, None, &addresses));
+                changes.extend(records.flatten());
             }
         }
-        all
+        changes
     }
 
     /// Returns `name` as a DNS label, or `None` if it is not the name of a computer.
@@ -121,10 +161,12 @@ impl<'a> Advisor<'a> {
         crate::traffic::is_host_name(&name).then(label)
     }
 
+    /// Returns the first of the site's zones that `host` searches.
     fn own_zone(&self, host: &Host) -> Option<&'a HostedZone> {
-        self.site.suffixes_of(host).iter().find_map(|it| self.site.zone(it.as_str()))
+        self.site.suffixes_of(host).iter().find_map(|suffix| self.site.zone(suffix.as_str()))
     }
 
+    /// Returns the addresses of `label` in `zone`, or `None` if there is no record.
     fn in_zone(&self, label: &str, zone: &DnsName) -> Option<&'a [Ipv4Addr]> {
         self.site.addresses_in_dns(&format!("{label}.{zone}").parse().ok()?)
     }
@@ -132,14 +174,14 @@ impl<'a> Advisor<'a> {
     /// Returns a zone in which `label` already leads to `wanted`, by a static or dynamic record.
     fn zone_that_has(&self, label: &str, wanted: &[Ipv4Addr]) -> Option<&'a HostedZone> {
         let site = self.site;
-        let owner = site.host_called(label).map(|it| &site.hosts[site.plan.name_of(it)]);
+        let owner = site.host_called(label).map(|host| &site.hosts[site.plan.name_of(host)]);
         let registered = owner.and_then(|owner| {
-            let resolver = owner.resolver.as_ref().filter(|it| it.profile.register)?;
+            let resolver = owner.resolver.as_ref().filter(|resolver| resolver.profile.register)?;
             resolver.domain.as_ref().or(site.scope_of(owner)?.domain.as_ref())
         });
-        site.zones.iter().find(|it| match self.in_zone(label, &it.zone.name) {
+        site.zones.iter().find(|hosted| match self.in_zone(label, &hosted.zone.name) {
             Some(addresses) => overlap(addresses, wanted),
-            None => it.zone.dynamic_update && registered == Some(&it.zone.name),
+            None => hosted.zone.dynamic_update && registered == Some(&hosted.zone.name),
         })
     }
 
@@ -155,7 +197,7 @@ impl<'a> Advisor<'a> {
             let is_off = self
                 .site
                 .setting(id, DnsHostKeys::DNS)
-                .is_some_and(|it| matches!(it.value, Toml::Switch(_)));
+                .is_some_and(|setting| matches!(setting.value, Toml::Switch(_)));
             return (!is_off && !host.needs_netbios()).then(Vec::new);
         };
         let uses = |is_smb| resolver.profile.stages(is_smb).concat().contains(&source);
@@ -168,6 +210,7 @@ impl<'a> Advisor<'a> {
         }
     }
 
+    /// Returns the remedies that make DNS resolve `name`, the preferred one first.
     fn through_dns(
         &self,
         id: &str,
@@ -177,18 +220,53 @@ impl<'a> Advisor<'a> {
         wanted: &[Ipv4Addr],
     ) -> Vec<Remedy> {
         let site = self.site;
-        let label = self.label(name).filter(|it| fits_microsoft_dns(it.as_bytes()));
-        let holder = label.as_ref().and_then(|it| self.zone_that_has(it, wanted));
-        let own = self.own_zone(host);
-        let forward = || site.zones.iter().find(|it| !it.zone.name.as_str().ends_with(".arpa"));
-        let settings = self.use_resolver(id, host, caller, NameSource::Dns);
-        let Some((zone, mut settings)) = own.or(holder).or_else(forward).zip(settings) else {
+        let label = self.label(name).filter(|label| fits_microsoft_dns(label.as_bytes()));
+        let holder = label.as_ref().and_then(|label| self.zone_that_has(label, wanted));
+        let forward_zone =
+            || site.zones.iter().find(|hosted| !hosted.zone.name.as_str().ends_with(".arpa"));
+        let Some(hosted) = self.own_zone(host).or(holder).or_else(forward_zone) else {
             return Vec::new();
         };
-        let scope = site.scope_of(host).filter(|_| host.resolver.is_some());
+        let Some(mut settings) = self.use_resolver(id, host, caller, NameSource::Dns) else {
+            return Vec::new();
+        };
+        settings.extend(self.settings_to_query(id, host, hosted));
+
+        let settings_alone = if settings.is_empty() { Vec::new() } else { vec![settings.clone()] };
+        let Some(label) = label else {
+            return if caller == CallerKind::Locator { settings_alone } else { Vec::new() };
+        };
+        let suffixes = site.suffixes_of(host);
+        let mut searched = suffixes.iter().chain([&hosted.zone.name]);
+        if let Some(existing) = searched.find_map(|suffix| self.in_zone(&label, suffix)) {
+            // An existing record is never changed, so DNS cannot help if the record differs.
+            return if overlap(existing, wanted) { settings_alone } else { Vec::new() };
+        }
+        if holder.is_some_and(|holder| holder.zone.name == hosted.zone.name) {
+            // The owner of the name registers it in this zone by dynamic update.
+            return settings_alone;
+        }
+
+        let mut ways = Vec::from_iter(self.records(hosted, &label, holder, wanted));
+        if let Some(holder) = holder {
+            // A suffix takes one change per host, and records take one per label.
+            let lost = self.found_in.get(holder.zone.name.as_str());
+            let is_cheaper = lost.is_some_and(|lost| lost.hosts.len() < lost.labels.len());
+            let suffix = vec![on_host(id, HostChange::Suffix(holder.zone.name.clone()))];
+            ways.insert(if is_cheaper { 0 } else { ways.len() }, suffix);
+        }
+        ways.into_iter().map(|way| [settings.clone(), way].concat()).collect()
+    }
+
+    /// Returns the changes that give `host` the servers of `hosted` if it has no DNS server, and
+    /// the suffix of `hosted` if it searches none of the site's zones.
+    fn settings_to_query(&self, id: &str, host: &Host, hosted: &HostedZone) -> Vec<Change> {
+        let site = self.site;
+        let scope = if host.resolver.is_some() { site.scope_of(host) } else { None };
+        let mut settings = Vec::new();
         if site.dns_servers_of(host).is_empty() {
             let servers =
-                Vec::from_iter(zone.servers.iter().filter_map(|it| site.hosts[it].address));
+                hosted.servers.iter().filter_map(|server| site.hosts[server].address).collect();
             settings.push(match scope {
                 Some(scope) => {
                     Change::Scope(scope.subnet.clone(), ScopeChange::DnsServers(servers))
@@ -196,148 +274,165 @@ impl<'a> Advisor<'a> {
                 None => on_host(id, HostChange::DnsServers(servers)),
             });
         }
-        let suffixes = site.suffixes_of(host);
-        if own.is_none() {
-            let suffix = zone.zone.name.clone();
-            settings.push(match scope.filter(|_| suffixes.is_empty()) {
-                Some(scope) => Change::Scope(scope.subnet.clone(), ScopeChange::Domain(suffix)),
-                None => on_host(id, HostChange::Suffix(suffix)),
+        if self.own_zone(host).is_none() {
+            let suffix = hosted.zone.name.clone();
+            settings.push(match scope {
+                Some(scope) if site.suffixes_of(host).is_empty() => {
+                    Change::Scope(scope.subnet.clone(), ScopeChange::Domain(suffix))
+                }
+                _ => on_host(id, HostChange::Suffix(suffix)),
             });
         }
-        let alone = Vec::from_iter((!settings.is_empty()).then(|| settings.clone()));
-        let Some(label) = label else {
-            return if caller == CallerKind::Locator { alone } else { Vec::new() };
-        };
-        let mut searched = suffixes.iter().chain([&zone.zone.name]);
-        match searched.find_map(|it| self.in_zone(&label, it)) {
-            Some(addresses) if overlap(addresses, wanted) => return alone,
-            Some(_) => return Vec::new(),
-            None if holder.is_some_and(|it| it.zone.name == zone.zone.name) => return alone,
-            None => {}
-        }
-        let mut ways = Vec::from_iter(self.records(zone, &label, holder, wanted));
-        if let Some(holder) = holder {
-            let counts = self.found_in.get(holder.zone.name.as_str());
-            let is_cheaper = counts.is_some_and(|(hosts, labels)| hosts.len() < labels.len());
-            let suffix = vec![on_host(id, HostChange::Suffix(holder.zone.name.clone()))];
-            ways.insert(if is_cheaper { 0 } else { ways.len() }, suffix);
-        }
-        ways.into_iter().map(|way| [settings.clone(), way].concat()).collect()
+        settings
     }
 
-    /// Returns the records that make `label` lead to `wanted` for the clients of `zone`, or `None`
-    /// if such records are invalid or would misdirect another client.
+    /// Returns the records that make `label` lead to `wanted` for the clients of `hosted`, or
+    /// `None` if such records are invalid or would misdirect another client.
+    ///
+    /// `holder` is a zone in which `label` already leads to `wanted`.
     fn records(
         &self,
-        zone: &HostedZone,
+        hosted: &HostedZone,
         label: &str,
         holder: Option<&HostedZone>,
         wanted: &[Ipv4Addr],
     ) -> Option<Remedy> {
-        let (name, is_windows) = (&zone.zone.name, zone.software == DnsSoftware::Windows);
-        let others = || self.expected.get(label).into_iter().flatten().filter(|it| it.1 != wanted);
-        if others().any(|it| it.0 == *name)
-            || self.hides_record(name, label, wanted)
+        let zone = &hosted.zone.name;
+        let is_windows = hosted.software == DnsSoftware::Windows;
+        let misdirects = self
+            .expected_for(label)
+            .any(|answer| answer.addresses != wanted && answer.suffix == *zone);
+        if misdirects
+            || self.hides_record(zone, label, wanted)
             || label.starts_with('-')
             || label.ends_with('-')
             || is_windows && BLOCKED_LABELS.contains(&label)
         {
             return None;
         }
-        let record = |zone: &str, label: &str, data| Change::Record {
-            zone: zone.into(),
-            label: label.into(),
-            data,
-        };
-        let addresses = RecordData::Addresses(wanted.to_vec());
-        let alias = |label: &str, zone: &DnsName| RecordData::Alias(format!("{label}.{zone}"));
         // Without recursion, BIND does not follow an alias into another zone, even one of its own.
-        let target = holder.filter(|it| is_windows && it.servers.contains(&zone.servers[0]));
-        let data = target.map(|it| alias(label, &it.zone.name));
-        let is_global = self.zones_in_need.get(label).is_some_and(|zones| zones.len() > 1)
-            && others().next().is_none()
-            && self.site.plan.dns_servers().all(|(_, it)| {
-                it.software == DnsSoftware::Windows
-                    || it.zones.iter().all(|it| !it.forwarders.is_empty())
-            })
-            && self.site.zones.iter().all(|it| {
-                let is_recent = |id| matches!(self.site.hosts[id].profile, HostProfile::Later(_));
-                it.software == DnsSoftware::Windows
-                    && it.servers.iter().map(String::as_str).all(is_recent)
-                    && self.in_zone(label, &it.zone.name).is_none_or(|it| it == wanted)
-            });
-        if is_global {
-            return Some(vec![record(GLOBAL_NAMES, label, data.unwrap_or(addresses))]);
-        }
-        if is_windows || data.is_some() || fits_dns(label.as_bytes()) {
-            return Some(vec![record(name.as_str(), label, data.unwrap_or(addresses))]);
-        }
-        // BIND refuses a whole zone in which an address record has an underscore, but it does not
-        // check the name of an alias.
-        let valid = label.replace('_', "-").trim_matches('-').to_string();
-        let mut remedy = vec![record(name.as_str(), label, alias(&valid, name))];
-        match self.in_zone(&valid, name) {
-            Some(existing) if existing == wanted => {}
-            None if fits_dns(valid.as_bytes())
-                && !self.expected.contains_key(&valid)
-                && self.site.host_called(&valid).is_none() =>
-            {
-                remedy.push(record(name.as_str(), &valid, addresses));
+        let data = match holder {
+            Some(holder) if is_windows && holder.servers.contains(&hosted.servers[0]) => {
+                alias_of(label, &holder.zone.name)
             }
-            _ => return None,
+            _ => RecordData::Addresses(wanted.to_vec()),
+        };
+        if self.suits_global_names(label, wanted) {
+            Some(vec![record(GLOBAL_NAMES, label, data)])
+        } else if is_windows || fits_dns(label.as_bytes()) {
+            Some(vec![record(zone.as_str(), label, data)])
+        } else {
+            self.records_with_valid_target(zone, label, wanted)
         }
-        Some(remedy)
+    }
+
+    fn expected_for(&self, label: &str) -> impl Iterator<Item = &ExpectedAnswer<'a>> {
+        self.expected.get(label).into_iter().flatten()
+    }
+
+    /// Returns `true` if several zones need `label`, and one record in the GlobalNames zone can
+    /// serve them all.
+    fn suits_global_names(&self, label: &str, wanted: &[Ipv4Addr]) -> bool {
+        self.zones_in_need.get(label).is_some_and(|zones| zones.len() > 1)
+            && self.expected_for(label).all(|answer| answer.addresses == wanted)
+            && self.supports_global_names()
+            && self.site.zones.iter().all(|hosted| {
+                self.in_zone(label, &hosted.zone.name).is_none_or(|existing| existing == wanted)
+            })
+    }
+
+    /// Returns `true` if every server that hosts a zone runs a recent version of Windows DNS.
+    fn supports_global_names(&self) -> bool {
+        let site = self.site;
+        let is_recent = |id: &String| matches!(site.hosts[id].profile, HostProfile::Later(_));
+        let others_only_forward = site.plan.dns_servers().all(|(_, server)| {
+            server.software == DnsSoftware::Windows
+                || server.zones.iter().all(|zone| !zone.forwarders.is_empty())
+        });
+        others_only_forward
+            && site.zones.iter().all(|hosted| {
+                hosted.software == DnsSoftware::Windows && hosted.servers.iter().all(is_recent)
+            })
+    }
+
+    /// Returns records that make `label` an alias of a name without underscores, or `None` if that
+    /// name is taken or invalid.
+    ///
+    /// BIND refuses a whole zone in which an address record has an underscore, but it does not
+    /// check the name of an alias.
+    fn records_with_valid_target(
+        &self,
+        zone: &DnsName,
+        label: &str,
+        wanted: &[Ipv4Addr],
+    ) -> Option<Remedy> {
+        let target = label.replace('_', "-").trim_matches('-').to_string();
+        let alias = record(zone.as_str(), label, alias_of(&target, zone));
+        if let Some(existing) = self.in_zone(&target, zone) {
+            return (existing == wanted).then(|| vec![alias]);
+        }
+        let is_taken =
+            self.expected.contains_key(&target) || self.site.host_called(&target).is_some();
+        if is_taken || !fits_dns(target.as_bytes()) {
+            return None;
+        }
+        Some(vec![alias, record(zone.as_str(), &target, RecordData::Addresses(wanted.to_vec()))])
     }
 
     /// Returns `true` if a new record in `zone` would hide another address of `label`, in a zone
     /// that a host searches later. Only hosts whose lookups of `label` are unknown are considered.
     fn hides_record(&self, zone: &DnsName, label: &str, wanted: &[Ipv4Addr]) -> bool {
-        let differs = |it: &DnsName| self.in_zone(label, it).is_some_and(|it| !overlap(it, wanted));
-        self.site.zones.iter().any(|it| differs(&it.zone.name))
+        let differs = |suffix: &DnsName| {
+            self.in_zone(label, suffix).is_some_and(|existing| !overlap(existing, wanted))
+        };
+        self.site.zones.iter().any(|hosted| differs(&hosted.zone.name))
             && self.site.hosts.iter().any(|(id, host)| {
                 let suffixes = self.site.suffixes_of(host);
                 !self.known.contains(&(id.as_str(), label.into()))
-                    && suffixes.iter().skip_while(|it| *it != zone).any(differs)
+                    && suffixes.iter().skip_while(|suffix| *suffix != zone).any(differs)
             })
     }
 
+    /// Returns the LMHOSTS lines that resolve `name` on `host`, if the file can express them.
     fn lmhosts(&self, host: &Host, name: NetbiosName, wanted: &[Ipv4Addr]) -> Option<HostChange> {
-        let plain = |text: &[u8]| {
-            let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_$".contains(byte);
-            text.iter().all(is_plain).then(|| String::from_utf8_lossy(text).into_owned())
-        };
-        let (address, suffix, text) = (wanted[0], name.suffix(), plain(name.base()));
+        let address = wanted[0];
         if address.is_broadcast() {
             return None;
         }
+        let suffix = name.suffix();
+        let text = plain_text(name.base());
         if host.is_samba() {
             let line = format!("{address} {}#{:02X}", text?, suffix.0);
             return Some(HostChange::Lmhosts(name, vec![line]));
         }
-        let controller = |address: &Ipv4Addr| {
-            let owner = &self.site.plan.hosts[self.site.host_at(*address)?.index()];
-            let computer = (!self.site.has_no_name(&owner.name)).then_some(&owner.computer)?;
-            Some(format!("{address} {} #PRE #DOM:{}", plain(computer.as_bytes())?, text.as_ref()?))
-        };
-        let controllers = Vec::from_iter(wanted.iter().filter_map(controller));
-        Some(match &text {
-            Some(text) if Suffix::OF_COMPUTER.contains(&suffix) => {
+        if let Some(text) = text {
+            if Suffix::OF_COMPUTER.contains(&suffix) {
                 let line = format!("{address} {text} #PRE");
-                HostChange::Lmhosts(name.with_suffix(Suffix::SERVER), vec![line])
+                return Some(HostChange::Lmhosts(name.with_suffix(Suffix::SERVER), vec![line]));
             }
-            _ if suffix == Suffix::DOMAIN_CONTROLLERS && !controllers.is_empty() => {
-                HostChange::Lmhosts(name, controllers)
+            if suffix == Suffix::DOMAIN_CONTROLLERS {
+                let lines: Vec<_> = wanted
+                    .iter()
+                    .filter_map(|&address| self.controller_line(address, &text))
+                    .collect();
+                if !lines.is_empty() {
+                    return Some(HostChange::Lmhosts(name, lines));
+                }
             }
-            _ => {
-                let escaped = name.as_bytes()[..15].iter().map(|&byte| match byte {
-                    b' ' => " ".into(),
-                    _ => plain(&[byte]).unwrap_or_else(|| format!("\\0x{byte:02X}")),
-                });
-                let escaped = String::from_iter(escaped);
-                let line = format!("{address} \"{escaped}\\0x{:02X}\" #PRE", suffix.0);
-                HostChange::Lmhosts(name, vec![line])
-            }
-        })
+        }
+        let line = format!("{address} \"{}\" #PRE", escaped_name(name));
+        Some(HostChange::Lmhosts(name, vec![line]))
+    }
+
+    /// Returns the LMHOSTS line for the controller of `domain` at `address`, if the controller's
+    /// name is known and needs no escapes.
+    fn controller_line(&self, address: Ipv4Addr, domain: &str) -> Option<String> {
+        let controller = &self.site.plan.hosts[self.site.host_at(address)?.index()];
+        if self.site.has_no_name(&controller.name) {
+            return None;
+        }
+        let computer = plain_text(controller.computer.as_bytes())?;
+        Some(format!("{address} {computer} #PRE #DOM:{domain}"))
     }
 
     /// Returns the last resort: the client and the owners of the name keep what they have.
@@ -350,4 +445,35 @@ impl<'a> Advisor<'a> {
 
 fn on_host(id: &str, change: HostChange) -> Change {
     Change::Host(id.into(), change)
+}
+
+fn record(zone: &str, label: &str, data: RecordData) -> Change {
+    Change::Record { zone: zone.into(), label: label.into(), data }
+}
+
+fn alias_of(label: &str, zone: &DnsName) -> RecordData {
+    RecordData::Alias(format!("{label}.{zone}"))
+}
+
+/// Returns `true` if `byte` needs neither quotes nor an escape in an LMHOSTS file.
+fn is_plain(byte: &u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"-_$".contains(byte)
+}
+
+fn plain_text(bytes: &[u8]) -> Option<String> {
+    bytes.iter().all(is_plain).then(|| String::from_utf8_lossy(bytes).into_owned())
+}
+
+/// Returns `name` with its padding and suffix, as an LMHOSTS file has it between quotes.
+fn escaped_name(name: NetbiosName) -> String {
+    let [padded @ .., suffix] = *name.as_bytes();
+    let mut text = String::new();
+    for byte in padded {
+        if byte == b' ' || is_plain(&byte) {
+            text.push(char::from(byte));
+        } else {
+            text += &format!("\\0x{byte:02X}");
+        }
+    }
+    format!("{text}\\0x{suffix:02X}")
 }

@@ -6,7 +6,7 @@ use super::changes::{Change, Changes, HostChange, touched};
 use super::checklist::{Step, steps};
 use super::commands::{Script, Shell, join};
 use super::rollout::{complete, overrides, time_text};
-use super::search::{OMITTED, Outcome, Simulate, search};
+use super::search::{OMITTED, Outcome, Simulate, Unchecked, search};
 use super::site::{Goal, Host};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -19,6 +19,9 @@ use winstorm_scenario::metrics::impact::{Impact, ImpactKind, PairOutcome};
 
 /// The maximum number of steps or unfixed names in the summary. The checklist has all of them.
 const SUMMARY_ITEMS_MAX: usize = 20;
+/// The maximum number of warnings per step in the summary.
+const SUMMARY_WARNINGS_MAX: usize = 3;
+/// The first words of a limit that is about unread input.
 const UNREAD: &str = "Not checked:";
 /// The guess under which a record for a name that no workload looks up is unnecessary.
 const UNUSED_NAMES: &str = "that no client needs these names (to settle it: a packet capture)";
@@ -64,6 +67,7 @@ struct Remaining {
     reason: Reason,
 }
 
+/// Why a name is not known to work. The order matters: the most serious reason comes first.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum Reason {
@@ -99,6 +103,7 @@ impl Reason {
     }
 }
 
+/// The results of one host's lookups of one name, as the JSON document lists them.
 #[derive(Debug, Serialize)]
 struct PairRow {
     host: String,
@@ -140,46 +145,51 @@ impl Fix {
     ) -> Result<Fix, String> {
         let mut goal = Goal::of(plan).ok_or("the plan switches nothing off")?;
         let outcome = search(base, &mut goal, impact, alternatives, runs_max, simulate)?;
-        let (site, fix) = (&outcome.variant.site, &outcome.trial.changes);
+        let site = &outcome.variant.site;
+        let fix = &outcome.trial.changes;
         let all = complete(site, &goal, fix);
         let mut settings =
-            Vec::from_iter(OMITTED.iter().filter_map(|it| base.source.removal_of(it)));
+            Vec::from_iter(OMITTED.iter().filter_map(|key| base.source.removal_of(key)));
         settings.extend(overrides(site, &goal, &all));
         settings.push(format!("impact.since={}", time_text(goal.since)));
         settings.extend(guesses_override(base, site, &outcome.sites, &all));
         // The verdict must agree with a run of the fixed scenario, which is not one of the trials.
-        let fixed = simulate(base.with_overrides(&settings).map_err(|it| it.to_string())?)?;
+        let fixed = simulate(base.with_overrides(&settings).map_err(|errors| errors.to_string())?)?;
         let (pairs, remaining) = outcomes(&outcome, &impact.pairs, &fixed);
         let mut limits = limits(impact);
-        limits.extend(outcome.unchecked.iter().filter_map(|(alternative, error)| {
-            let error = error.as_ref()?.lines().next().unwrap_or_default();
+        let mut unchecked_guesses = Vec::new();
+        for Unchecked { alternative, error } in &outcome.unchecked {
             let guess = &alternative.description;
-            Some(format!("The fix cannot be simulated against this guess: {guess}: {error}."))
-        }));
-        let certain = fix.iter().filter(|it| !outcome.for_guess.contains_key(*it));
+            if let Some(error) = error {
+                let error = error.lines().next().unwrap_or_default();
+                limits.push(format!(
+                    "The fix cannot be simulated against this guess: {guess}: {error}."
+                ));
+            } else {
+                unchecked_guesses.push(guess.clone());
+            }
+        }
+        let certain = fix.iter().filter(|change| !outcome.for_guess.contains_key(*change));
         let certain = complete(site, &goal, &Changes::from_iter(certain.cloned()));
-        let verified_pairs = pairs.iter().filter(|it| it.is_fixed).count();
+        let verified_pairs = pairs.iter().filter(|row| row.is_fixed).count();
         Ok(Fix {
             is_verified: verified_pairs > 0
                 && remaining.is_empty()
                 && limits.is_empty()
                 && outcome.unchecked.is_empty(),
             limits,
-            changes: touched(fix.iter().filter(|it| !outcome.precautions.contains(*it))),
+            changes: touched(fix.iter().filter(|change| !outcome.precautions.contains(*change))),
             is_irredundant: outcome.unproven == 0,
             runs: outcome.runs,
             steps: steps(site, &all, &outcome.profiles, &|change| {
-                let guess = guess_of(&outcome, change).filter(|_| !certain.contains(change));
-                let guess = guess.map(|it| it.description.clone());
-                guess.or(outcome.precautions.contains(change).then(|| UNUSED_NAMES.into()))
+                if !certain.contains(change)
+                    && let Some(guess) = guess_of(&outcome, change)
+                {
+                    return Some(guess.description.clone());
+                }
+                outcome.precautions.contains(change).then(|| UNUSED_NAMES.into())
             }),
-            unchecked_guesses: unique_in_order(
-                outcome
-                    .unchecked
-                    .iter()
-                    .filter(|it| it.1.is_none())
-                    .map(|it| it.0.description.clone()),
-            ),
+            unchecked_guesses: unique_in_order(unchecked_guesses.into_iter()),
             exceptions: exceptions(&outcome, &goal),
             identifications: site
                 .hosts
@@ -196,7 +206,7 @@ impl Fix {
 
     /// Returns `true` if a lookup is known to fail after the checklist.
     pub fn leaves_failures(&self) -> bool {
-        self.remaining.iter().any(|it| it.reason <= Reason::Elsewhere)
+        self.remaining.iter().any(|name| name.reason <= Reason::Elsewhere)
     }
 
     /// Returns the JSON document of `winstorm retire`, with the rows of the impact in `findings`.
@@ -215,19 +225,22 @@ impl Fix {
         let mut text = String::from("the fix\n");
         for (number, step) in (1..).zip(&self.steps).take(SUMMARY_ITEMS_MAX) {
             let mut line = step.title.clone();
-            line.extend(
-                (!step.hosts.is_empty()).then(|| format!(", on {}", abbreviate_list(&step.hosts))),
-            );
-            line.extend(
-                step.guess.iter().map(|it| format!(". Needed only if this guess is wrong: {it}")),
-            );
+            if !step.hosts.is_empty() {
+                line += &format!(", on {}", abbreviate_list(&step.hosts));
+            }
+            if let Some(guess) = &step.guess {
+                line += &format!(". Needed only if this guess is wrong: {guess}");
+            }
             text += &format!("{number:4}. {}\n", hanging(&one_line(&line), 6, width));
-            for warning in step.notes.iter().filter(|it| it.starts_with("Warning")).take(3) {
+            let warnings = step.notes.iter().filter(|note| note.starts_with("Warning"));
+            for warning in warnings.take(SUMMARY_WARNINGS_MAX) {
                 text += &format!("      {}\n", hanging(warning, 6, width));
             }
         }
         let omitted = self.steps.len().saturating_sub(SUMMARY_ITEMS_MAX);
-        text.extend((omitted > 0).then(|| format!("      and {omitted} more\n")));
+        if omitted > 0 {
+            text += &format!("      and {omitted} more\n");
+        }
         text.push('\n');
         for line in self.verdict(SUMMARY_ITEMS_MAX) {
             text += &format!("  {}\n", hanging(&one_line(&line), 4, width));
@@ -243,7 +256,7 @@ impl Fix {
              restores the scenario's value, so note the current settings first. To repeat the \
              simulation, run `winstorm run fixed.toml` in this folder.\n\n",
         );
-        let caveats = self.caveats.iter().map(|it| format!("Warning: {it}"));
+        let caveats = self.caveats.iter().map(|caveat| format!("Warning: {caveat}"));
         for line in self.verdict(usize::MAX).into_iter().chain(caveats) {
             text += &format!("- {}\n", markdown_text(&line));
         }
@@ -254,8 +267,10 @@ impl Fix {
                 None => id.clone(),
             });
             let hosts = (!step.hosts.is_empty()).then(|| format!("On {}.", join(names, ", ")));
-            let guess =
-                step.guess.iter().map(|it| format!("Needed only if this guess is wrong: {it}."));
+            let guess = step
+                .guess
+                .iter()
+                .map(|guess| format!("Needed only if this guess is wrong: {guess}."));
             for paragraph in hosts.into_iter().chain(guess).chain(step.notes.iter().cloned()) {
                 text += &format!("\n{}\n", markdown_text(&paragraph));
             }
@@ -267,39 +282,44 @@ impl Fix {
         text
     }
 
-    /// Returns the sentences that say what was verified, with at most `most` unfixed names.
-    fn verdict(&self, most: usize) -> Vec<String> {
+    /// Returns the first sentence of the verdict.
+    fn headline(&self) -> String {
         let pairs = pluralize(self.verified_pairs as u64, "pair");
         let kept = format!("{pairs} of host and name resolve to the same address as before");
-        let mut lines = vec![match self.is_verified {
-            true => format!("Verified by simulation: after these steps, {kept}."),
-            false if self.pairs.iter().all(|it| it.before.is_empty()) => {
-                "NOT VERIFIED: no lookup worked before the change.".into()
-            }
-            false if self.remaining.iter().any(|it| it.reason <= Reason::Untested) => {
-                format!("NOT VERIFIED: after these steps, only {kept}.")
-            }
-            false => {
-                format!("INCONCLUSIVE: after these steps, {kept}, but that is not a complete test.")
-            }
-        }];
-        lines.extend(self.remaining.iter().take(most).map(|Remaining { name, hosts, reason }| {
-            let hosts = if most == usize::MAX { join(hosts, ", ") } else { abbreviate_list(hosts) };
-            match reason {
+        if self.is_verified {
+            format!("Verified by simulation: after these steps, {kept}.")
+        } else if self.pairs.iter().all(|row| row.before.is_empty()) {
+            "NOT VERIFIED: no lookup worked before the change.".into()
+        } else if self.remaining.iter().any(|name| name.reason <= Reason::Untested) {
+            format!("NOT VERIFIED: after these steps, only {kept}.")
+        } else {
+            format!("INCONCLUSIVE: after these steps, {kept}, but that is not a complete test.")
+        }
+    }
+
+    /// Returns the sentences that say what was verified, with at most `most` unfixed names.
+    /// With `usize::MAX`, the hosts of those names and the limits are given in full too.
+    fn verdict(&self, most: usize) -> Vec<String> {
+        let is_summary = most < usize::MAX;
+        let mut lines = vec![self.headline()];
+        for Remaining { name, hosts, reason } in self.remaining.iter().take(most) {
+            let hosts = if is_summary { abbreviate_list(hosts) } else { join(hosts, ", ") };
+            lines.push(match reason {
                 Reason::NotFound => format!("Not fixed: {name} is not found by {hosts}."),
                 Reason::Elsewhere => format!("Not fixed: {name} is misdirected for {hosts}."),
-                Reason::Untested => {
-                    format!("Untested: {name} for {hosts}. After the last step, the name was not looked up, \
-                     only caches answered, or its owner was down.")
-                }
+                Reason::Untested => format!(
+                    "Untested: {name} for {hosts}. After the last step, the name was not looked \
+                     up, only caches answered, or its owner was down."
+                ),
                 Reason::Guess(guess) => format!(
                     "Not fixed if a guess is wrong: {name} for {hosts}. The guess is {guess}."
                 ),
-            }
-        }));
+            });
+        }
         let omitted = self.remaining.len().saturating_sub(most);
-        lines
-            .extend((omitted > 0).then(|| format!("The checklist has {omitted} more such names.")));
+        if omitted > 0 {
+            lines.push(format!("The checklist has {omitted} more such names."));
+        }
         if !self.unchecked_guesses.is_empty() {
             let guesses = abbreviate_list(&self.unchecked_guesses);
             lines.push(format!(
@@ -307,39 +327,51 @@ impl Fix {
             ));
         }
         // On a terminal, the unread items have just been printed with the impact.
-        let limits = self.limits.iter().map(|it| match most {
-            ..usize::MAX if it.starts_with(UNREAD) => {
+        let limits = self.limits.iter().map(|limit| {
+            if is_summary && limit.starts_with(UNREAD) {
                 "The items above that were not checked may need further steps."
+            } else {
+                limit
             }
-            _ => it,
         });
         lines.extend(unique_in_order(limits).into_iter().map(String::from));
         lines.extend(self.exceptions.iter().cloned());
-        let (changes, runs) = (self.changes, pluralize(self.runs as u64, "run"));
-        let size = format!("Records, scopes and hosts changed to preserve lookups: {changes}.");
-        lines.extend((changes > 0).then(|| match self.is_irredundant {
-            true => format!(
-                "{size} No change can be left out ({runs}), but a different fix may be smaller."
-            ),
-            false => format!(
-                "{size} Some changes may be unnecessary: {runs} did not show that each is needed."
-            ),
-        }));
+        if self.changes > 0 {
+            lines.push(self.describe_size());
+        }
         lines
+    }
+
+    /// Says how many changes the fix has, and whether each is needed.
+    fn describe_size(&self) -> String {
+        let runs = pluralize(self.runs as u64, "run");
+        let size =
+            format!("Records, scopes and hosts changed to preserve lookups: {}.", self.changes);
+        if self.is_irredundant {
+            format!(
+                "{size} No change can be left out ({runs}), but a different fix may be smaller."
+            )
+        } else {
+            format!(
+                "{size} Some changes may be unnecessary: {runs} did not show that each is needed."
+            )
+        }
     }
 }
 
 /// Returns the alternative for which the search added `change`, or the exception that leads to it.
 fn guess_of<'a>(outcome: &Outcome<'a>, change: &Change) -> Option<&'a Alternative> {
-    let all = &outcome.for_guess;
-    let found = match change {
-        Change::Host(id, HostChange::Wins(servers)) if !servers.is_empty() => {
-            let kept = || all.iter().find(|it| matches!(it.0, Change::KeepServer(_)));
-            all.get(&Change::Host(id.clone(), HostChange::Exempt)).or_else(|| Some(kept()?.1))
+    let for_guess = &outcome.for_guess;
+    if let Change::Host(id, HostChange::Wins(servers)) = change
+        && !servers.is_empty()
+    {
+        if let Some(&alternative) = for_guess.get(&Change::Host(id.clone(), HostChange::Exempt)) {
+            return Some(alternative);
         }
-        _ => all.get(change),
-    };
-    found.copied()
+        let kept = for_guess.iter().find(|(change, _)| matches!(change, Change::KeepServer(_)));
+        return kept.map(|(_, &alternative)| alternative);
+    }
+    for_guess.get(change).copied()
 }
 
 /// Describes what keeps `impact` from covering the real network.
@@ -348,10 +380,17 @@ fn limits(impact: &Impact) -> Vec<String> {
                      not tested. Correct the scenario first.";
     let guessed = "Some or all lookups are guessed, so clients may need other names. Import a \
                    packet capture.";
-    let all = [(!impact.health.is_good(), unhealthy), (impact.is_estimated, guessed)];
-    let all = all.into_iter().filter(|it| it.0).map(|it| it.1.to_string());
-    all.chain(impact.unread.iter().map(|it| format!("{UNREAD} {}; {}.", it.what, it.remedy)))
-        .collect()
+    let mut limits = Vec::new();
+    if !impact.health.is_good() {
+        limits.push(unhealthy.into());
+    }
+    if impact.is_estimated {
+        limits.push(guessed.into());
+    }
+    for item in &impact.unread {
+        limits.push(format!("{UNREAD} {}; {}.", item.what, item.remedy));
+    }
+    limits
 }
 
 /// Returns the row of each pair, and the names that are not known to work. `original` is from the
@@ -368,32 +407,34 @@ fn outcomes(
     };
     let mut remaining: SortedMap<_, Vec<String>> = SortedMap::new();
     for (pair, alternative) in &outcome.uncertain {
-        remaining
-            .entry((Reason::Guess(alternative.description.clone()), name_of(pair)))
-            .or_default()
-            .push(pair.0.clone());
+        let (host, _) = pair;
+        let reason = Reason::Guess(alternative.description.clone());
+        remaining.entry((reason, name_of(pair))).or_default().push(host.clone());
     }
     let mut rows = Vec::new();
-    let (baseline, unasked) = (&outcome.variant.baseline, PairOutcome::default());
+    let baseline = &outcome.variant.baseline;
+    let unasked = PairOutcome::default();
     for pair in SortedSet::from_iter(original.keys().chain(baseline.keys())) {
+        let (host, _) = pair;
         let [own, tried, rerun] = [original, &outcome.trial.pairs, &fixed.pairs]
-            .map(|it| it.get(pair).unwrap_or(&unasked));
+            .map(|pairs| pairs.get(pair).unwrap_or(&unasked));
         let answers = baseline.get(pair).map_or(&[][..], Vec::as_slice);
-        let reason = (answers.iter().filter_map(|it| Reason::against(it, tried)))
-            .chain(Reason::of(rerun.harm))
-            .chain((!answers.is_empty() && !rerun.is_judged).then_some(Reason::Untested))
-            .min();
+        let reasons = answers.iter().filter_map(|answer| Reason::against(answer, tried));
+        let mut reason = reasons.chain(Reason::of(rerun.harm)).min();
+        if reason.is_none() && !answers.is_empty() && !rerun.is_judged {
+            reason = Some(Reason::Untested);
+        }
         // Show the program that the plan affects most.
-        let worst = own.programs.first().map(|it| it.program);
-        let answer = answers.iter().min_by_key(|it| Some(it.program) != worst);
+        let worst = own.programs.first().map(|lookups| lookups.program);
+        let answer = answers.iter().min_by_key(|answer| Some(answer.program) != worst);
         let after_fix = match answer {
             Some(answer) => answer.result_in(tried).map(<[_]>::to_vec),
             None => tried.after.clone(),
         };
         rows.push(PairRow {
-            host: pair.0.clone(),
+            host: host.clone(),
             name: name_of(pair),
-            before: answer.map(|it| it.addresses.clone()).unwrap_or_default(),
+            before: answer.map(|answer| answer.addresses.clone()).unwrap_or_default(),
             after: own.after.clone(),
             effect: own.harm,
             is_uncertain: !own.uncertain.is_empty(),
@@ -401,16 +442,20 @@ fn outcomes(
             is_fixed: answer.is_some()
                 && reason.is_none()
                 && !outcome.uncertain.contains_key(pair)
-                && outcome.unchecked.iter().all(|it| !it.0.baseline.contains_key(pair)),
+                && outcome
+                    .unchecked
+                    .iter()
+                    .all(|unchecked| !unchecked.alternative.baseline.contains_key(pair)),
         });
         if let Some(reason) = reason {
-            remaining.entry((reason, name_of(pair))).or_default().push(pair.0.clone());
+            remaining.entry((reason, name_of(pair))).or_default().push(host.clone());
         }
     }
     let listed = SortedSet::from_iter(remaining.keys().cloned());
     for need in &fixed.needs {
-        let key = Reason::of(need.harm()).map(|reason| (reason, need.name.clone()));
-        if let Some(key) = key.filter(|it| !listed.contains(it)) {
+        let Some(reason) = Reason::of(need.harm()) else { continue };
+        let key = (reason, need.name.clone());
+        if !listed.contains(&key) {
             remaining.entry(key).or_default().push(need.who.clone());
         }
     }
@@ -421,43 +466,51 @@ fn outcomes(
 
 /// Describes what stays switched on, although the plan switches it off.
 fn exceptions(outcome: &Outcome<'_>, goal: &Goal) -> Vec<String> {
-    let (site, fix) = (&outcome.variant.site, &outcome.trial.changes);
+    let site = &outcome.variant.site;
+    let fix = &outcome.trial.changes;
     let is_exempt = |id: &String| fix.contains(&Change::Host(id.clone(), HostChange::Exempt));
     let exempt = Vec::from_iter(site.hosts.keys().filter(|id| is_exempt(id)));
-    let mut all = Vec::new();
+    let mut lines = Vec::new();
     for change in fix {
         let Change::KeepServer(id) = change else { continue };
         let mut line =
             format!("The WINS server {id} stays, because nothing else was found to replace it");
-        line.extend((!exempt.is_empty()).then(|| format!(" for {}", abbreviate_list(&exempt))));
-        let only_if = outcome.for_guess.get(change).map(|it| &it.description);
-        line.extend(only_if.map(|it| format!(". It is needed only if this guess is wrong: {it}")));
-        all.push(line + ".");
+        if !exempt.is_empty() {
+            line += &format!(" for {}", abbreviate_list(&exempt));
+        }
+        if let Some(guess) = outcome.for_guess.get(change) {
+            line += &format!(". It is needed only if this guess is wrong: {}", guess.description);
+        }
+        lines.push(line + ".");
     }
     let keeps =
         |(id, host): &(&String, &Host)| host.has_netbios && (host.needs_netbios() || is_exempt(id));
-    let with_netbios = Vec::from_iter(site.hosts.iter().filter(keeps).map(|it| it.0));
+    let with_netbios = Vec::from_iter(site.hosts.iter().filter(keeps).map(|(id, _)| id));
     if goal.disables_netbios && !with_netbios.is_empty() {
-        all.push(format!(
+        lines.push(format!(
             "These hosts need NetBIOS and keep it: {}.",
             abbreviate_list(with_netbios)
         ));
     }
     let mut by_guess: SortedMap<_, Vec<_>> = SortedMap::new();
-    goal.keeps_netbios.iter().for_each(|(id, guess)| by_guess.entry(guess).or_default().push(id));
+    for (id, guess) in &goal.keeps_netbios {
+        by_guess.entry(guess).or_default().push(id);
+    }
     for (guess, hosts) in by_guess {
         let mut line = format!(
             "These hosts keep NetBIOS, because systems before Windows 2000 cannot use port 445 and \
              need NetBIOS at both ends of a connection: {}.",
             abbreviate_list(hosts)
         );
-        line.extend(guess.iter().map(|it| format!(" Needed only if this guess is wrong: {it}.")));
-        all.push(line);
+        if let Some(guess) = guess {
+            line += &format!(" Needed only if this guess is wrong: {guess}.");
+        }
+        lines.push(line);
     }
     if goal.disables_llmnr && !exempt.is_empty() {
-        all.push(format!("These hosts keep LLMNR: {}.", abbreviate_list(&exempt)));
+        lines.push(format!("These hosts keep LLMNR: {}.", abbreviate_list(&exempt)));
     }
-    all
+    lines
 }
 
 /// Escapes the characters with which text from a scenario could add HTML, links or images.
@@ -466,8 +519,10 @@ fn markdown_text(text: &str) -> String {
 }
 
 fn markdown_script(Script { shell, commands, undo }: &Script) -> String {
+    if commands.is_empty() {
+        return String::new();
+    }
     let (place, language) = match shell {
-        _ if commands.is_empty() => return String::new(),
         Shell::Sh => ("In a root shell", "sh"),
         Shell::Powershell => ("In Windows PowerShell, as an administrator", "powershell"),
         Shell::Cli => ("On the device's command line", "text"),

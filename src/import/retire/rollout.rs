@@ -58,56 +58,98 @@ pub(super) fn time_text(at: SimTime) -> String {
 
 /// Returns `fix` together with the changes that reach `goal`.
 pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
-    let mut all = fix.clone();
-    let is_exempt = |id: &String| fix.contains(&Change::Host(id.clone(), HostChange::Exempt));
-    let (mut survivors, mut retired, mut kept) = (Vec::new(), Vec::new(), Vec::new());
+    let mut changes = fix.clone();
+    let mut servers = WinsServers::default();
     for (id, &address) in &site.wins_servers {
         if !site.responds(id, goal.since) {
-            retired.push(address);
-            continue;
+            servers.retired.push(address);
         } else if !goal.stopped.contains(id) {
-            survivors.push(address);
-            continue;
-        }
-        retired.push(address);
-        match fix.contains(&Change::KeepServer(id.clone())) {
-            true => kept.push(address),
-            false => _ = all.insert(Change::StopServer(id.clone())),
+            servers.survivors.push(address);
+        } else {
+            servers.retired.push(address);
+            if fix.contains(&Change::KeepServer(id.clone())) {
+                servers.kept.push(address);
+            } else {
+                changes.insert(Change::StopServer(id.clone()));
+            }
         }
     }
-    let replacement = |old: &[Ipv4Addr]| {
-        let new = Vec::from_iter(
-            old.iter().copied().filter(|&server| !retired.contains(&site.primary_address(server))),
-        );
-        (new != old).then(|| if new.is_empty() { survivors.clone() } else { new })
-    };
+    add_dhcp_changes(site, &servers, &mut changes);
+    for hosted in &site.zones {
+        if let Some(new) = servers.replacement(site, &hosted.zone.wins.servers) {
+            changes.insert(Change::ZoneWins(hosted.zone.name.to_string(), new));
+        }
+    }
+    add_host_changes(site, goal, fix, &servers, &mut changes);
+    changes
+}
+
+/// The addresses of the WINS servers, by what becomes of them.
+#[derive(Default)]
+struct WinsServers {
+    /// The servers that respond and that the plan leaves running.
+    survivors: Vec<Ipv4Addr>,
+    /// The servers that do not respond or that the plan stops.
+    retired: Vec<Ipv4Addr>,
+    /// Those of `retired` that the fix leaves running for exempt hosts.
+    kept: Vec<Ipv4Addr>,
+}
+
+impl WinsServers {
+    /// Returns the list that replaces `old`, or `None` if `old` has no retired server.
+    fn replacement(&self, site: &Site, old: &[Ipv4Addr]) -> Option<Vec<Ipv4Addr>> {
+        let mut remaining = old.to_vec();
+        remaining.retain(|&server| !self.retired.contains(&site.primary_address(server)));
+        if remaining == old {
+            None
+        } else if remaining.is_empty() {
+            Some(self.survivors.clone())
+        } else {
+            Some(remaining)
+        }
+    }
+}
+
+/// Adds the changes that remove the retired servers from DHCP options.
+fn add_dhcp_changes(site: &Site, servers: &WinsServers, changes: &mut Changes) {
     for scope in &site.scopes {
-        let change = |new| {
-            Change::Scope(scope.subnet.clone(), ScopeChange::Wins { old: scope.wins.clone(), new })
-        };
-        all.extend(replacement(&scope.wins).map(change));
+        if let Some(new) = servers.replacement(site, &scope.wins) {
+            let change = ScopeChange::Wins { old: scope.wins.clone(), new };
+            changes.insert(Change::Scope(scope.subnet.clone(), change));
+        }
     }
     for (server, statements) in &site.statements {
         for (index, statement) in statements.iter().enumerate() {
             let here = |change| Change::Statement { server: server.clone(), index, change };
-            if !survivors.is_empty() {
-                all.extend(replacement(statement.wins()).map(StatementChange::Wins).map(here));
+            if !servers.survivors.is_empty() {
+                if let Some(new) = servers.replacement(site, statement.wins()) {
+                    changes.insert(here(StatementChange::Wins(new)));
+                }
                 continue;
             }
             // An overridden statement may name a server that the scenario does not have. It must
             // go too, or clients would get it next.
             if !statement.wins().is_empty() {
-                all.insert(here(StatementChange::Wins(Vec::new())));
+                changes.insert(here(StatementChange::Wins(Vec::new())));
             }
             if statement.options.node_type == Some(NodeType::P) {
-                all.insert(here(StatementChange::HybridNode));
+                changes.insert(here(StatementChange::HybridNode));
             }
         }
     }
-    for zone in site.zones.iter().map(|it| &it.zone) {
-        let change = |new| Change::ZoneWins(zone.name.to_string(), new);
-        all.extend(replacement(&zone.wins.servers).map(change));
-    }
+}
+
+/// Adds the changes to each host's WINS servers, node type, NetBIOS and LLMNR. `changes` must
+/// already say which servers stop.
+fn add_host_changes(
+    site: &Site,
+    goal: &Goal,
+    fix: &Changes,
+    servers: &WinsServers,
+    changes: &mut Changes,
+) {
+    let WinsServers { survivors, kept, .. } = servers;
+    let is_exempt = |id: &String| fix.contains(&Change::Host(id.clone(), HostChange::Exempt));
     // A vendor option reaches every Windows client of a scope, so it allows no exceptions.
     let keeps_netbios = |id: &String| is_exempt(id) || goal.keeps_netbios.contains_key(id);
     let exempt = site.hosts.iter().filter(|(id, host)| host.address.is_none() && keeps_netbios(id));
@@ -116,28 +158,29 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
     let unable = site.scopes.iter().filter(|scope| !SENDS_VENDOR_OPTION.contains(&scope.software));
     without_option.extend(unable.map(|scope| &scope.subnet));
     let has_vendor_option = |scope: &&Scope| !without_option.contains(&&scope.subnet);
-    for (id, host) in site.hosts.iter().filter(|it| !it.1.is_appliance) {
+    for (id, host) in site.hosts.iter().filter(|(_, host)| !host.is_appliance) {
         let on_host = |change| Change::Host(id.clone(), change);
         let is_server = site.wins_servers.contains_key(id);
         // A server that runs Samba is its own client without being configured as one.
         let is_implicit = is_server && host.is_samba() && host.wins == Vec::from_iter(host.address);
         if is_exempt(id) && host.has_netbios && !kept.is_empty() {
-            let has_kept = host.wins == kept && !host.has_leased_wins;
-            all.extend((!has_kept).then(|| on_host(HostChange::Wins(kept.clone()))));
-        } else if !is_implicit {
-            all.extend(replacement(&host.wins).map(|new| on_host(HostChange::Wins(new))));
+            if host.wins != *kept || host.has_leased_wins {
+                changes.insert(on_host(HostChange::Wins(kept.clone())));
+            }
+        } else if !is_implicit && let Some(new) = servers.replacement(site, &host.wins) {
+            changes.insert(on_host(HostChange::Wins(new)));
         }
         let has_wins = !survivors.is_empty() || is_exempt(id) && !kept.is_empty();
         let needs_netbios = host.needs_netbios() || keeps_netbios(id);
         if host.is_p_node && !has_wins && (needs_netbios || !goal.disables_netbios) {
-            all.insert(on_host(HostChange::HybridNode));
+            changes.insert(on_host(HostChange::HybridNode));
         }
         if is_exempt(id) {
             continue;
         }
-        let stays = is_server && !all.contains(&Change::StopServer(id.clone()));
+        let stays = is_server && !changes.contains(&Change::StopServer(id.clone()));
         if goal.disables_netbios && host.has_netbios && !needs_netbios && !stays {
-            all.insert(match site.scope_of(host).filter(has_vendor_option) {
+            changes.insert(match site.scope_of(host).filter(has_vendor_option) {
                 Some(scope) if !host.is_samba() => {
                     Change::Scope(scope.subnet.clone(), ScopeChange::NetbiosOff)
                 }
@@ -145,11 +188,12 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
             });
         }
         let is_recent = matches!(host.profile, winstorm_scenario::HostProfile::Later(_));
-        if goal.disables_llmnr && host.resolver.as_ref().map_or(is_recent, |it| it.profile.llmnr) {
-            all.insert(on_host(HostChange::LlmnrOff));
+        if goal.disables_llmnr
+            && host.resolver.as_ref().map_or(is_recent, |resolver| resolver.profile.llmnr)
+        {
+            changes.insert(on_host(HostChange::LlmnrOff));
         }
     }
-    all
 }
 
 /// Returns the changes of each host.
@@ -169,127 +213,157 @@ pub(super) fn search_list(
     host: &Host,
     changes: &[&HostChange],
 ) -> Option<Vec<String>> {
-    let added = Vec::from_iter(changes.iter().filter_map(|it| match it {
+    let added = Vec::from_iter(changes.iter().filter_map(|change| match change {
         HostChange::Suffix(suffix) => Some(suffix.clone()),
         _ => None,
     }));
-    let all = || site.suffixes_of(host).into_iter().chain(added.iter().cloned());
-    (!added.is_empty()).then(|| unique_in_order(all().map(|it| it.to_string())))
+    if added.is_empty() {
+        return None;
+    }
+    let suffixes = site.suffixes_of(host).into_iter().chain(added);
+    Some(unique_in_order(suffixes.map(|suffix| suffix.to_string())))
 }
 
 /// Returns the servers on which a record of `zone` is added.
 pub(super) fn servers_of(site: &Site, zone: &str) -> Vec<String> {
-    let zones =
-        site.zones.iter().filter(|it| zone == GLOBAL_NAMES || it.zone.name.as_str() == zone);
-    unique_in_order(zones.flat_map(|it| it.servers.iter().cloned()))
+    let zones = site
+        .zones
+        .iter()
+        .filter(|hosted| zone == GLOBAL_NAMES || hosted.zone.name.as_str() == zone);
+    unique_in_order(zones.flat_map(|hosted| hosted.servers.iter().cloned()))
 }
 
 /// Returns the overrides that make the scenario of `site` carry out `changes`.
 pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<String> {
-    let mut all = client_overrides(site, changes);
-    let mut steps: Vec<(SimDuration, String)> = Vec::new();
+    let mut overrides = client_overrides(site, changes);
+    let mut steps = Vec::new();
     let mut for_hosts: SortedMap<&HostChange, Vec<&str>> = SortedMap::new();
-    let mut leases = SortedSet::new();
+    let mut long_leases = SortedSet::new();
     for change in changes {
-        let mut set_zone = |after, zone: &str, what: String| {
-            let (servers, zone) = (quoted_list(servers_of(site, zone)), quoted(zone));
-            steps.push((after, format!("set_zone = {{ on = {servers}, zone = {zone}, {what} }}")));
-        };
         match change {
             Change::Record { zone, label, data } => {
                 let data = match data {
-                    RecordData::Addresses(all) => quoted_list(all),
+                    RecordData::Addresses(addresses) => quoted_list(addresses),
                     RecordData::Alias(to) => quoted(to),
                 };
-                set_zone(
-                    SimDuration::ZERO,
-                    zone,
-                    format!("records.{} = {data}", quoted_key(label)),
-                );
+                let setting = format!("records.{} = {data}", quoted_key(label));
+                steps.push(zone_step(site, SimDuration::ZERO, zone, &setting));
             }
             Change::ZoneWins(zone, servers) => {
-                set_zone(HOSTS_AFTER, zone, format!("wins = {}", quoted_list(servers)));
+                let setting = format!("wins = {}", quoted_list(servers));
+                steps.push(zone_step(site, HOSTS_AFTER, zone, &setting));
             }
             Change::Scope(subnet, change) => {
-                let (after, option) = match change {
-                    ScopeChange::DnsServers(all) => {
-                        (SimDuration::ZERO, format!("dns = {}", quoted_list(all)))
-                    }
-                    ScopeChange::Domain(name) => {
-                        (SimDuration::ZERO, format!("domain = {}", quoted(name.as_str())))
-                    }
-                    ScopeChange::Wins { new: all, .. } => {
-                        (OPTIONS_AFTER, format!("wins = {}", quoted_list(all)))
-                    }
-                    ScopeChange::NetbiosOff => (OPTIONS_AFTER, "netbios = false".into()),
-                };
                 for scope in site.scopes_for(subnet, change) {
-                    let mut target = format!("server = {}", quoted(&scope.server));
-                    target.extend(
-                        (!scope.is_clustered).then(|| format!(", subnet = {}", quoted(subnet))),
-                    );
-                    let mut option = option.clone();
-                    if scope.is_p_node
-                        && matches!(change, ScopeChange::Wins { new, .. } if new.is_empty())
-                    {
-                        option += ", node_type = \"H\"";
+                    steps.push(scope_step(scope, change));
+                    for other in &site.scopes {
+                        // The step of a clustered server waits for the leases of all its scopes.
+                        let is_affected = other.server == scope.server
+                            && (other.is_clustered || other.number == scope.number);
+                        if is_affected && other.lease > LEASE {
+                            long_leases.insert((&other.server, other.number));
+                        }
                     }
-                    steps.push((after, format!("set_dhcp_options = {{ {target}, {option} }}")));
-                    // The step of a clustered server waits for the leases of all its scopes.
-                    let affected = site.scopes.iter().filter(|it| {
-                        it.server == scope.server && (it.is_clustered || it.number == scope.number)
-                    });
-                    leases.extend(
-                        affected.filter(|it| it.lease > LEASE).map(|it| (&it.server, it.number)),
-                    );
                 }
             }
             Change::Host(id, change) if site.hosts.contains_key(id) => {
                 for_hosts.entry(change).or_default().push(id);
             }
             Change::StopServer(id) => {
-                steps.push((STOP_AFTER, format!("stop_wins = {}", quoted(id))))
+                let action = format!("stop_wins = {}", quoted(id));
+                steps.push(Step { after: STOP_AFTER, action });
             }
             Change::Host(..) | Change::Statement { .. } | Change::KeepServer(_) => {}
         }
     }
-    for (change, mut hosts) in for_hosts {
-        // The simulator cannot disable NetBIOS on a WINS server, so a stopped server keeps it.
-        hosts
-            .retain(|id| *change != HostChange::NetbiosOff || !site.wins_servers.contains_key(*id));
-        let list = quoted_list(&hosts);
-        let step = match change {
-            _ if hosts.is_empty() => continue,
-            HostChange::Wins(servers) => {
-                let after = if servers.is_empty() { HOSTS_AFTER } else { SimDuration::ZERO };
-                let servers = quoted_list(servers);
-                (after, format!("set_wins_servers = {{ on = {list}, servers = {servers} }}"))
-            }
-            HostChange::NetbiosOff => (STOP_AFTER, format!("netbios_off = {list}")),
-            HostChange::LlmnrOff => (STOP_AFTER, format!("llmnr_off = {list}")),
-            _ => continue,
-        };
-        steps.push(step);
-    }
-    winstorm_base::sort_by_key(&mut steps, |it| it.0);
-    let new = steps
-        .iter()
-        .map(|(after, it)| format!("{{ at = {}, {it} }}", time_text(goal.since + *after)));
-    let old = site.plan.source.get(ScenarioKeys::STEP).map_or(&[][..], Item::items).iter().filter(
-        |step| {
-            let at = StepEntryKeys::read(step.keys()).at.value;
-            at.is_some_and(|at| at < goal.since)
-                || REPLACED_STEPS.iter().all(|it| step.keys().get(it).is_none())
-        },
-    );
-    all.push(format!("step=[{}]", Vec::from_iter(old.map(write_value).chain(new)).join(", ")));
-    all.extend(leases.into_iter().map(|(server, number)| {
+    steps
+        .extend(for_hosts.into_iter().filter_map(|(change, hosts)| host_step(site, change, hosts)));
+    overrides.push(steps_override(site, goal, steps));
+    for (server, number) in long_leases {
         let path = host_path(server, &scope_key(number, ScopeKeys::LEASE));
-        format!("{path}={}", quoted(&LEASE.to_exact_string()))
-    }));
+        overrides.push(format!("{path}={}", quoted(&LEASE.to_exact_string())));
+    }
     let end = (SimTime::ZERO + site.plan.duration).max(goal.since + END_AFTER);
-    all.push(format!("duration={}", time_text(end)));
-    all
+    overrides.push(format!("duration={}", time_text(end)));
+    overrides
+}
+
+/// A step of the fixed scenario.
+struct Step {
+    /// The time from the start of the plan.
+    after: SimDuration,
+    /// The key and value of the action, as TOML.
+    action: String,
+}
+
+fn zone_step(site: &Site, after: SimDuration, zone: &str, setting: &str) -> Step {
+    let servers = quoted_list(servers_of(site, zone));
+    let zone = quoted(zone);
+    Step { after, action: format!("set_zone = {{ on = {servers}, zone = {zone}, {setting} }}") }
+}
+
+fn scope_step(scope: &Scope, change: &ScopeChange) -> Step {
+    let after = match change {
+        ScopeChange::DnsServers(_) | ScopeChange::Domain(_) => SimDuration::ZERO,
+        ScopeChange::Wins { .. } | ScopeChange::NetbiosOff => OPTIONS_AFTER,
+    };
+    let mut options = match change {
+        ScopeChange::DnsServers(servers) => format!("dns = {}", quoted_list(servers)),
+        ScopeChange::Domain(name) => format!("domain = {}", quoted(name.as_str())),
+        ScopeChange::Wins { new, .. } => format!("wins = {}", quoted_list(new)),
+        ScopeChange::NetbiosOff => "netbios = false".into(),
+    };
+    // A P-node never broadcasts, so it cannot do without a WINS server.
+    if scope.is_p_node && matches!(change, ScopeChange::Wins { new, .. } if new.is_empty()) {
+        options += ", node_type = \"H\"";
+    }
+    let mut target = format!("server = {}", quoted(&scope.server));
+    if !scope.is_clustered {
+        target += &format!(", subnet = {}", quoted(&scope.subnet));
+    }
+    Step { after, action: format!("set_dhcp_options = {{ {target}, {options} }}") }
+}
+
+/// Returns the step that makes `change` on `hosts`, if the change takes one.
+fn host_step(site: &Site, change: &HostChange, mut hosts: Vec<&str>) -> Option<Step> {
+    // The simulator cannot disable NetBIOS on a WINS server, so a stopped server keeps it.
+    if *change == HostChange::NetbiosOff {
+        hosts.retain(|id| !site.wins_servers.contains_key(*id));
+    }
+    if hosts.is_empty() {
+        return None;
+    }
+    let list = quoted_list(&hosts);
+    Some(match change {
+        HostChange::Wins(servers) => {
+            let after = if servers.is_empty() { HOSTS_AFTER } else { SimDuration::ZERO };
+            let servers = quoted_list(servers);
+            let action = format!("set_wins_servers = {{ on = {list}, servers = {servers} }}");
+            Step { after, action }
+        }
+        HostChange::NetbiosOff => {
+            Step { after: STOP_AFTER, action: format!("netbios_off = {list}") }
+        }
+        HostChange::LlmnrOff => Step { after: STOP_AFTER, action: format!("llmnr_off = {list}") },
+        _ => return None,
+    })
+}
+
+/// Returns the override that puts `steps` in place of the plan's [`REPLACED_STEPS`].
+fn steps_override(site: &Site, goal: &Goal, mut steps: Vec<Step>) -> String {
+    let mut entries = Vec::new();
+    for old in site.plan.source.get(ScenarioKeys::STEP).map_or(&[][..], Item::items) {
+        let at = StepEntryKeys::read(old.keys()).at.value;
+        let precedes_plan = at.is_some_and(|at| at < goal.since);
+        if precedes_plan || REPLACED_STEPS.iter().all(|action| old.keys().get(action).is_none()) {
+            entries.push(write_value(old));
+        }
+    }
+    winstorm_base::sort_by_key(&mut steps, |step| step.after);
+    for Step { after, action } in steps {
+        entries.push(format!("{{ at = {}, {action} }}", time_text(goal.since + after)));
+    }
+    format!("step=[{}]", entries.join(", "))
 }
 
 /// A new value for a key of a host or a template.
@@ -318,8 +392,11 @@ pub(super) fn client_settings(site: &Site, changes: &Changes) -> Vec<ClientSetti
             Some(entry) => all.push(ClientSetting { entry, key, value }),
             None => {
                 for id in hosts {
-                    let (key, value) = (key.clone(), value.clone());
-                    all.push(ClientSetting { entry: id.to_string(), key, value });
+                    all.push(ClientSetting {
+                        entry: id.to_string(),
+                        key: key.clone(),
+                        value: value.clone(),
+                    });
                 }
             }
         }
@@ -328,21 +405,24 @@ pub(super) fn client_settings(site: &Site, changes: &Changes) -> Vec<ClientSetti
 }
 
 fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
-    let all = client_settings(site, changes);
-    let Some(hosts) =
-        site.plan.source.get(ScenarioKeys::HOST).filter(|_| all.len() > OVERRIDES_MAX)
-    else {
-        return all
-            .iter()
-            .map(|ClientSetting { entry, key, value }| format!("{}={value}", host_path(entry, key)))
-            .collect();
-    };
-    let mut hosts = hosts.clone();
-    for ClientSetting { entry, key, value } in &all {
-        let path = [&**entry].into_iter().chain(key.split('.'));
-        *path.fold(&mut hosts, child) = override_value(0, 0, value);
+    let settings = client_settings(site, changes);
+    if settings.len() > OVERRIDES_MAX
+        && let Some(hosts) = site.plan.source.get(ScenarioKeys::HOST)
+    {
+        let mut hosts = hosts.clone();
+        for ClientSetting { entry, key, value } in &settings {
+            let mut item = child(&mut hosts, entry);
+            for part in key.split('.') {
+                item = child(item, part);
+            }
+            *item = override_value(0, 0, value);
+        }
+        return vec![format!("host={}", write_value(&hosts))];
     }
-    vec![format!("host={}", write_value(&hosts))]
+    settings
+        .iter()
+        .map(|ClientSetting { entry, key, value }| format!("{}={value}", host_path(entry, key)))
+        .collect()
 }
 
 /// Returns the value of `key` in `parent`, and creates it if necessary. A `parent` such as
@@ -353,13 +433,14 @@ fn child<'a>(parent: &'a mut Item, key: &str) -> &'a mut Item {
         *parent = empty.clone();
     }
     let Toml::Table(Table { entries }) = &mut parent.value else { unreachable!("set above") };
-    let index = entries.iter().position(|it| it.key == key).unwrap_or(entries.len());
+    let index = entries.iter().position(|entry| entry.key == key).unwrap_or(entries.len());
     if index == entries.len() {
         entries.push(Entry { key: key.into(), key_span: empty.span, node: empty });
     }
     &mut entries[index].node
 }
 
+/// Returns the keys and TOML values that express `changes` in the entry of a host.
 fn host_settings(
     site: &Site,
     id: &str,
@@ -370,9 +451,12 @@ fn host_settings(
     if let Some(suffixes) = search_list(site, host, changes) {
         settings.push((resolver_key(ResolverKeys::SEARCH), quoted_list(suffixes)));
     }
-    let (mut lmhosts, mut hosts) = (Vec::new(), Vec::new());
-    let old_order =
-        host.resolver.as_ref().filter(|_| host.is_samba()).map(|it| &it.profile.smb_order);
+    let mut lmhosts = Vec::new();
+    let mut hosts = Vec::new();
+    let old_order = match &host.resolver {
+        Some(resolver) if host.is_samba() => Some(&resolver.profile.smb_order),
+        _ => None,
+    };
     let mut order = old_order.cloned().unwrap_or_default();
     for change in changes {
         match change {
@@ -433,21 +517,21 @@ pub fn scenario_text(document: &Table) -> String {
 
 fn write_table(text: &mut String, path: &[String], table: &Table) {
     let is_section = |item: &Item| path.len() < 2 && item.table().is_some();
-    let values = Vec::from_iter(table.entries.iter().filter(|it| !is_section(&it.node)));
+    let values = Vec::from_iter(table.entries.iter().filter(|entry| !is_section(&entry.node)));
     if !path.is_empty() && (!values.is_empty() || table.entries.is_empty()) {
         *text += &format!("\n[{}]\n", path.join("."));
     }
     for entry in values {
         let value = match &entry.node.value {
-            Toml::List(items) if items.iter().any(|it| it.table().is_some()) => {
-                let lines = items.iter().map(|it| format!("    {},\n", write_value(it)));
+            Toml::List(items) if items.iter().any(|item| item.table().is_some()) => {
+                let lines = items.iter().map(|item| format!("    {},\n", write_value(item)));
                 format!("[\n{}]", String::from_iter(lines))
             }
             _ => write_value(&entry.node),
         };
         *text += &format!("{} = {value}\n", quoted_key(&entry.key));
     }
-    for entry in table.entries.iter().filter(|it| is_section(&it.node)) {
+    for entry in table.entries.iter().filter(|entry| is_section(&entry.node)) {
         write_table(text, &[path, &[quoted_key(&entry.key)]].concat(), entry.node.keys());
     }
 }

@@ -43,6 +43,13 @@ pub(super) struct Trial {
     pub failing: SortedSet<Pair>,
 }
 
+impl Trial {
+    /// Returns `true` if every pair that fails in this trial also fails in `other`.
+    fn is_no_worse_than(&self, other: &Trial) -> bool {
+        self.failing.iter().all(|pair| other.failing.contains(pair))
+    }
+}
+
 /// The result of a search.
 pub(super) struct Outcome<'a> {
     pub variant: Variant,
@@ -57,12 +64,17 @@ pub(super) struct Outcome<'a> {
     pub uncertain: SortedMap<Pair, &'a Alternative>,
     /// The site under each alternative that was simulated.
     pub sites: Vec<(&'a Alternative, Site)>,
-    /// The alternatives under which the final changes were not simulated, each with the error that
-    /// prevented it, or `None` if no runs were left.
-    pub unchecked: Vec<(&'a Alternative, Option<String>)>,
+    pub unchecked: Vec<Unchecked<'a>>,
     /// The number of changes that were not shown to be needed.
     pub unproven: usize,
     pub runs: usize,
+}
+
+/// An alternative under which the final changes were not simulated.
+pub(super) struct Unchecked<'a> {
+    pub alternative: &'a Alternative,
+    /// The error that prevented the simulation, or `None` if no runs were left.
+    pub error: Option<String>,
 }
 
 struct Search<'a, 'b> {
@@ -115,27 +127,27 @@ pub(super) fn search<'a>(
     let mut precautions = Changes::new();
     if original.is_estimated {
         precautions = Advisor::new(&variant.site, goal, &variant.baseline, &[]).precautions();
-        precautions.retain(|it| !trial.changes.contains(it) && !conflicts(it, &trial.changes));
+        precautions
+            .retain(|change| !trial.changes.contains(change) && !conflicts(change, &trial.changes));
     }
     if !precautions.is_empty() {
         let all = Changes::from_iter(trial.changes.iter().chain(&precautions).cloned());
         match search.trial(&variant, all) {
-            Ok(next) if next.failing.iter().all(|it| trial.failing.contains(it)) => trial = next,
+            Ok(next) if next.is_no_worse_than(&trial) => trial = next,
             _ => precautions.clear(),
         }
     }
-    let (for_guess, profiles, uncertain, sites, unchecked, unproven, runs) = Default::default();
     let mut outcome = Outcome {
         variant,
         trial,
         precautions,
-        for_guess,
-        profiles,
-        uncertain,
-        sites,
-        unchecked,
-        unproven,
-        runs,
+        for_guess: SortedMap::new(),
+        profiles: SortedMap::new(),
+        uncertain: SortedMap::new(),
+        sites: Vec::new(),
+        unchecked: Vec::new(),
+        unproven: 0,
+        runs: 0,
     };
     search.cover_guesses(base, alternatives, &mut outcome);
     Ok(Outcome { unproven: search.unproven, runs: search.runs, ..outcome })
@@ -144,9 +156,9 @@ pub(super) fn search<'a>(
 /// Returns the pairs for which a program does not get its answer in `baseline`.
 fn failing(baseline: &Baseline, pairs: &Pairs) -> SortedSet<Pair> {
     let failing = baseline.iter().filter(|(pair, answers)| {
-        pairs.get(*pair).is_some_and(|own| answers.iter().any(|it| it.is_lost_in(own)))
+        pairs.get(*pair).is_some_and(|own| answers.iter().any(|answer| answer.is_lost_in(own)))
     });
-    failing.map(|it| it.0.clone()).collect()
+    failing.map(|(pair, _)| pair.clone()).collect()
 }
 
 /// Loads `base` with `alternative`, and without the parts that only slow the search down.
@@ -154,7 +166,7 @@ fn prepared(base: &Plan, goal: &Goal, alternative: &[String]) -> Result<Plan, St
     let guesses = guesses_path();
     let omitted = OMITTED.into_iter().chain([guesses.as_str()]);
     let mut all = alternative.to_vec();
-    all.extend(omitted.filter_map(|it| base.source.removal_of(it)));
+    all.extend(omitted.filter_map(|key| base.source.removal_of(key)));
     all.push(format!("impact.since={}", time_text(goal.since)));
     base.with_overrides(&all).map_err(|errors| errors.to_string())
 }
@@ -169,30 +181,30 @@ fn netbios_keepers(
     likeliest: &Variant,
     alternatives: &[Alternative],
 ) -> SortedMap<String, Option<String>> {
-    let mut all = SortedMap::new();
+    let mut keepers = SortedMap::new();
     let mut add = |site: &Site, baseline: &Baseline, guess: Option<&String>| {
-        let is_old = |id: &str| site.hosts.get(id).is_some_and(|it| it.needs_netbios());
+        let is_old = |id: &str| site.hosts.get(id).is_some_and(|host| host.needs_netbios());
         // An old system may log on to a domain, even if the scenario has no such lookup.
-        if site.hosts.values().any(|it| it.needs_netbios()) {
+        if site.hosts.values().any(|host| host.needs_netbios()) {
             for id in site.controllers() {
-                all.entry(id.to_string()).or_insert_with(|| guess.cloned());
+                keepers.entry(id.to_string()).or_insert_with(|| guess.cloned());
             }
         }
         for ((client, name), answers) in baseline {
-            for owner in answers.iter().flat_map(|it| site.owners(*name, &it.addresses)) {
+            for owner in answers.iter().flat_map(|answer| site.owners(*name, &answer.addresses)) {
                 if is_old(client) || is_old(owner) && name.suffix() == Suffix::SERVER {
                     for id in [client.as_str(), owner] {
-                        all.entry(id.to_string()).or_insert_with(|| guess.cloned());
+                        keepers.entry(id.to_string()).or_insert_with(|| guess.cloned());
                     }
                 }
             }
         }
     };
     add(&likeliest.site, &likeliest.baseline, None);
-    for other in alternatives
-        .iter()
-        .filter(|it| it.overrides.iter().any(|it| it.contains(HostKeys::PROFILE)))
-    {
+    for other in alternatives {
+        if !other.overrides.iter().any(|setting| setting.contains(HostKeys::PROFILE)) {
+            continue;
+        }
         // `cover` reports an alternative that does not load.
         let Ok(site) = prepared(base, goal, &other.overrides).map(Site::new) else { continue };
         for baseline in [&likeliest.baseline, &other.baseline] {
@@ -200,8 +212,10 @@ fn netbios_keepers(
         }
     }
     let hosts = &likeliest.site.hosts;
-    all.retain(|id, _| hosts.get(id).is_some_and(|it| it.has_netbios && !it.needs_netbios()));
-    all
+    keepers.retain(|id, _| {
+        hosts.get(id).is_some_and(|host| host.has_netbios && !host.needs_netbios())
+    });
+    keepers
 }
 
 impl Search<'_, '_> {
@@ -255,27 +269,30 @@ impl Search<'_, '_> {
         let lost = Vec::from_iter(start.failing.iter().cloned());
         let advisor = Advisor::new(&variant.site, self.goal, &variant.baseline, &lost);
         let given = start.changes.clone();
-        let is_compatible = |remedy: &Remedy| remedy.iter().all(|it| !conflicts(it, &given));
+        let is_compatible =
+            |remedy: &Remedy| remedy.iter().all(|change| !conflicts(change, &given));
         // The remedies of each answer that have not failed yet, with the current one last.
         let mut untried: SortedMap<(Pair, usize), Vec<Remedy>> = SortedMap::new();
         let mut trial = start;
         for _ in 0..ROUNDS_MAX {
             let mut has_advanced = false;
             for pair in &trial.failing {
-                let answers = variant.baseline[pair].iter().enumerate();
-                for (index, answer) in answers.filter(|it| it.1.is_lost_in(&trial.pairs[pair])) {
-                    let (key, mut likely) =
-                        ((pair.clone(), index), likeliest.get(pair).into_iter().flatten());
+                for (index, answer) in variant.baseline[pair].iter().enumerate() {
+                    if !answer.is_lost_in(&trial.pairs[pair]) {
+                        continue;
+                    }
+                    let key = (pair.clone(), index);
+                    let likely_answers = likeliest.get(pair).map_or(&[][..], Vec::as_slice);
                     if let Some(remedies) = untried.get_mut(&key) {
                         has_advanced |= remedies.pop().is_some();
-                    } else if !likely.any(|it| it.contradicts(answer)) {
+                    } else if !likely_answers.iter().any(|likely| likely.contradicts(answer)) {
                         let remedies = advisor.remedies(pair, answer).into_iter().rev();
                         untried.insert(key, remedies.filter(is_compatible).collect());
                         has_advanced = true;
                     }
                 }
             }
-            let current = untried.values().filter_map(|it| it.last()).flatten();
+            let current = untried.values().filter_map(|remedies| remedies.last()).flatten();
             let changes = Changes::from_iter(given.iter().chain(current).cloned());
             if !has_advanced || is_limited && !self.has_runs(2) {
                 break;
@@ -295,21 +312,22 @@ impl Search<'_, '_> {
         start: &Trial,
     ) -> Result<Trial, String> {
         let page = variant.site.plan.code_page;
-        let own = trial.changes.iter().filter(|it| !start.changes.contains(*it));
-        let mut untested = sorted_by_key(own.map(|it| (reach(it, page), it.clone())), |it| it.0.0);
-        while let Some(&((kind, _), _)) = untested.first().filter(|_| self.has_runs(2)) {
-            let mut keys = SortedSet::new();
-            let batch =
-                untested.extract_if(.., |((own, key), _)| *own == kind && keys.insert(key.clone()));
-            let mut batch = SortedMap::from_iter(batch.map(|((_, key), change)| (change, key)));
+        let added = trial.changes.iter().filter(|change| !start.changes.contains(*change));
+        let candidates = added.map(|change| Candidate::new(change, page));
+        let mut untested = sorted_by_key(candidates, |candidate| candidate.reach);
+        // A batch takes up to two runs: one without all of its changes, and one without those that
+        // appear to be unnecessary.
+        while !untested.is_empty() && self.has_runs(2) {
+            let reach = untested[0].reach;
+            let mut batch = take_batch(&mut untested, reach);
             let without = |batch: &SortedMap<Change, String>| {
                 Changes::from_iter(
-                    trial.changes.iter().filter(|it| !batch.contains_key(*it)).cloned(),
+                    trial.changes.iter().filter(|change| !batch.contains_key(*change)).cloned(),
                 )
             };
             let mut next = self.trial_or_reuse(variant, without(&batch), start)?;
-            let broken = next.failing.iter().filter(|it| !trial.failing.contains(*it));
-            let needed = SortedSet::from_iter(broken.map(|pair| kind.key_of(pair, page)));
+            let broken = next.failing.iter().filter(|pair| !trial.failing.contains(*pair));
+            let needed = SortedSet::from_iter(broken.map(|pair| reach.key_of(pair, page)));
             batch.retain(|_, key| !needed.contains(key));
             if batch.is_empty() {
                 continue;
@@ -317,9 +335,10 @@ impl Search<'_, '_> {
             if !needed.is_empty() {
                 next = self.trial(variant, without(&batch))?;
             }
-            match next.failing.iter().all(|it| trial.failing.contains(it)) {
-                true => trial = next,
-                false => self.unproven += batch.len(),
+            if next.is_no_worse_than(&trial) {
+                trial = next;
+            } else {
+                self.unproven += batch.len();
             }
         }
         self.unproven += untested.len();
@@ -339,14 +358,18 @@ impl Search<'_, '_> {
             if alternative.baseline.is_empty() && !self.late.iter().any(is_concerned) {
                 continue;
             }
-            match self.has_runs(1).then(|| self.cover(base, alternative, outcome)) {
-                Some(Ok((variant, trial))) => checked.push((alternative, variant, trial)),
-                other => outcome.unchecked.push((alternative, other.and_then(Result::err))),
+            if !self.has_runs(1) {
+                outcome.unchecked.push(Unchecked { alternative, error: None });
+                continue;
+            }
+            match self.cover(base, alternative, outcome) {
+                Ok((variant, trial)) => checked.push((alternative, variant, trial)),
+                Err(error) => outcome.unchecked.push(Unchecked { alternative, error: Some(error) }),
             }
         }
         for (alternative, variant, mut trial) in checked {
             // Changes for a later alternative may affect this one.
-            let clients = SortedSet::from_iter(variant.baseline.keys().map(|it| &it.0));
+            let clients = SortedSet::from_iter(variant.baseline.keys().map(|(client, _)| client));
             let may_affect = |change: &Change| match change {
                 Change::Host(
                     id,
@@ -354,16 +377,22 @@ impl Search<'_, '_> {
                 ) => clients.contains(&id),
                 _ => true,
             };
-            if outcome.trial.changes.iter().any(|it| !trial.changes.contains(it) && may_affect(it))
-            {
-                let again =
-                    self.has_runs(1).then(|| self.trial(&variant, outcome.trial.changes.clone()));
-                match again {
-                    Some(Ok(again)) => trial = again,
-                    other => outcome.unchecked.push((alternative, other.and_then(Result::err))),
+            let changes = &outcome.trial.changes;
+            if changes.iter().any(|change| !trial.changes.contains(change) && may_affect(change)) {
+                if self.has_runs(1) {
+                    match self.trial(&variant, changes.clone()) {
+                        Ok(again) => trial = again,
+                        Err(error) => {
+                            outcome.unchecked.push(Unchecked { alternative, error: Some(error) })
+                        }
+                    }
+                } else {
+                    outcome.unchecked.push(Unchecked { alternative, error: None });
                 }
             }
-            for pair in trial.failing.into_iter().filter(|it| !outcome.trial.failing.contains(it)) {
+            for pair in
+                trial.failing.into_iter().filter(|pair| !outcome.trial.failing.contains(pair))
+            {
                 outcome.uncertain.entry(pair).or_insert(alternative);
             }
             outcome.sites.push((alternative, variant.site));
@@ -394,35 +423,38 @@ impl Search<'_, '_> {
             return Ok((variant, repaired));
         }
         // The added changes must do no harm if the guess is right.
-        match self.trial(&outcome.variant, repaired.changes.clone())? {
-            both if both.failing.iter().all(|it| outcome.trial.failing.contains(it)) => {
-                for change in both.changes.iter().filter(|it| !given.contains(*it)) {
-                    if !alternative.is_inevitable() {
-                        outcome.for_guess.insert(change.clone(), alternative);
-                    }
-                    if let Change::Host(id, _) = change {
-                        outcome.profiles.insert(change.clone(), variant.site.hosts[id].profile);
-                    }
-                }
-                outcome.trial = both;
-                Ok((variant, repaired))
+        let likeliest = self.trial(&outcome.variant, repaired.changes.clone())?;
+        if !likeliest.is_no_worse_than(&outcome.trial) {
+            self.unproven = unproven;
+            return Ok((variant, start));
+        }
+        for change in likeliest.changes.iter().filter(|change| !given.contains(*change)) {
+            if !alternative.is_inevitable() {
+                outcome.for_guess.insert(change.clone(), alternative);
             }
-            _ => {
-                self.unproven = unproven;
-                Ok((variant, start))
+            if let Change::Host(id, _) = change {
+                outcome.profiles.insert(change.clone(), variant.site.hosts[id].profile);
             }
         }
+        outcome.trial = likeliest;
+        Ok((variant, repaired))
     }
 }
 
 /// Returns whether `change` adds a record for a name that has another one in `changes`.
 fn conflicts(change: &Change, changes: &Changes) -> bool {
     let Change::Record { zone, label, data } = change else { return false };
-    let mut records = changes.iter().map_while(|it| match it {
-        Change::Record { zone, label, data } => Some((zone, label, data)),
-        _ => None,
-    });
-    records.any(|other| (other.0, other.1) == (zone, label) && other.2 != data)
+    for other in changes {
+        // Records sort before all other changes.
+        let Change::Record { zone: other_zone, label: other_label, data: other_data } = other
+        else {
+            break;
+        };
+        if other_zone == zone && other_label == label && other_data != data {
+            return true;
+        }
+    }
+    false
 }
 
 /// The pairs that a kind of change can affect. Local changes come first, so that they are left out
@@ -452,20 +484,40 @@ impl Reach {
     }
 }
 
-/// Returns the reach of `change`, and the key of the pairs that it can affect.
-fn reach(change: &Change, page: CodePage) -> (Reach, String) {
-    let (kind, host, name) = match change {
-        Change::Record { label, .. } => (Reach::OneName, "", label.clone()),
-        Change::Host(id, HostChange::Lmhosts(name, _)) => {
-            (Reach::OneHostAndName, &**id, name.text_in(page).to_string())
-        }
-        Change::Host(id, HostChange::HostsLine(name, _)) => {
-            (Reach::OneHostAndName, &**id, name.to_string())
-        }
-        Change::Host(id, change) if *change != HostChange::Exempt => {
-            (Reach::OneHost, &**id, String::new())
-        }
-        _ => (Reach::Everything, "", String::new()),
-    };
-    (kind, kind.key(host, &name))
+/// A change that has not been shown to be needed yet.
+struct Candidate {
+    change: Change,
+    reach: Reach,
+    /// The [`Reach::key`] of the pairs that the change can affect.
+    key: String,
+}
+
+impl Candidate {
+    fn new(change: &Change, page: CodePage) -> Candidate {
+        let (reach, host, name) = match change {
+            Change::Record { label, .. } => (Reach::OneName, "", label.clone()),
+            Change::Host(id, HostChange::Lmhosts(name, _)) => {
+                (Reach::OneHostAndName, &**id, name.text_in(page).to_string())
+            }
+            Change::Host(id, HostChange::HostsLine(name, _)) => {
+                (Reach::OneHostAndName, &**id, name.to_string())
+            }
+            Change::Host(id, change) if *change != HostChange::Exempt => {
+                (Reach::OneHost, &**id, String::new())
+            }
+            _ => (Reach::Everything, "", String::new()),
+        };
+        Candidate { change: change.clone(), reach, key: reach.key(host, &name) }
+    }
+}
+
+/// Removes candidates of `reach` from `untested`, and returns their changes with their keys.
+///
+/// The keys all differ, so that a pair that fails without the batch points to one change.
+fn take_batch(untested: &mut Vec<Candidate>, reach: Reach) -> SortedMap<Change, String> {
+    let mut keys = SortedSet::new();
+    untested
+        .extract_if(.., |candidate| candidate.reach == reach && keys.insert(candidate.key.clone()))
+        .map(|candidate| (candidate.change, candidate.key))
+        .collect()
 }

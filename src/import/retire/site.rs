@@ -52,14 +52,14 @@ impl Goal {
             let selects = |text: &str| {
                 matches(text, id)
                     || ["servers", "all"].contains(&text)
-                    || expand(text).is_ok_and(|all| all.iter().any(|it| it.name == id))
+                    || expand(text).is_ok_and(|hosts| hosts.iter().any(|host| host.name == id))
             };
             steps.iter().rposition(|step| {
                 step.keys().items(action).iter().filter_map(Item::text).any(selects)
             })
         };
         let has = |action| steps.iter().any(|step| step.keys().get(action).is_some());
-        let servers = plan.wins_servers().map(|it| plan.name_of(it).to_string());
+        let servers = plan.wins_servers().map(|server| plan.name_of(server).to_string());
         let goal = Goal {
             since: plan.impact_since?,
             stopped: servers.filter(|id| last("stop_wins", id) > last("start_wins", id)).collect(),
@@ -162,51 +162,23 @@ pub(super) fn host_path(id: &str, key: &str) -> String {
 
 impl Site {
     pub(super) fn new(plan: Plan) -> Site {
-        let (hosts, statements, by_computer, by_address) = Default::default();
-        let server = |it| (plan.name_of(it).to_string(), plan.server_address(it));
+        let named_address =
+            |server| (plan.name_of(server).to_string(), plan.server_address(server));
         let mut site = Site {
-            wins_servers: plan.wins_servers().map(server).collect(),
+            wins_servers: plan.wins_servers().map(named_address).collect(),
             scopes: plan.by_group().flat_map(|(host, _)| scopes_of(&plan, host)).collect(),
             zones: zones_of(&plan),
             plan,
-            hosts,
-            statements,
-            by_computer,
-            by_address,
+            hosts: SortedMap::new(),
+            statements: SortedMap::new(),
+            by_computer: SortedMap::new(),
+            by_address: SortedMap::new(),
         };
-        let plan = &site.plan;
-        for (index, own) in plan.host_refs().zip(&plan.hosts) {
+        for (index, own) in site.plan.host_refs().zip(&site.plan.hosts) {
             if own.computer.is_empty() {
                 continue;
             }
-            let nbt = plan.nbt_of(index);
-            let text = |key| plan.source.get(&host_path(&own.name, key)).and_then(Item::text);
-            let profile = plan.group_of(index).profile;
-            let is_windows = profile != HostProfile::Samba;
-            let is_appliance = match site.dhcp_setting(&own.name, ServerKeys::SOFTWARE) {
-                None | Some(DhcpSoftware::Windows | DhcpSoftware::Other) => false,
-                Some(
-                    DhcpSoftware::Dhcpd
-                    | DhcpSoftware::Kea
-                    | DhcpSoftware::Dnsmasq
-                    | DhcpSoftware::Udhcpd
-                    | DhcpSoftware::OpenVpn,
-                ) => nbt.is_none(),
-                Some(_) => true,
-            };
-            let host = Host {
-                index,
-                profile,
-                is_p_node: is_windows && is_p_node(text(&nbt_key(ClientKeys::NODE_TYPE))),
-                is_appliance: is_windows && is_appliance,
-                subnet: plan.subnets[own.subnet.0 as usize].name.clone(),
-                address: Some(own.address).filter(|_| !own.obtains_address),
-                resolver: plan.resolver_of(index).cloned(),
-                has_leased_wins: false,
-                has_leased_node_type: false,
-                has_netbios: nbt.is_some(),
-                wins: nbt.map(|it| it.server_addresses.clone()).unwrap_or_default(),
-            };
+            let host = site.read_host(index);
             site.by_computer.insert(own.computer.clone(), index);
             site.by_address.extend(own.adapters().map(|(_, address)| (address, index)));
             site.hosts.insert(own.name.clone(), host);
@@ -217,6 +189,40 @@ impl Site {
         site
     }
 
+    fn read_host(&self, index: HostId) -> Host {
+        let plan = &self.plan;
+        let own = &plan.hosts[index.index()];
+        let nbt = plan.nbt_of(index);
+        let text = |key| self.setting(&own.name, key).and_then(Item::text);
+        let profile = plan.group_of(index).profile;
+        let is_windows = profile != HostProfile::Samba;
+        let is_appliance = match self.dhcp_setting(&own.name, ServerKeys::SOFTWARE) {
+            None | Some(DhcpSoftware::Windows | DhcpSoftware::Other) => false,
+            Some(
+                DhcpSoftware::Dhcpd
+                | DhcpSoftware::Kea
+                | DhcpSoftware::Dnsmasq
+                | DhcpSoftware::Udhcpd
+                | DhcpSoftware::OpenVpn,
+            ) => nbt.is_none(),
+            Some(_) => true,
+        };
+        Host {
+            index,
+            profile,
+            is_p_node: is_windows && is_p_node(text(&nbt_key(ClientKeys::NODE_TYPE))),
+            is_appliance: is_windows && is_appliance,
+            subnet: plan.subnets[own.subnet.0 as usize].name.clone(),
+            address: if own.obtains_address { None } else { Some(own.address) },
+            resolver: plan.resolver_of(index).cloned(),
+            has_leased_wins: false,
+            has_leased_node_type: false,
+            has_netbios: nbt.is_some(),
+            wins: nbt.map(|config| config.server_addresses.clone()).unwrap_or_default(),
+        }
+    }
+
+    /// Reads the statements of a DHCP server, and marks the host settings that come from them.
     fn read_origins(&mut self, server: String) {
         let entries: Vec<OriginKeys<'_>> = self.dhcp_setting(&server, ServerKeys::ORIGINS);
         let statements = Vec::from_iter(entries.into_iter().map(Statement::new));
@@ -268,8 +274,8 @@ impl Site {
 
     /// Returns `true` if the WINS service of the host `id` has started by the time `at`.
     pub(super) fn responds(&self, id: &str, at: SimTime) -> bool {
-        let wins = self.hosts.get(id).and_then(|it| self.plan.wins_of(it.index));
-        wins.is_none_or(|it| SimTime::ZERO + it.starts_after < at)
+        let wins = self.hosts.get(id).and_then(|host| self.plan.wins_of(host.index));
+        wins.is_none_or(|config| SimTime::ZERO + config.starts_after < at)
     }
 
     /// Describes the real computers that the host `id` represents, if `winstorm import` invented it.
@@ -278,7 +284,8 @@ impl Site {
             return Some("each server that registers with WINS".into());
         }
         let host = self.hosts.get(id)?;
-        let is_numbered = id.strip_prefix("client-").is_some_and(|it| it.parse::<u32>().is_ok());
+        let is_numbered =
+            id.strip_prefix("client-").is_some_and(|number| number.parse::<u32>().is_ok());
         (is_numbered && self.has_no_name(id)).then(|| match host.address {
             None => format!("each computer that gets a lease on {}", host.subnet),
             Some(_) => "each computer that the imported files do not identify".into(),
@@ -295,14 +302,16 @@ impl Site {
     /// Returns the names for which a zone has another address than the computer of that name.
     pub(super) fn stale_names(&self) -> Vec<&str> {
         let is_stale = |name: &str, host: HostId| {
-            let records = self.zones.iter().filter_map(|it| {
-                self.addresses_in_dns(&format!("{name}.{}", it.zone.name).parse().ok()?)
+            if self.plan.hosts[host.index()].obtains_address {
+                return false;
+            }
+            let mut records = self.zones.iter().filter_map(|hosted| {
+                self.addresses_in_dns(&format!("{name}.{}", hosted.zone.name).parse().ok()?)
             });
-            let mut records = records.filter(|_| !self.plan.hosts[host.index()].obtains_address);
-            records.any(|all| all.iter().all(|&it| self.host_at(it) != Some(host)))
+            records.any(|record| record.iter().all(|&address| self.host_at(address) != Some(host)))
         };
         let stale = self.by_computer.iter().filter(|(name, host)| is_stale(name, **host));
-        stale.map(|it| &**it.0).collect()
+        stale.map(|(name, _)| name.as_str()).collect()
     }
 
     /// Returns the scopes of `subnet` to which `change` applies. Failover partners may differ, and a
@@ -324,16 +333,21 @@ impl Site {
 
     /// Returns the scope from which `host` gets its lease, if it uses DHCP.
     pub(super) fn scope_of(&self, host: &Host) -> Option<&Scope> {
-        let mut active = self.scopes.iter().filter(|it| it.is_active);
-        active.find(|it| host.address.is_none() && it.subnet == host.subnet)
+        if host.address.is_some() {
+            return None;
+        }
+        self.scopes.iter().find(|scope| scope.is_active && scope.subnet == host.subnet)
     }
 
     /// Returns the hosts that are domain controllers by their role or according to DNS.
     pub(super) fn controllers(&self) -> Vec<&str> {
-        let listed = self.zones.iter().filter_map(|it| {
-            self.addresses_in_dns(&format!("_ldap._tcp.dc._msdcs.{}", it.zone.name).parse().ok()?)
+        let listed = self.zones.iter().filter_map(|hosted| {
+            self.addresses_in_dns(
+                &format!("_ldap._tcp.dc._msdcs.{}", hosted.zone.name).parse().ok()?,
+            )
         });
-        let listed = listed.flatten().filter_map(|&it| Some(self.plan.name_of(self.host_at(it)?)));
+        let listed =
+            listed.flatten().filter_map(|&address| Some(self.plan.name_of(self.host_at(address)?)));
         let has_role = |id: &&str| {
             matches!(
                 self.setting(id, &nbt_key(ClientKeys::ROLE)).and_then(Item::text),
@@ -347,11 +361,11 @@ impl Site {
     pub(super) fn owners(&self, name: NetbiosName, addresses: &[Ipv4Addr]) -> Vec<&str> {
         let owners = addresses.iter().filter_map(|&address| self.host_at(address));
         let owners = owners.chain(self.host_called(&name.text_in(self.plan.code_page)));
-        owners.map(|it| self.plan.name_of(it)).collect()
+        owners.map(|owner| self.plan.name_of(owner)).collect()
     }
 
     pub(super) fn zone(&self, name: &str) -> Option<&HostedZone> {
-        self.zones.iter().find(|it| it.zone.name.as_str() == name)
+        self.zones.iter().find(|hosted| hosted.zone.name.as_str() == name)
     }
 
     /// Returns the host that has the static address `address`.
@@ -368,17 +382,18 @@ impl Site {
     /// other than `retired`. Hosts count only if DHCP scopes are known, because an import cannot
     /// otherwise tell a leased address from a fixed one.
     pub(super) fn fixed_names(&self, retired: &[String]) -> SortedMap<String, Vec<Ipv4Addr>> {
-        let mut all = SortedMap::new();
-        let with_dhcp = !self.scopes.is_empty();
-        for (id, host) in self.hosts.iter().filter(|it| with_dhcp && !retired.contains(it.0)) {
-            let suffixes = self.setting(id, &nbt_key(ClientKeys::SUFFIXES)).map(Item::items);
-            let shares = suffixes.is_none_or(|all| all.iter().any(|it| it.text() == Some("20")));
-            let address = host.address.filter(|address| !is_placeholder_address(address));
-            if let Some(address) = address.filter(|_| shares && host.has_netbios) {
-                all.insert(
-                    self.plan.hosts[host.index.index()].computer.to_lowercase(),
-                    vec![address],
-                );
+        let mut names = SortedMap::new();
+        if !self.scopes.is_empty() {
+            for (id, host) in &self.hosts {
+                if !retired.contains(id)
+                    && host.has_netbios
+                    && self.shares_files(id)
+                    && let Some(address) = host.address
+                    && !is_placeholder_address(&address)
+                {
+                    let computer = &self.plan.hosts[host.index.index()].computer;
+                    names.insert(computer.to_lowercase(), vec![address]);
+                }
             }
         }
         let statics_key = format!(
@@ -391,19 +406,28 @@ impl Site {
             let name = mapping.name.unwrap_or_default();
             let name = NetbiosName::parse_in(name, self.plan.code_page).ok().filter(is_host_name);
             let addresses = mapping.addresses.value.iter();
-            let addresses = Vec::from_iter(addresses.filter_map(|it| it.text()?.parse().ok()));
+            let addresses = Vec::from_iter(addresses.filter_map(|item| item.text()?.parse().ok()));
             let is_unique = matches!(mapping.kind, StaticType::Unique | StaticType::Multihomed);
-            if let Some(name) = name.filter(|_| is_unique && !addresses.is_empty()) {
-                all.insert(name.text_in(self.plan.code_page).to_lowercase(), addresses);
+            if let Some(name) = name
+                && is_unique
+                && !addresses.is_empty()
+            {
+                names.insert(name.text_in(self.plan.code_page).to_lowercase(), addresses);
             }
         }
-        all
+        names
+    }
+
+    /// Returns `true` unless the host `id` omits the suffix of the Server service, `<20>`.
+    fn shares_files(&self, id: &str) -> bool {
+        let suffixes = self.setting(id, &nbt_key(ClientKeys::SUFFIXES)).map(Item::items);
+        suffixes.is_none_or(|suffixes| suffixes.iter().any(|suffix| suffix.text() == Some("20")))
     }
 
     /// Returns whether DHCP may give `address` to another computer later.
     pub(super) fn is_leased(&self, name: &str, address: Ipv4Addr) -> bool {
-        let owner = self.host_called(name).map(|it| &self.plan.hosts[it.index()]);
-        self.host_at(address).is_none() && owner.is_some_and(|it| it.obtains_address)
+        let owner = self.host_called(name).map(|host| &self.plan.hosts[host.index()]);
+        self.host_at(address).is_none() && owner.is_some_and(|host| host.obtains_address)
     }
 
     pub(super) fn dns_servers_of<'a>(&'a self, host: &'a Host) -> &'a [Ipv4Addr] {
@@ -416,15 +440,16 @@ impl Site {
 
     /// Returns the suffixes that `host` appends to a short name, in order.
     pub(super) fn suffixes_of(&self, host: &Host) -> Vec<DnsName> {
-        let leased = self.scope_of(host).and_then(|it| it.domain.as_ref());
-        host.resolver.as_ref().map(|it| it.suffixes(leased)).unwrap_or_default()
+        let leased = self.scope_of(host).and_then(|scope| scope.domain.as_ref());
+        host.resolver.as_ref().map(|resolver| resolver.suffixes(leased)).unwrap_or_default()
     }
 
     /// Returns the addresses that the zones have for the fully qualified `name`, following aliases.
     /// Returns `None` if the name has no record.
     pub(super) fn addresses_in_dns(&self, name: &DnsName) -> Option<&[Ipv4Addr]> {
         const ALIASES_MAX: usize = 8;
-        let find = |name: &DnsName| self.zones.iter().find_map(|it| it.zone.records.get(name));
+        let find =
+            |name: &DnsName| self.zones.iter().find_map(|hosted| hosted.zone.records.get(name));
         let chain = std::iter::successors(find(name), |data| match data {
             ZoneData::Alias(to) => find(to),
             _ => None,
@@ -437,7 +462,7 @@ impl Site {
 }
 
 fn is_p_node(node_type: Option<&str>) -> bool {
-    node_type.is_some_and(|it| it.eq_ignore_ascii_case("P"))
+    node_type.is_some_and(|text| text.eq_ignore_ascii_case("P"))
 }
 
 fn scopes_of(plan: &Plan, host: HostId) -> Vec<Scope> {
@@ -462,7 +487,8 @@ fn scopes_of(plan: &Plan, host: HostId) -> Vec<Scope> {
         let Some(subnet) = plan.subnets.iter().find(|subnet| Some(&*subnet.name) == name) else {
             continue;
         };
-        let (own, inherited) = (&scope.options, &server.options);
+        let own = &scope.options;
+        let inherited = &server.options;
         scopes.push(Scope {
             server: id.into(),
             number,
@@ -498,18 +524,18 @@ fn addresses_of(plan: &Plan, servers: &[Item]) -> Vec<Ipv4Addr> {
 }
 
 fn zones_of(plan: &Plan) -> Vec<HostedZone> {
-    let mut all: Vec<HostedZone> = Vec::new();
+    let mut zones: Vec<HostedZone> = Vec::new();
     for (host, config) in plan.dns_servers() {
         let id = plan.name_of(host);
         for zone in config.zones.iter().filter(|zone| zone.forwarders.is_empty()) {
-            match all.iter_mut().find(|known| known.zone.name == zone.name) {
+            match zones.iter_mut().find(|known| known.zone.name == zone.name) {
                 Some(known) => {
                     known.servers.push(id.into());
                     if known.zone.wins.servers.is_empty() {
                         known.zone.wins = zone.wins.clone();
                     }
                 }
-                None => all.push(HostedZone {
+                None => zones.push(HostedZone {
                     zone: zone.clone(),
                     servers: vec![id.into()],
                     software: config.software,
@@ -517,7 +543,7 @@ fn zones_of(plan: &Plan) -> Vec<HostedZone> {
             }
         }
     }
-    all
+    zones
 }
 
 /// Returns the path of one of the [`ClientKeys`] within the entry of a host.

@@ -22,7 +22,7 @@ impl Record<'_> {
             RecordData::Alias(to) => vec![Record { label, is_alias: true, value: to.clone() }],
             RecordData::Addresses(all) => all
                 .iter()
-                .map(|it| Record { label, is_alias: false, value: it.to_string() })
+                .map(|address| Record { label, is_alias: false, value: address.to_string() })
                 .collect(),
         }
     }
@@ -50,58 +50,65 @@ pub(in crate::retire) fn add_records(
     let each = |line: &dyn Fn(&Record<'_>) -> String| Vec::from_iter(records.iter().map(line));
     match software {
         DnsSoftware::Windows => {
-            let target = |it: &Record<'_>| format!("-ZoneName {} -Name {}", ps(zone), ps(it.label));
-            let add = each(&|it| match it.is_alias {
-                true => format!(
-                    "Add-DnsServerResourceRecordCName {} -HostNameAlias {}",
-                    target(it),
-                    ps(it.data())
-                ),
-                false => format!(
-                    "Add-DnsServerResourceRecordA {} -IPv4Address {}",
-                    target(it),
-                    ps(it.data())
-                ),
+            let target =
+                |record: &Record<'_>| format!("-ZoneName {} -Name {}", ps(zone), ps(record.label));
+            let add = each(&|record| {
+                let target = target(record);
+                let data = ps(record.data());
+                if record.is_alias {
+                    format!("Add-DnsServerResourceRecordCName {target} -HostNameAlias {data}")
+                } else {
+                    format!("Add-DnsServerResourceRecordA {target} -IPv4Address {data}")
+                }
             });
-            let remove = each(&|it| {
-                let data = format!("-RRType {} -RecordData {}", it.kind(), ps(it.data()));
-                format!("Remove-DnsServerResourceRecord {} {data} -Force", target(it))
+            let remove = each(&|record| {
+                let data = format!("-RRType {} -RecordData {}", record.kind(), ps(record.data()));
+                format!("Remove-DnsServerResourceRecord {} {data} -Force", target(record))
             });
             let create = [
                 "if (-not (Get-DnsServerZone -Name GlobalNames -ErrorAction SilentlyContinue)) { \
                  Add-DnsServerPrimaryZone -Name GlobalNames -ReplicationScope Forest }",
                 ENABLE_GLOBAL_NAMES,
             ];
-            let create = create.into_iter().filter(|_| zone == GLOBAL_NAMES).map(String::from);
-            Script::new(Shell::Powershell, create.chain(add).collect(), remove)
+            let mut commands = Vec::new();
+            if zone == GLOBAL_NAMES {
+                commands.extend(create.map(String::from));
+            }
+            commands.extend(add);
+            Script::new(Shell::Powershell, commands, remove)
         }
         DnsSoftware::Bind => {
             let add = format!(
                 "printf '%s\\n' '' {} >> \"$new\"",
-                join(each(&|it| sh(it.line(zone))), " ")
+                join(each(&|record| sh(record.line(zone))), " ")
             );
-            let patterns = each(&|it| {
-                let [name, data] =
-                    [format!("{}.{zone}.", it.label), it.data()].map(|it| it.replace('.', r"\."));
-                format!("-e {}", sh(format!(r"/^{name}\s.*\s{}\s+{data}$/Id", it.kind())))
+            let patterns = each(&|record| {
+                let name = format!("{}.{zone}.", record.label).replace('.', r"\.");
+                let data = record.data().replace('.', r"\.");
+                format!("-e {}", sh(format!(r"/^{name}\s.*\s{}\s+{data}$/Id", record.kind())))
             });
             let remove = format!("sed -E -i {} \"$new\"", patterns.join(" "));
             Script::single(Shell::Sh, edit_bind_zone(zone, &add), edit_bind_zone(zone, &remove))
         }
         DnsSoftware::Samba => {
             let [add, delete] = ["add", "delete"].map(|verb| {
-                each(&|it| {
-                    let record =
-                        format!("{} {} {} {}", sh(zone), sh(it.label), it.kind(), sh(&it.value));
-                    format!("samba-tool dns {verb} localhost {record} -U Administrator")
+                each(&|record| {
+                    let fields = format!(
+                        "{} {} {} {}",
+                        sh(zone),
+                        sh(record.label),
+                        record.kind(),
+                        sh(&record.value)
+                    );
+                    format!("samba-tool dns {verb} localhost {fields} -U Administrator")
                 })
             });
             Script::new(Shell::Sh, add, delete)
         }
         DnsSoftware::Dnsmasq => {
-            let lines = each(&|it| {
-                let key = if it.is_alias { "cname" } else { "host-record" };
-                format!("{key}={}.{zone},{}", it.label, it.value)
+            let lines = each(&|record| {
+                let key = if record.is_alias { "cname" } else { "host-record" };
+                format!("{key}={}.{zone},{}", record.label, record.value)
             });
             append("/etc/dnsmasq.conf", &lines).then(super::dhcp::RESTART_DNSMASQ)
         }
@@ -110,7 +117,7 @@ pub(in crate::retire) fn add_records(
             let undo = "Delete the records, and raise the serial number again.";
             Script::new(
                 Shell::Manual,
-                [vec![add], each(&|it| it.line(zone))].concat(),
+                [vec![add], each(&|record| record.line(zone))].concat(),
                 vec![undo.into()],
             )
         }
@@ -170,8 +177,14 @@ pub(in crate::retire) fn set_wins_record(zone: &str, old: &WinsLookup, new: &[Ip
             old.timeout.secs(),
             old.cache.secs(),
         );
-        let all = [(from, remove), (to, add)].into_iter();
-        all.filter(|(servers, _)| !servers.is_empty()).map(|it| it.1).collect()
+        let mut commands = Vec::new();
+        if !from.is_empty() {
+            commands.push(remove);
+        }
+        if !to.is_empty() {
+            commands.push(add);
+        }
+        commands
     };
     let undo = if old.servers.iter().any(is_placeholder_address) {
         vec![RESTORE_WINS_BY_HAND.into()]

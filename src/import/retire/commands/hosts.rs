@@ -86,9 +86,10 @@ pub(in crate::retire) fn enable_lmhosts(host: &Host) -> Script {
 }
 
 pub(in crate::retire) fn add_hosts_lines(host: &Host, lines: &[String]) -> Script {
-    match host.is_samba() {
-        true => append("/etc/hosts", lines).then(FLUSH_SAMBA),
-        false => append_on_windows(host, "hosts", lines, "ipconfig /flushdns"),
+    if host.is_samba() {
+        append("/etc/hosts", lines).then(FLUSH_SAMBA)
+    } else {
+        append_on_windows(host, "hosts", lines, "ipconfig /flushdns")
     }
 }
 
@@ -98,7 +99,7 @@ pub(in crate::retire) fn make_samba_use_dns() -> Script {
 
 pub(in crate::retire) fn set_dns_servers(host: &Host, servers: &[Ipv4Addr]) -> Script {
     if host.is_samba() {
-        let lines = Vec::from_iter(servers.iter().map(|it| format!("nameserver {it}")));
+        let lines = Vec::from_iter(servers.iter().map(|server| format!("nameserver {server}")));
         return append("/etc/resolv.conf", &lines);
     }
     let set =

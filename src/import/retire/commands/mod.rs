@@ -72,7 +72,7 @@ fn ps(text: impl Display) -> String {
 }
 
 pub(super) fn join(items: impl IntoIterator<Item = impl Display>, separator: &str) -> String {
-    Vec::from_iter(items.into_iter().map(|it| it.to_string())).join(separator)
+    Vec::from_iter(items.into_iter().map(|item| item.to_string())).join(separator)
 }
 
 /// Returns a command that passes `file` through the sed `script`. It writes into the existing file,

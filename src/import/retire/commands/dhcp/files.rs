@@ -110,7 +110,8 @@ pub(super) fn remove_wins(software: DhcpSoftware, edits: &[Edit]) -> Option<Scri
         DhcpSoftware::Kea => KEA,
         _ => return None,
     };
-    let (mut change, mut undo) = (vec![OFF, dialect.remove_wins], vec![UNDO_OFF]);
+    let mut change = vec![OFF, dialect.remove_wins];
+    let mut undo = vec![UNDO_OFF];
     if software == DhcpSoftware::Kea {
         undo.push(UNDO_ADDED);
     }

@@ -10,7 +10,8 @@ use winstorm_dhcp::model::DhcpSoftware;
 
 /// Returns the instructions for `edit` and for its undo.
 pub(super) fn script(software: DhcpSoftware, edit: &Edit) -> Script {
-    let (place, action) = (&edit.place, action(software, edit));
+    let place = &edit.place;
+    let action = action(software, edit);
     let start = match menu(software, &place.origin) {
         Some(menu) => format!("Under {menu}, in"),
         None if software == DhcpSoftware::Kea => "In the `option-data` of".into(),
