@@ -26,8 +26,10 @@ pub(crate) struct FindingList {
 impl ImportedNetwork {
     /// Returns the non-empty lists of findings.
     pub(super) fn finding_lists(&self, exports: &[Export], notes: &[String]) -> Vec<FindingList> {
-        let read = || exports.iter().filter(|it| it.format != Export::UNKNOWN);
-        let warnings = |kind| read().flat_map(|it| &it.warnings).filter(move |it| it.kind == kind);
+        let read = || exports.iter().filter(|export| export.format != Export::UNKNOWN);
+        let warnings = |kind| {
+            read().flat_map(|export| &export.warnings).filter(move |warning| warning.kind == kind)
+        };
         let list = |title, is_urgent, items: Vec<String>| FindingList {
             title,
             count: items.len(),
@@ -38,7 +40,7 @@ impl ImportedNetwork {
         let differing =
             differences.iter().map(|(why, names)| format!("{why}: {}", names.join(" ")));
         let count = differences.values().map(Vec::len).sum();
-        let mut all = vec![
+        let mut lists = vec![
             list("Contradictions", true, conflicts.iter().cloned().collect()),
             list("Files not read", true, unread_files(exports)),
             list("Not understood", true, by_reason(warnings(NotUnderstood))),
@@ -57,18 +59,23 @@ impl ImportedNetwork {
             FindingList { count, ..list("Records that differ", false, differing.collect()) },
             list("Skipped", false, by_reason(warnings(LeftOut))),
         ];
-        all.retain(|it| it.count > 0);
-        all
+        lists.retain(|list| list.count > 0);
+        lists
     }
 
     fn dns_incompatible_names(&self) -> Vec<String> {
-        let records =
-            self.records.values().filter(|it| it.is_active() && !it.is_group()).map(|it| it.name);
-        let held = records.chain(self.holders.keys().map(|it| it.0)).filter(is_host_name);
-        let mut all = SortedSet::new();
+        let records = self
+            .records
+            .values()
+            .filter(|record| record.is_active() && !record.is_group())
+            .map(|record| record.name);
+        let held = records.chain(self.holders.keys().map(|&(name, _)| name)).filter(is_host_name);
+        let mut items = SortedSet::new();
         let mut zones: SortedMap<&str, Vec<&str>> = SortedMap::new();
-        for (zone, it) in &self.zones {
-            it.records.keys().for_each(|label| zones.entry(label).or_default().push(zone));
+        for (name, zone) in &self.zones {
+            for label in zone.records.keys() {
+                zones.entry(label).or_default().push(name);
+            }
         }
         for name in held {
             let why = match zones.get(&*self.dns_label(&name)) {
@@ -82,16 +89,17 @@ impl ImportedNetwork {
                 }
                 _ => continue,
             };
-            all.insert(format!("{}: {why}", name.text_in(self.code_page)));
+            items.insert(format!("{}: {why}", name.text_in(self.code_page)));
         }
-        let asked = self.demands.iter().flat_map(|it| &it.names).filter(|it| !is_host_name(it));
-        all.extend(asked.map(|name| {
+        let asked =
+            self.demands.iter().flat_map(|demand| &demand.names).filter(|name| !is_host_name(name));
+        items.extend(asked.map(|name| {
             format!(
                 "{name}: clients look up this name, but DNS can resolve only the suffixes <00> \
                  and <20>"
             )
         }));
-        all.into_iter().collect()
+        items.into_iter().collect()
     }
 }
 
@@ -100,27 +108,28 @@ impl ImportedNetwork {
 /// Each file that mentions WINS has an item with the line numbers and addresses. These items come
 /// first. The other files are grouped by the reason why they were not read.
 pub fn unread_files(exports: &[Export]) -> Vec<String> {
-    let (mut items, mut others) = (Vec::new(), SortedMap::<_, Vec<_>>::new());
-    for export in exports.iter().filter(|it| it.format == Export::UNKNOWN) {
+    let mut with_addresses = Vec::new();
+    let mut without_addresses = Vec::new();
+    let mut others: SortedMap<_, Vec<_>> = SortedMap::new();
+    for export in exports.iter().filter(|export| export.format == Export::UNKNOWN) {
         let [advice, mentions @ ..] = &export.warnings[..] else { continue };
         if mentions.is_empty() {
             others.entry(advice.why).or_default().push(&export.file);
             continue;
         }
-        let addresses = mentions.iter().flat_map(|it| it.text.split_terminator(", "));
+        let addresses = mentions.iter().flat_map(|mention| mention.text.split_terminator(", "));
         let addresses = unique_in_order(addresses);
-        let found = match addresses.is_empty() {
-            true => String::new(),
-            false => format!(" ({})", bounded_list(&addresses)),
-        };
         let lines = line_numbers(mentions.iter());
-        let item = format!("{}: WINS is mentioned on {lines}{found}; {}", export.file, advice.why);
-        items.push((addresses.is_empty(), item));
+        let place = format!("{}: WINS is mentioned on {lines}", export.file);
+        if addresses.is_empty() {
+            without_addresses.push(format!("{place}; {}", advice.why));
+        } else {
+            with_addresses.push(format!("{place} ({}); {}", bounded_list(&addresses), advice.why));
+        }
     }
-    let items = winstorm_base::sorted_by_key(items, |it| it.0).into_iter().map(|it| it.1);
     let others =
         others.into_iter().map(|(why, files)| format!("{}: {why}", abbreviate_list(files)));
-    items.chain(others).collect()
+    with_addresses.into_iter().chain(without_addresses).chain(others).collect()
 }
 
 fn bounded_list(all: &[impl ToString]) -> String {
@@ -132,7 +141,7 @@ fn bounded_list(all: &[impl ToString]) -> String {
 }
 
 fn line_numbers<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> String {
-    let numbers = unique_in_order(warnings.map(|it| it.at.line));
+    let numbers = unique_in_order(warnings.map(|warning| warning.at.line));
     format!("{} {}", if numbers.len() == 1 { "line" } else { "lines" }, bounded_list(&numbers))
 }
 
@@ -141,19 +150,25 @@ fn one_line(ExportWarning { at, why, text, .. }: &ExportWarning) -> String {
     format!("{at}: {why}{}{text}", if text.is_empty() { "" } else { ": " })
 }
 
+/// Returns one item for all the warnings that have the same file and reason.
 fn by_reason<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> Vec<String> {
     let mut alike: SortedMap<_, Vec<&ExportWarning>> = SortedMap::new();
-    warnings.for_each(|it| alike.entry((&it.at.file, it.why)).or_default().push(it));
+    for warning in warnings {
+        alike.entry((&warning.at.file, warning.why)).or_default().push(warning);
+    }
     let together = alike.into_iter().map(|((file, why), all)| match all[..] {
         _ if why == NOT_RELEVANT => {
             format!("{file}: {why}: {}", pluralize(all.len() as u64, "line"))
         }
         [one] => one_line(one),
         // Unread lines are never quoted, so this text names the computer that the line concerns.
-        _ if all.iter().all(|it| it.kind == NotUnderstood && !it.text.is_empty()) => {
+        _ if all
+            .iter()
+            .all(|warning| warning.kind == NotUnderstood && !warning.text.is_empty()) =>
+        {
             format!(
                 "{file}: {why}: {}",
-                bounded_list(&Vec::from_iter(all.iter().map(|it| &it.text)))
+                bounded_list(&Vec::from_iter(all.iter().map(|warning| &warning.text)))
             )
         }
         _ => format!("{file}: {why}: {}", line_numbers(all.into_iter())),

@@ -6,8 +6,8 @@ use super::templates::{HostTemplate, templates};
 use crate::audit::fits_dns;
 use crate::model::{ImportedHost, ImportedNetwork};
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{Prefix, SortedMap};
 use winstorm_language::document::quoted_key;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
@@ -25,12 +25,33 @@ pub(super) enum HostSection {
     Others,
 }
 
+/// A `[host.NAME]` table, which describes one or more hosts.
 pub(crate) struct HostEntry {
     pub section: HostSection,
     pub template: HostTemplate,
     pub oddities: Vec<String>,
     /// The TOML text of the keys that the entry's hosts share.
     body: String,
+}
+
+/// What hosts must have in common to share an entry. The fields also sort the entries in the file.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct EntryKey {
+    section: HostSection,
+    /// Set for servers, each of which has an entry of its own.
+    rank: Option<ServerRank>,
+    subnet: Option<Prefix>,
+    oddities: Vec<String>,
+    body: String,
+}
+
+/// The position of a server in its section.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ServerRank {
+    /// Secondaries sort last: `retire` takes the first server that has a zone for its primary.
+    is_secondary_dns: bool,
+    lacks_wins: bool,
+    address: Ipv4Addr,
 }
 
 /// Maps each domain's NetBIOS name to its identifier in the scenario file.
@@ -41,15 +62,15 @@ impl ImportedNetwork {
     /// if no host has it.
     pub(super) fn reference(&self, address: &Ipv4Addr) -> String {
         let host = self.machines.get(&self.primary_address(*address));
-        host.map_or(toml_string(address), |it| toml_string(&it.id))
+        host.map_or(toml_string(address), |host| toml_string(&host.id))
     }
 
     pub(super) fn references<'a>(&self, all: impl IntoIterator<Item = &'a Ipv4Addr>) -> String {
-        toml_array(all.into_iter().map(|it| self.reference(it)))
+        toml_array(all.into_iter().map(|address| self.reference(address)))
     }
 
     fn subnet_id(&self, address: Ipv4Addr) -> &str {
-        self.subnet_of(address).map_or("", |it| &it.id)
+        self.subnet_of(address).map_or("", |subnet| &subnet.id)
     }
 
     pub(super) fn domain_ids(&self) -> DomainIds {
@@ -57,7 +78,7 @@ impl ImportedNetwork {
             let text = name.text_in(self.code_page);
             (name, if fits_dns(text.as_bytes()) { text.to_lowercase() } else { text })
         };
-        let hosts = self.machines.values().filter(|it| it.has_netbios());
+        let hosts = self.machines.values().filter(|host| host.has_netbios());
         hosts.filter_map(ImportedHost::controlled_domain).map(id).collect()
     }
 
@@ -66,31 +87,41 @@ impl ImportedNetwork {
         let mut alike: SortedMap<_, Vec<Ipv4Addr>> = SortedMap::new();
         for (&address, machine) in &self.machines {
             let oddities = machine.oddities();
-            let section = match servers.contains(&address) || machine.controlled_domain().is_some()
-            {
-                true => HostSection::Servers,
-                false if oddities.is_empty() => HostSection::Others,
-                false => HostSection::Unusual,
+            let is_server = servers.contains(&address) || machine.controlled_domain().is_some();
+            let section = if is_server {
+                HostSection::Servers
+            } else if oddities.is_empty() {
+                HostSection::Others
+            } else {
+                HostSection::Unusual
             };
-            // `retire` takes the first server that has a zone for its primary.
-            let apart = (section == HostSection::Servers).then(|| {
-                (self.is_secondary_dns(address), !self.servers.contains_key(&address), address)
+            let rank = is_server.then(|| ServerRank {
+                is_secondary_dns: self.is_secondary_dns(address),
+                lacks_wins: !self.servers.contains_key(&address),
+                address,
             });
-            let place = (section, apart, self.subnet_of(address).map(|it| it.prefix));
-            alike.entry((place, oddities, self.body(machine, domains))).or_default().push(address);
+            let subnet = self.subnet_of(address).map(|subnet| subnet.prefix);
+            let key =
+                EntryKey { section, rank, subnet, oddities, body: self.body(machine, domains) };
+            alike.entry(key).or_default().push(address);
         }
         let mut entries = Vec::new();
-        for (((section, ..), oddities, body), hosts) in alike {
+        for (EntryKey { section, oddities, body, .. }, hosts) in alike {
             for template in templates(self, hosts) {
-                let (oddities, body) = (oddities.clone(), body.clone());
-                entries.push(HostEntry { section, template, oddities, body });
+                entries.push(HostEntry {
+                    section,
+                    template,
+                    oddities: oddities.clone(),
+                    body: body.clone(),
+                });
             }
         }
         entries
     }
 
     pub(super) fn write_entry(&self, entry: &HostEntry, page: &mut TomlWriter) {
-        let (hosts, key) = (&entry.template.hosts, quoted_key(&entry.template.text));
+        let hosts = &entry.template.hosts;
+        let key = quoted_key(&entry.template.text);
         let first = &self.machines[&hosts[0]];
         page.line("");
         if !entry.oddities.is_empty() {
@@ -106,7 +137,11 @@ impl ImportedNetwork {
         }
         page.mark_guessed(first.guess("address"));
         page.text += &entry.body;
-        for machine in hosts.iter().map(|it| &self.machines[it]).filter(|it| it.has_netbios()) {
+        for address in hosts {
+            let machine = &self.machines[address];
+            if !machine.has_netbios() {
+                continue;
+            }
             let user = machine.user().map(|user| user.text_in(self.code_page));
             page.optional(&format!("user.{}", machine.id), user);
         }
@@ -123,8 +158,8 @@ impl ImportedNetwork {
         }
         page.string("profile", machine.profile.expect("every host has been given a profile"));
         page.mark_guessed(machine.guess("profile"));
-        let computer = machine.computer.map(|it| it.text_in(self.code_page));
-        page.optional("computer", computer.filter(|it| *it != machine.id.to_uppercase()));
+        let computer = machine.computer.map(|name| name.text_in(self.code_page));
+        page.optional("computer", computer.filter(|name| *name != machine.id.to_uppercase()));
         if machine.has_netbios() {
             self.write_netbios(machine, &mut page);
             write_names(machine, domains, &mut page);
@@ -143,11 +178,13 @@ impl ImportedNetwork {
 
     fn write_netbios(&self, machine: &ImportedHost, page: &mut TomlWriter) {
         let options = &machine.options;
-        if let Some(servers) = options.wins.as_ref().filter(|it| !it.is_empty()) {
+        if let Some(servers) = options.wins.as_ref().filter(|servers| !servers.is_empty()) {
             let is_owner =
-                |it: &Ipv4Addr| Some(*it) == machine.owner && machine.settings_at.is_none();
-            let mut wins_servers = self.servers.keys().filter(|it| !is_owner(it));
-            if is_owner(&servers[0]) && wins_servers.any(|it| self.machines[it].id == machine.id) {
+                |server: &Ipv4Addr| Some(*server) == machine.owner && machine.settings_at.is_none();
+            let mut wins_servers = self.servers.keys().filter(|server| !is_owner(server));
+            if is_owner(&servers[0])
+                && wins_servers.any(|server| self.machines[server].id == machine.id)
+            {
                 page.comment(
                     "another WINS server owns this server's records, so it registers there",
                 );
@@ -157,10 +194,13 @@ impl ImportedNetwork {
             if servers.len() > USUAL_SERVERS_MAX {
                 page.set("nbt.servers_max", servers.len());
             }
-            page.list("nbt.tags", machine.settings.tags.iter().map(|it| self.references(it)));
+            page.list(
+                "nbt.tags",
+                machine.settings.tags.iter().map(|servers| self.references(servers)),
+            );
         }
-        page.optional("nbt.node_type", options.node_type.map(|it| format!("{it:?}")));
-        if let Some(scope) = options.netbios_scope.as_ref().map(|it| it.text()) {
+        page.optional("nbt.node_type", options.node_type.map(|node_type| format!("{node_type:?}")));
+        if let Some(scope) = options.netbios_scope.as_ref().map(|scope| scope.text()) {
             page.string("nbt.scope", if scope.is_empty() { "*" } else { &scope });
             if scope.contains(char::is_lowercase) {
                 page.set("nbt.capitalizes_scope", false);
@@ -169,34 +209,45 @@ impl ImportedNetwork {
         if machine.is_proxy {
             page.set("nbt.proxy", true);
         }
-        page.list("nbt.lmhosts", machine.lmhosts.iter().map(|it| lmhosts_line(it, self.code_page)));
-        page.mark_guessed(machine.guess("nbt.lmhosts").filter(|_| !machine.lmhosts.is_empty()));
+        page.list(
+            "nbt.lmhosts",
+            machine.lmhosts.iter().map(|line| lmhosts_line(line, self.code_page)),
+        );
+        if !machine.lmhosts.is_empty() {
+            page.mark_guessed(machine.guess("nbt.lmhosts"));
+        }
     }
 
     fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlWriter) {
         let options = &machine.options;
-        let servers = options.dns.as_ref().filter(|it| !it.is_empty() || machine.is_leased());
+        let servers =
+            options.dns.as_ref().filter(|servers| !servers.is_empty() || machine.is_leased());
         let has_no_suffix = machine.has_known_suffixes
             && options.domain.is_none()
             && servers.is_some()
             && !machine.is_leased();
-        let keys = [
-            servers.map(|it| format!("servers = {}", self.references(it))),
-            options.domain.as_ref().map(|it| format!("domain = {}", toml_string(it))),
-            (!machine.search.is_empty() || has_no_suffix).then(|| {
-                format!("search = {}", toml_array(machine.search.iter().map(toml_string)))
-            }),
-        ];
-        let keys = Vec::from_iter(keys.into_iter().flatten());
-        let is_needed = match machine.is_leased() {
-            true => !keys.is_empty(),
-            false => servers.is_some() && keys.len() > 1,
+        let mut keys = Vec::new();
+        if let Some(servers) = servers {
+            keys.push(format!("servers = {}", self.references(servers)));
+        }
+        if let Some(domain) = &options.domain {
+            keys.push(format!("domain = {}", toml_string(domain)));
+        }
+        if !machine.search.is_empty() || has_no_suffix {
+            keys.push(format!("search = {}", toml_array(machine.search.iter().map(toml_string))));
+        }
+        let is_needed = if machine.is_leased() {
+            !keys.is_empty()
+        } else {
+            servers.is_some() && keys.len() > 1
         };
         let own = &machine.settings;
         if own.order.is_some() || own.smb_order.is_some() || !own.hosts.is_empty() {
-            for key in keys.iter().filter(|_| is_needed) {
-                page.line(format_args!("dns.{key}"));
-                page.mark_guessed(machine.guess("dns"));
+            if is_needed {
+                for key in &keys {
+                    page.line(format_args!("dns.{key}"));
+                    page.mark_guessed(machine.guess("dns"));
+                }
             }
             write_sources(machine, page);
         } else if is_needed {
@@ -229,35 +280,51 @@ fn write_sources(machine: &ImportedHost, page: &mut TomlWriter) {
 
 fn write_names(machine: &ImportedHost, domains: &DomainIds, page: &mut TomlWriter) {
     let code_page = page.code_page;
-    let mut left = machine.names.clone();
-    machine.user().iter().for_each(|user| _ = left.remove(user));
+    let mut unwritten = machine.names.clone();
+    // `write_entry` writes the user's name, which the hosts of an entry do not share.
+    if let Some(user) = machine.user() {
+        unwritten.remove(&user);
+    }
     if let Some(domain) = machine.controlled_domain() {
         let primary = domain.with_suffix(Suffix::DOMAIN_MASTER);
-        let is_primary = left.get(&primary) == Some(&false);
-        left.retain(|&name, _| name != domain && !(is_primary && name == primary));
+        let is_primary = unwritten.get(&primary) == Some(&false);
+        unwritten.retain(|&name, _| name != domain && !(is_primary && name == primary));
         page.string("nbt.domain", &domains[&domain]);
         page.string("nbt.role", if is_primary { "pdc" } else { "bdc" });
     }
-    let of_kind = |is_group| left.iter().filter(move |it| *it.1 == is_group).map(|it| it.0);
+    let of_kind = |wants_groups| {
+        unwritten
+            .iter()
+            .filter(move |&(_, &is_group)| is_group == wants_groups)
+            .map(|(name, _)| name)
+    };
     let (own, others): (Vec<&NetbiosName>, Vec<_>) =
         of_kind(false).partition(|name| machine.has_computer_name(name));
-    let suffixes = own.iter().map(|it| toml_string(format_args!("{:02X}", it.suffix().0)));
+    let suffixes = own.iter().map(|name| toml_string(format_args!("{:02X}", name.suffix().0)));
     page.set("nbt.suffixes", toml_array(suffixes));
-    page.list("names", others.into_iter().map(|it| name_text(it, code_page)));
-    page.list("group_names", of_kind(true).map(|it| name_text(it, code_page)));
+    page.list("names", others.into_iter().map(|name| name_text(name, code_page)));
+    page.list("group_names", of_kind(true).map(|name| name_text(name, code_page)));
     page.mark_guessed(machine.guess("group_names"));
 }
 
 fn lmhosts_line(line: &LmhostsMapping, page: CodePage) -> String {
-    let words = [
-        Some(format!("{} {}", line.address, line.name.text_in(page))),
-        line.exact.then(|| format!("#{:02X}", line.name.suffix().0)),
-        line.keywords.preload.then(|| " #PRE".into()),
-        line.keywords.multihomed.then(|| " #MH".into()),
-        line.keywords.domain.map(|it| format!(" #DOM:{}", it.text_in(page))),
-        line.keywords.group.map(|it| format!(" #SG:{}", it.text_in(page))),
-    ];
-    toml_string(String::from_iter(words.into_iter().flatten()))
+    let mut text = format!("{} {}", line.address, line.name.text_in(page));
+    if line.exact {
+        text += &format!("#{:02X}", line.name.suffix().0);
+    }
+    if line.keywords.preload {
+        text += " #PRE";
+    }
+    if line.keywords.multihomed {
+        text += " #MH";
+    }
+    if let Some(domain) = line.keywords.domain {
+        text += &format!(" #DOM:{}", domain.text_in(page));
+    }
+    if let Some(group) = line.keywords.group {
+        text += &format!(" #SG:{}", group.text_in(page));
+    }
+    toml_string(text)
 }
 
 impl ImportedHost {
@@ -271,34 +338,49 @@ impl ImportedHost {
 
     fn user(&self) -> Option<NetbiosName> {
         let mut unique = self.names_of_kind(false).copied();
-        unique.find(|it| it.suffix() == Suffix::MESSENGER && !self.has_computer_name(it))
+        unique.find(|name| name.suffix() == Suffix::MESSENGER && !self.has_computer_name(name))
     }
 
     /// Returns the reasons why this host needs review before WINS is retired.
     fn oddities(&self) -> Vec<String> {
-        let is_usual = |it: &NetbiosName| {
-            it.suffix() == Suffix::MESSENGER
-                || it.suffix().is_domain_suffix()
-                || self.has_computer_name(it) && Suffix::OF_COMPUTER.contains(&it.suffix())
+        let is_usual = |name: &NetbiosName| {
+            name.suffix() == Suffix::MESSENGER
+                || name.suffix().is_domain_suffix()
+                || self.has_computer_name(name) && Suffix::OF_COMPUTER.contains(&name.suffix())
         };
-        let shown = |it: &NetbiosName| match self.has_computer_name(it) {
-            true => format!("<{:02X}>", it.suffix().0),
-            false => it.to_string(),
+        let shown = |name: &NetbiosName| {
+            if self.has_computer_name(name) {
+                format!("<{:02X}>", name.suffix().0)
+            } else {
+                name.to_string()
+            }
         };
-        let more = abbreviate_list(self.names_of_kind(false).filter(|it| !is_usual(it)).map(shown));
-        let old_profile = self.profile.filter(|_| self.is_before_2000());
-        let is_p_node = self.options.node_type == Some(NodeType::P);
-        let all = [
-            old_profile.map(|it| format!("{it}, older than Windows 2000")),
-            self.computer
-                .filter(|it| !fits_dns(it.base()))
-                .map(|_| "not a valid DNS host name".into()),
-            is_p_node.then(|| "P-node: never broadcasts".into()),
-            (!self.scope.is_none()).then(|| format!("NetBIOS scope {}", self.scope.text())),
-            self.is_proxy.then(|| "WINS proxy".into()),
-            (!self.extra_addresses.is_empty()).then(|| "multihomed".into()),
-            (!more.is_empty()).then(|| format!("also registers {more}")),
-        ];
-        all.into_iter().flatten().collect()
+        let more =
+            abbreviate_list(self.names_of_kind(false).filter(|name| !is_usual(name)).map(shown));
+        let mut oddities = Vec::new();
+        if let Some(profile) = self.profile
+            && self.is_before_2000()
+        {
+            oddities.push(format!("{profile}, older than Windows 2000"));
+        }
+        if self.computer.is_some_and(|name| !fits_dns(name.base())) {
+            oddities.push("not a valid DNS host name".into());
+        }
+        if self.options.node_type == Some(NodeType::P) {
+            oddities.push("P-node: never broadcasts".into());
+        }
+        if !self.scope.is_none() {
+            oddities.push(format!("NetBIOS scope {}", self.scope.text()));
+        }
+        if self.is_proxy {
+            oddities.push("WINS proxy".into());
+        }
+        if !self.extra_addresses.is_empty() {
+            oddities.push("multihomed".into());
+        }
+        if !more.is_empty() {
+            oddities.push(format!("also registers {more}"));
+        }
+        oddities
     }
 }

@@ -48,13 +48,17 @@ impl ImportedScenario {
     ) -> ImportedScenario {
         let exports = &*crate::formats::with_joined_files(exports);
         let network = ImportedNetwork::from_exports(exports, code_page);
-        let (domains, times) = (network.domain_ids(), PlanTimes::of(&network));
-        let (entries, lists) = (network.entries(&domains), network.finding_lists(exports, notes));
-        let sources =
-            Vec::from_iter(exports.iter().map(|it| format!("{} ({})", it.file, it.format)));
-        let is_read = |it: &&Export| it.format != Export::UNKNOWN;
-        let files =
-            winstorm_base::unique_in_order(exports.iter().filter(is_read).map(|it| &it.file));
+        let domains = network.domain_ids();
+        let times = PlanTimes::of(&network);
+        let entries = network.entries(&domains);
+        let lists = network.finding_lists(exports, notes);
+        let sources = Vec::from_iter(
+            exports.iter().map(|export| format!("{} ({})", export.file, export.format)),
+        );
+        let is_read = |export: &&Export| export.format != Export::UNKNOWN;
+        let files = winstorm_base::unique_in_order(
+            exports.iter().filter(is_read).map(|export| &export.file),
+        );
         let mut page = TomlWriter::new(code_page);
         let counts = [
             (network.machines.len(), "computer"),
@@ -65,7 +69,8 @@ impl ImportedScenario {
         page.comment(&format!("Imported {counts} from {}.", abbreviate_list(files)));
         network.write_overview(&entries, &mut page);
         page.comment("");
-        let titles = comma_list(lists.iter().map(|it| format!("{} ({})", it.title, it.count)));
+        let titles =
+            comma_list(lists.iter().map(|list| format!("{} ({})", list.title, list.count)));
         page.comment(&format!(
             "Values that no source confirms are marked \"guessed\". See the end of the file for: \
              {titles}."
@@ -80,10 +85,12 @@ impl ImportedScenario {
         network.write_demands(times, &mut page);
         network.write_guesses(exports, &entries, times, &mut page);
         network.write_plans(times, &mut page);
-        let sections = lists.iter().map(|it| (it.title, &it.items));
+        let sections = lists.iter().map(|list| (list.title, &list.items));
         for (title, items) in sections.chain([("Sources", &sources)]) {
             page.heading(title);
-            items.iter().for_each(|item| page.hanging_comment("- ", item));
+            for item in items {
+                page.hanging_comment("- ", item);
+            }
         }
         ImportedScenario { toml: page.text, summary }
     }
@@ -91,8 +98,10 @@ impl ImportedScenario {
 
 fn summary(overview: &TomlWriter, lists: &[FindingList]) -> String {
     let mut page = TomlWriter::new(overview.code_page);
-    overview.text.lines().for_each(|line| page.line(line.get(2..).unwrap_or_default()));
-    for list in lists.iter().filter(|it| it.is_urgent) {
+    for line in overview.text.lines() {
+        page.line(line.get(2..).unwrap_or_default());
+    }
+    for list in lists.iter().filter(|list| list.is_urgent) {
         page.line(format_args!("\n{}", list.title));
         for item in list.items.iter().take(SUMMARY_ITEMS_MAX) {
             page.line(format_args!("  {item}"));
@@ -130,8 +139,11 @@ impl ImportedNetwork {
             page.mark_guessed(Some(
                 "one router connects all subnets, with no slow links or firewalls",
             ));
-            page.list("on", self.subnets.values().map(|it| toml_string(&it.id)));
-            page.list("dhcp_relay", self.dhcp_servers().iter().map(|it| self.reference(it)));
+            page.list("on", self.subnets.values().map(|subnet| toml_string(&subnet.id)));
+            page.list(
+                "dhcp_relay",
+                self.dhcp_servers().iter().map(|server| self.reference(server)),
+            );
             for (subnet, ..) in self.scopes() {
                 page.optional(&format!("addresses.{}", subnet.id), subnet.router);
             }

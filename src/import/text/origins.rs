@@ -72,7 +72,8 @@ impl ImportedNetwork {
     /// Returns the configuration files and exports of the server at `server`.
     fn configurations_of(&self, server: Ipv4Addr) -> Vec<&DhcpServerFact> {
         let software = self.dhcp_software.get(&server).copied();
-        let (mut own, mut fragments) = (Vec::new(), Vec::new());
+        let mut own = Vec::new();
+        let mut fragments = Vec::new();
         for fact in self.dhcp_facts.iter().filter(|fact| fact.software == software) {
             let address = match &fact.server {
                 Some(MachineRef::Address(address)) => Some(*address),

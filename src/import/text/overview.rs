@@ -15,12 +15,13 @@ const ROWS_MAX: usize = 7;
 
 impl ImportedNetwork {
     pub(super) fn write_overview(&self, entries: &[HostEntry], page: &mut TomlWriter) {
-        let sites =
-            sorted_by_key(self.subnets.values(), |it| Reverse(self.machines_on(it.prefix).count()));
-        table(page, "Sites", sites.into_iter().map(|it| self.site_row(it)).collect());
-        let servers = entries.iter().filter(|it| it.section == HostSection::Servers);
+        let sites = sorted_by_key(self.subnets.values(), |subnet| {
+            Reverse(self.machines_on(subnet.prefix).count())
+        });
+        table(page, "Sites", sites.into_iter().map(|subnet| self.site_row(subnet)).collect());
+        let servers = entries.iter().filter(|entry| entry.section == HostSection::Servers);
         let dhcp = self.dhcp_servers();
-        let servers = servers.map(|it| self.server_row(it.template.hosts[0], &dhcp));
+        let servers = servers.map(|entry| self.server_row(entry.template.hosts[0], &dhcp));
         table(page, "Servers", servers.collect());
         table(page, "Unusual computers", self.odd_rows(entries));
     }
@@ -43,8 +44,13 @@ impl ImportedNetwork {
                 odd.entry(why).or_default().push(entry.template.text.clone());
             }
         }
-        let statics = self.servers.values().flat_map(|it| &it.statics).filter(|it| it.is_static);
-        for name in SortedSet::from_iter(statics.map(|it| it.name.text_in(self.code_page))) {
+        let statics = self
+            .servers
+            .values()
+            .flat_map(|server| &server.statics)
+            .filter(|record| record.is_static);
+        for name in SortedSet::from_iter(statics.map(|record| record.name.text_in(self.code_page)))
+        {
             odd.entry("static mapping in WINS").or_default().push(name);
         }
         // List additional registered names last, because there are many and each takes a row.
@@ -53,7 +59,7 @@ impl ImportedNetwork {
     }
 
     fn ids(&self, all: impl IntoIterator<Item = Ipv4Addr>) -> String {
-        abbreviate_list(all.into_iter().map(|it| &self.machines[&it].id))
+        abbreviate_list(all.into_iter().map(|address| &self.machines[&address].id))
     }
 
     fn site_row(&self, subnet: &ImportedSubnet) -> [String; 3] {
@@ -61,35 +67,45 @@ impl ImportedNetwork {
         let servers = machines().flat_map(|(address, _)| self.options_at(*address).wins);
         let servers = SortedSet::from_iter(servers.flatten());
         let mut description = pluralize(machines().count() as u64, "computer");
-        let leased = machines().filter(|(_, it)| it.is_leased()).count();
-        description.extend((leased > 0).then(|| format!(", {leased} using DHCP")));
-        description.extend((!servers.is_empty()).then(|| format!("; WINS: {}", self.ids(servers))));
+        let leased = machines().filter(|(_, host)| host.is_leased()).count();
+        if leased > 0 {
+            description += &format!(", {leased} using DHCP");
+        }
+        if !servers.is_empty() {
+            description += &format!("; WINS: {}", self.ids(servers));
+        }
         [subnet.id.clone(), subnet.prefix.to_string(), description]
     }
 
     fn server_row(&self, address: Ipv4Addr, dhcp: &SortedSet<Ipv4Addr>) -> [String; 3] {
-        let (machine, wins) = (&self.machines[&address], self.servers.get(&address));
-        let asks_wins = self.zones.values().any(|it| it.wins.is_some());
-        let roles = [
-            wins.map(|it| match it.pull_from.len() {
-                _ if it.is_silent => "WINS (never responded)".into(),
-                0 => "WINS".into(),
-                _ => format!("WINS, pulls from {}", self.ids(it.pull_from.keys().copied())),
-            }),
-            wins.filter(|it| !it.statics.is_empty())
-                .map(|it| pluralize(it.statics.len() as u64, "static record")),
-            dhcp.contains(&address).then(|| "DHCP".into()),
-            self.dns_servers
-                .contains(&address)
-                .then(|| if asks_wins { "DNS with WINS lookup" } else { "DNS" }.into()),
-            machine.controlled_domain().map(|domain| {
-                let master = domain.with_suffix(Suffix::DOMAIN_MASTER);
-                let rank = if machine.names.contains_key(&master) { "primary " } else { "" };
-                format!("{rank}domain controller of {}", domain.text_in(self.code_page))
-            }),
-        ];
+        let machine = &self.machines[&address];
+        let mut roles = Vec::new();
+        if let Some(wins) = self.servers.get(&address) {
+            roles.push(if wins.is_silent {
+                "WINS (never responded)".into()
+            } else if wins.pull_from.is_empty() {
+                "WINS".into()
+            } else {
+                format!("WINS, pulls from {}", self.ids(wins.pull_from.keys().copied()))
+            });
+            if !wins.statics.is_empty() {
+                roles.push(pluralize(wins.statics.len() as u64, "static record"));
+            }
+        }
+        if dhcp.contains(&address) {
+            roles.push("DHCP".into());
+        }
+        if self.dns_servers.contains(&address) {
+            let asks_wins = self.zones.values().any(|zone| zone.wins.is_some());
+            roles.push(if asks_wins { "DNS with WINS lookup" } else { "DNS" }.into());
+        }
+        if let Some(domain) = machine.controlled_domain() {
+            let master = domain.with_suffix(Suffix::DOMAIN_MASTER);
+            let rank = if machine.names.contains_key(&master) { "primary " } else { "" };
+            roles.push(format!("{rank}domain controller of {}", domain.text_in(self.code_page)));
+        }
         let address = machine.guess("address").map_or(address.to_string(), |_| "unknown".into());
-        [machine.id.clone(), address, Vec::from_iter(roles.into_iter().flatten()).join("; ")]
+        [machine.id.clone(), address, roles.join("; ")]
     }
 }
 

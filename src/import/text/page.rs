@@ -52,7 +52,9 @@ impl TomlWriter {
 
     /// Writes `value` as a TOML string, unless it is `None`.
     pub(super) fn optional(&mut self, key: &str, value: Option<impl Display>) {
-        value.into_iter().for_each(|value| self.string(key, value));
+        if let Some(value) = value {
+            self.string(key, value);
+        }
     }
 
     /// Writes a duration in the syntax of scenarios.
@@ -73,8 +75,8 @@ impl TomlWriter {
     pub(super) fn list(&mut self, key: &str, items: impl IntoIterator<Item = String>) {
         let items = Vec::from_iter(items);
         let Some(first) = items.first() else { return };
-        let (short, has_tables) =
-            (format!("{key} = {}", toml_array(items.iter())), first.starts_with('{'));
+        let short = format!("{key} = {}", toml_array(items.iter()));
+        let has_tables = first.starts_with('{');
         if short.len() <= COLUMNS && !(has_tables && items.len() > 1) {
             return self.line(short);
         }
@@ -102,7 +104,7 @@ pub(crate) fn toml_string(value: impl Display) -> String {
 }
 
 pub(crate) fn toml_array(items: impl IntoIterator<Item = impl Display>) -> String {
-    format!("[{}]", Vec::from_iter(items.into_iter().map(|it| it.to_string())).join(", "))
+    format!("[{}]", Vec::from_iter(items.into_iter().map(|item| item.to_string())).join(", "))
 }
 
 pub(crate) fn name_text(name: &NetbiosName, page: CodePage) -> String {

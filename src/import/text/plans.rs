@@ -63,6 +63,21 @@ pub(super) fn workload_name(n: u32, demand: &ImportedDemand) -> String {
     format!("{}-{n}", if demand.observed_intervals.is_some() { "seen" } else { "guessed" })
 }
 
+/// Returns the comment that says where the lookups of `demand` come from.
+fn describe_demand(demand: &ImportedDemand) -> String {
+    let Some((least, most)) = demand.observed_intervals else {
+        return "guessed: replace this workload with the names that your users and programs need"
+            .into();
+    };
+    let [least, most] = [least, most]
+        .map(|interval| SimDuration::from_secs(interval.secs().max(1)).to_exact_string());
+    if least == most {
+        format!("observed: each name is looked up every {least}")
+    } else {
+        format!("observed: each name is looked up every {least} to {most}")
+    }
+}
+
 fn step(at: SimDuration, what: impl std::fmt::Display) -> String {
     format!("{{ at = {}, {what} }}", toml_string(at.to_exact_string()))
 }
@@ -81,31 +96,17 @@ impl ImportedNetwork {
                 page.heading("Lookup workloads");
             }
             page.line("");
-            let seconds = |it: SimDuration| SimDuration::from_secs(it.secs().max(1));
-            let observed = demand.observed_intervals.map(|(least, most)| [least, most]);
-            page.comment(
-                &match observed.map(|ends| ends.map(|it| seconds(it).to_exact_string())) {
-                    Some([least, most]) if least == most => {
-                        format!("observed: each name is looked up every {least}")
-                    }
-                    Some([least, most]) => {
-                        format!("observed: each name is looked up every {least} to {most}")
-                    }
-                    None => "guessed: replace this workload with the names that your users and \
-                         programs need"
-                        .into(),
-                },
-            );
+            page.comment(&describe_demand(demand));
             let name = workload_name(n, demand);
             page.line(format_args!("[workload.{name}]"));
-            match observed {
+            match demand.observed_intervals {
                 Some(_) if self.captures.is_empty() => page.string("observed_in", "a capture"),
                 Some(_) => page.string("observed_in", abbreviate_list(&self.captures)),
                 None => page.set("estimated", true),
             }
             page.line(format_args!("[workload.{name}.lookups]"));
             page.list("hosts", self.host_texts(demand.hosts.iter().copied()));
-            page.list("names", demand.names.iter().map(|it| name_text(it, self.code_page)));
+            page.list("names", demand.names.iter().map(|name| name_text(name, self.code_page)));
             let millis = (demand.interval.secs() * 1000).div_ceil(demand.names.len() as u64);
             let rounded = if millis > 10_000 { millis - millis % 1000 } else { millis };
             page.duration("every", SimDuration::from_millis(rounded));
@@ -118,7 +119,9 @@ impl ImportedNetwork {
                 page.string("by", by);
                 let why = "these clients did not query DNS, or DNS did not find a name that it has in \
                      this scenario";
-                page.mark_guessed(observed.filter(|_| by == "netbios").map(|_| why));
+                if by == "netbios" && demand.observed_intervals.is_some() {
+                    page.mark_guessed(Some(why));
+                }
             }
         }
     }
@@ -127,7 +130,7 @@ impl ImportedNetwork {
         &self,
         hosts: impl Iterator<Item = Ipv4Addr>,
     ) -> impl Iterator<Item = String> {
-        templates(self, hosts).into_iter().map(|it| toml_string(it.text))
+        templates(self, hosts).into_iter().map(|template| toml_string(template.text))
     }
 
     pub(super) fn write_plans(&self, PlanTimes { change, .. }: PlanTimes, page: &mut TomlWriter) {
@@ -140,9 +143,11 @@ impl ImportedNetwork {
         let about =
             "Stop all WINS servers at once, while clients are still configured to use them.";
         plan(page, "switch-off", about, &[&self.stop(change, &live)]);
-        for server in live.iter().take(SINGLE_SERVER_PLANS_MAX).filter(|_| live.len() > 1) {
-            let name = format!("without-{}", self.machines[server].id);
-            plan(page, &name, "Stop one WINS server.", &[&self.stop(change, &[*server])]);
+        if live.len() > 1 {
+            for server in live.iter().take(SINGLE_SERVER_PLANS_MAX) {
+                let name = format!("without-{}", self.machines[server].id);
+                plan(page, &name, "Stop one WINS server.", &[&self.stop(change, &[*server])]);
+            }
         }
         self.write_prepared_plans(change, &live, page);
         self.write_plans_that_keep_wins(change, &live, page);
@@ -152,11 +157,15 @@ impl ImportedNetwork {
     fn write_netbios_plan(&self, change: SimDuration, live: &[Ipv4Addr], page: &mut TomlWriter) {
         // Running servers would hide the effect until their records expire, days later.
         let mut steps = if live.is_empty() { Vec::new() } else { self.stop(change, live).into() };
-        let hosts = self.machines.iter().filter(|(_, it)| it.has_netbios()).map(|it| *it.0);
-        let clients = self.host_texts(hosts.filter(|it| !self.servers.contains_key(it)));
-        steps.extend(clients.map(|it| step(change, format_args!("netbios_off = {it}"))));
+        let hosts = self
+            .machines
+            .iter()
+            .filter(|(_, host)| host.has_netbios())
+            .map(|(&address, _)| address);
+        let clients = self.host_texts(hosts.filter(|address| !self.servers.contains_key(address)));
+        steps.extend(clients.map(|hosts| step(change, format_args!("netbios_off = {hosts}"))));
         let all = self.host_texts(self.machines.keys().copied());
-        steps.extend(all.map(|it| step(change, format_args!("llmnr_off = {it}"))));
+        steps.extend(all.map(|hosts| step(change, format_args!("llmnr_off = {hosts}"))));
         let about =
             "Switch NetBIOS and LLMNR off, as security guides demand. WINS ends with NetBIOS.";
         plan(page, "netbios-llmnr-off", about, &[&steps]);
@@ -167,7 +176,8 @@ impl ImportedNetwork {
     }
 
     fn write_prepared_plans(&self, change: SimDuration, live: &[Ipv4Addr], page: &mut TomlWriter) {
-        let (by_dhcp, into_dns) = (self.option_44_steps(change, "[]"), self.dns_steps(change));
+        let by_dhcp = self.option_44_steps(change, "[]");
+        let into_dns = self.dns_steps(change);
         let later = self.stop(change + HOUR, live);
         if !by_dhcp.is_empty() {
             let about = "Remove WINS from DHCP, then stop the servers after all clients have renewed \
@@ -180,7 +190,8 @@ impl ImportedNetwork {
             plan(page, "dns-first", about, &[&into_dns, &later]);
         }
         let at = change + REPLACEMENT_TIME;
-        let (by_dhcp, by_hand) = (self.option_44_steps(at, "[]"), self.manual_steps(at, "[]"));
+        let by_dhcp = self.option_44_steps(at, "[]");
+        let by_hand = self.manual_steps(at, "[]");
         let about = "Remove WINS from every configuration, then stop the servers.";
         plan(page, "step-by-step", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
         self.write_short_leases(page);
@@ -196,22 +207,25 @@ impl ImportedNetwork {
             && !others.is_empty()
         {
             let kept = self.references([kept]);
-            let (into_dns, by_dhcp) = (self.dns_steps(change), self.option_44_steps(change, &kept));
-            let (by_hand, later) =
-                (self.manual_steps(change, &kept), self.stop(change + HOUR, others));
+            let into_dns = self.dns_steps(change);
+            let by_dhcp = self.option_44_steps(change, &kept);
+            let by_hand = self.manual_steps(change, &kept);
+            let later = self.stop(change + HOUR, others);
             let about =
                 "Keep one WINS server for the clients that need it, and point all clients to it.";
             plan(page, "one-server", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
             self.write_short_leases(page);
         }
-        let exchanges = (0..).zip(live).flat_map(|(n, server)| {
-            let at = change + HOUR.min(REPLACEMENT_TIME * 2 * n);
-            [(at, "stop_wins"), (at + REPLACEMENT_TIME, "start_wins")]
-                .map(|(at, what)| step(at, format_args!("{what} = {}", self.reference(server))))
-        });
+        let mut exchanges = Vec::new();
+        for (index, server) in (0..).zip(live) {
+            let at = change + HOUR.min(REPLACEMENT_TIME * 2 * index);
+            let server = self.reference(server);
+            exchanges.push(step(at, format_args!("stop_wins = {server}")));
+            exchanges.push(step(at + REPLACEMENT_TIME, format_args!("start_wins = {server}")));
+        }
         let about = "Replace the servers with `winstorm serve wins`, keeping their addresses and \
              databases. Clients see only a restart.";
-        plan(page, "replacement", about, &[&Vec::from_iter(exchanges)]);
+        plan(page, "replacement", about, &[&exchanges]);
     }
 
     fn option_44_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
@@ -219,7 +233,8 @@ impl ImportedNetwork {
         let naming =
             naming.filter(|placed| placed.scope.options.wins.iter().any(|all| !all.is_empty()));
         let take_out = |PlacedScope { subnet, server, .. }| {
-            let (server, subnet) = (self.reference(&server), toml_string(&subnet.id));
+            let server = self.reference(&server);
+            let subnet = toml_string(&subnet.id);
             let options = format!("on = {server}, subnet = {subnet}, wins = {servers}");
             step(at, format_args!("set_dhcp_options = {{ {options} }}"))
         };
@@ -239,11 +254,11 @@ impl ImportedNetwork {
     }
 
     fn manual_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
-        let manual = self.machines.iter().filter(|(_, it)| it.has_manual_wins_servers());
-        let hosts = self.host_texts(manual.map(|it| *it.0)).map(|it| {
-            step(at, format_args!("set_wins_servers = {{ on = {it}, servers = {servers} }}"))
+        let manual = self.machines.iter().filter(|(_, host)| host.has_manual_wins_servers());
+        let hosts = self.host_texts(manual.map(|(&address, _)| address)).map(|hosts| {
+            step(at, format_args!("set_wins_servers = {{ on = {hosts}, servers = {servers} }}"))
         });
-        let zones = self.zones.iter().filter(|(_, it)| it.wins.is_some());
+        let zones = self.zones.iter().filter(|(_, zone)| zone.wins.is_some());
         let change = format!("wins = {servers}");
         zones.filter_map(|(name, _)| self.zone_step(at, name, &change)).chain(hosts).collect()
     }
@@ -269,16 +284,18 @@ impl ImportedNetwork {
     /// underscore becomes an alias, because BIND refuses a zone that has such an address record.
     fn dns_steps(&self, at: SimDuration) -> Vec<String> {
         let mut wanted = SortedMap::new();
-        let names = self.demands.iter().flat_map(|it| &it.names);
-        for name in names.filter(|it| is_host_name(it) && fits_microsoft_dns(it.base())) {
+        let names = self.demands.iter().flat_map(|demand| &demand.names);
+        for name in names.filter(|name| is_host_name(name) && fits_microsoft_dns(name.base())) {
             let label = String::from_utf8_lossy(name.base()).to_lowercase();
-            wanted.extend(self.holder_of(*name).map(|address| (label, address)));
+            if let Some(address) = self.holder_of(*name) {
+                wanted.insert(label, address);
+            }
         }
         let mut steps = Vec::new();
         let can_have_global_names = self.can_have_global_names();
         wanted.retain(|label, _| !self.global_names.contains_key(label));
         for (label, address) in &wanted {
-            let lacking = self.zones.iter().filter(|(_, it)| !it.records.contains_key(label));
+            let lacking = self.zones.iter().filter(|(_, zone)| !zone.records.contains_key(label));
             let mut lacking = Vec::from_iter(lacking.map(|(name, _)| name.as_str()));
             if lacking.len() > 1 && can_have_global_names {
                 lacking = vec!["GlobalNames"];
@@ -287,11 +304,12 @@ impl ImportedNetwork {
             let mut record = format!("records.{label} = {}", toml_string(address));
             if label.contains('_') && !can_have_global_names {
                 let is_taken = wanted.contains_key(&valid)
-                    || self.zones.values().any(|it| it.records.contains_key(&valid));
+                    || self.zones.values().any(|zone| zone.records.contains_key(&valid));
                 if is_taken || !valid.contains(char::is_alphabetic) {
                     continue;
                 }
-                let (alias, address) = (toml_string(&valid), toml_string(address));
+                let alias = toml_string(&valid);
+                let address = toml_string(address);
                 record = format!("records.{label} = {alias}, records.{valid} = {address}");
             }
             steps.extend(lacking.iter().filter_map(|zone| self.zone_step(at, zone, &record)));

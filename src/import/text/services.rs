@@ -33,13 +33,13 @@ impl ImportedNetwork {
         }
         let is_plain = |other: &Ipv4Addr| {
             let both = [&server.pull_from, &server.push_to];
-            both.iter().all(|it| it.get(other).is_some_and(SortedMap::is_empty))
+            both.iter().all(|partners| partners.get(other).is_some_and(SortedMap::is_empty))
         };
-        let plain = server.pull_from.keys().filter(|it| is_plain(it));
-        page.list("partners", plain.map(|it| self.reference(it)));
+        let plain = server.pull_from.keys().filter(|partner| is_plain(partner));
+        page.list("partners", plain.map(|partner| self.reference(partner)));
         for (key, all) in [("pull_from", &server.pull_from), ("push_to", &server.push_to)] {
-            let special = all.iter().filter(|(it, _)| !is_plain(it));
-            page.list(key, special.map(|(it, how)| self.partner(it, how)));
+            let special = all.iter().filter(|(partner, _)| !is_plain(partner));
+            page.list(key, special.map(|(partner, how)| self.partner(partner, how)));
         }
         page.mark_guessed(machine.guess("partners"));
         let is_alone = server.pull_from.is_empty() && server.push_to.is_empty();
@@ -91,25 +91,33 @@ impl ImportedNetwork {
         is_active: bool,
         page: &mut TomlWriter,
     ) {
-        let leased = self.machines_on(subnet.prefix).filter(|(_, it)| it.is_leased());
+        let leased = self.machines_on(subnet.prefix).filter(|(_, host)| host.is_leased());
         let leased = Vec::from_iter(leased.map(|(address, _)| *address));
-        let ends = [subnet.prefix.network(), subnet.prefix.broadcast()].map(|it| (it, it));
-        let ranges = subtract_ranges(&scope.ranges, &ends).into_iter();
-        let mut pool = merge_ranges(ranges.chain(leased.iter().map(|&it| (it, it))));
+        let network = subnet.prefix.network();
+        let broadcast = subnet.prefix.broadcast();
+        let unusable = [(network, network), (broadcast, broadcast)];
+        let ranges = subtract_ranges(&scope.ranges, &unusable).into_iter();
+        let mut pool = merge_ranges(ranges.chain(leased.iter().map(|&address| (address, address))));
         if pool.is_empty() {
-            pool = subtract_ranges(&[(ends[0].0, ends[1].0)], &ends);
+            pool = subtract_ranges(&[(network, broadcast)], &unusable);
         }
-        let (whole, options) = ((pool[0].0, pool[pool.len() - 1].1), &scope.options);
+        // The pool is written as one range, from which the gaps are excluded.
+        let (first, _) = pool[0];
+        let (_, last) = pool[pool.len() - 1];
+        let whole = (first, last);
+        let options = &scope.options;
         page.string("subnet", &subnet.id);
         page.set("range", range_text(whole));
         page.mark_guessed(scope.ranges.is_empty().then_some(""));
         page.list("exclude", subtract_ranges(&[whole], &pool).into_iter().map(range_text));
-        page.optional("lease", options.lease.filter(|it| !it.is_zero()).map(bounded));
-        page.list("wins", options.wins.iter().flatten().map(|it| self.reference(it)));
-        page.optional("node_type", options.node_type.map(|it| format!("{it:?}")));
-        page.optional("netbios_scope", options.netbios_scope.as_ref().map(|it| it.text()));
-        options.netbios.iter().for_each(|it| page.set("netbios", it));
-        page.list("dns", options.dns.iter().flatten().map(|it| self.reference(it)));
+        page.optional("lease", options.lease.filter(|lease| !lease.is_zero()).map(bounded));
+        page.list("wins", options.wins.iter().flatten().map(|server| self.reference(server)));
+        page.optional("node_type", options.node_type.map(|node_type| format!("{node_type:?}")));
+        page.optional("netbios_scope", options.netbios_scope.as_ref().map(|scope| scope.text()));
+        if let Some(netbios) = options.netbios {
+            page.set("netbios", netbios);
+        }
+        page.list("dns", options.dns.iter().flatten().map(|server| self.reference(server)));
         page.optional("domain", options.domain.as_ref());
         if !is_active {
             page.line("active = false  # one server of a subnet is simulated at a time");
@@ -125,7 +133,7 @@ impl ImportedNetwork {
             page.heading("DNS");
         }
         // Servers that only forward come first, so that the long lists do not hide them.
-        let has_zones = |it: &&Ipv4Addr| self.zones_on(**it).next().is_some();
+        let has_zones = |server: &&Ipv4Addr| self.zones_on(**server).next().is_some();
         for &server in sorted_by_key(&self.dns_servers, has_zones) {
             self.write_dns_server(server, page);
         }
@@ -141,7 +149,8 @@ impl ImportedNetwork {
     }
 
     fn write_dns_server(&self, server: Ipv4Addr, page: &mut TomlWriter) {
-        let (host, software) = (&self.machines[&server], self.dns_software[&server]);
+        let host = &self.machines[&server];
+        let software = self.dns_software[&server];
         let path = format!("host.{}.dns_server", host.id);
         page.line(format_args!("\n[{path}]"));
         page.string("software", software);
@@ -170,9 +179,14 @@ impl ImportedNetwork {
                 "dynamic_update = false  # set to true if the hosts not listed below register \
                  themselves",
             );
-            if let Some(wins) = zone.wins.as_ref().filter(|_| software == "windows") {
+            if software == "windows"
+                && let Some(wins) = &zone.wins
+            {
                 page.set("wins", self.references(&wins.servers));
-                page.optional("wins_timeout", wins.timeout.filter(|it| !it.is_zero()).map(bounded));
+                page.optional(
+                    "wins_timeout",
+                    wins.timeout.filter(|timeout| !timeout.is_zero()).map(bounded),
+                );
                 page.optional("wins_cache", wins.cache.map(bounded));
                 if wins.is_local {
                     page.line("wins_local = true");
@@ -197,9 +211,9 @@ pub(super) fn bounded(time: SimDuration) -> String {
 fn write_records(key: &str, records: &SortedMap<String, ImportedName>, page: &mut TomlWriter) {
     for (name, (_, data)) in records {
         let key = format!("{key}.{}", quoted_key(name));
-        match data.first().filter(|_| data.len() == 1) {
-            Some(one) => page.string(&key, one),
-            None => page.list(&key, data.iter().map(toml_string)),
+        match data.first() {
+            Some(only) if data.len() == 1 => page.string(&key, only),
+            _ => page.list(&key, data.iter().map(toml_string)),
         }
     }
 }
@@ -209,10 +223,15 @@ fn write_records(key: &str, records: &SortedMap<String, ImportedName>, page: &mu
 /// An administrator who enters one mapping for a host creates three records with different
 /// suffixes. Such records are combined into one mapping again.
 fn statics(records: &[RecordFact], page: CodePage) -> Vec<String> {
-    let alike = |it: &RecordFact| {
-        (it.name.with_suffix(Suffix::SERVER), it.scope.clone(), it.kind, it.addresses.clone())
+    let alike = |record: &RecordFact| {
+        (
+            record.name.with_suffix(Suffix::SERVER),
+            record.scope.clone(),
+            record.kind,
+            record.addresses.clone(),
+        )
     };
-    let mut all = Vec::new();
+    let mut mappings = Vec::new();
     for same in records.chunk_by(|a, b| alike(a) == alike(b)) {
         let RecordFact { name, scope, kind, addresses, .. } = &same[0];
         let mut rest = String::from(match kind {
@@ -221,17 +240,20 @@ fn statics(records: &[RecordFact], page: CodePage) -> Vec<String> {
             NameKind::InternetGroup => ", kind = \"internet-group\"",
             NameKind::Multihomed => ", kind = \"multihomed\"",
         });
-        rest.extend((!scope.is_none()).then(|| format!(", scope = {}", toml_string(scope.text()))));
+        if !scope.is_none() {
+            rest += &format!(", scope = {}", toml_string(scope.text()));
+        }
         if *kind != NameKind::Group {
             rest += &format!(", addresses = {}", toml_array(addresses.iter().map(toml_string)));
         }
         let is_whole = *kind != NameKind::Group
-            && same.iter().map(|it| it.name.suffix()).eq(Suffix::OF_COMPUTER);
-        let names = match is_whole {
-            true => vec![toml_string(name.text_in(page))],
-            false => same.iter().map(|it| name_text(&it.name, page)).collect(),
+            && same.iter().map(|record| record.name.suffix()).eq(Suffix::OF_COMPUTER);
+        let names = if is_whole {
+            vec![toml_string(name.text_in(page))]
+        } else {
+            same.iter().map(|record| name_text(&record.name, page)).collect()
         };
-        all.extend(names.iter().map(|name| format!("{{ name = {name}{rest} }}")));
+        mappings.extend(names.iter().map(|name| format!("{{ name = {name}{rest} }}")));
     }
-    all
+    mappings
 }

@@ -32,7 +32,8 @@ pub(super) fn templates(
         let members = by_stem.entry((stem, tail, digits.is_empty())).or_default();
         members.push((digits.len(), digits, address));
     }
-    let (mut all, mut singles) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut singles = Vec::new();
     for ((stem, tail, _), mut members) in by_stem {
         if let [(_, digits, address)] = members[..] {
             singles
@@ -45,7 +46,7 @@ pub(super) fn templates(
                 [first, .., last] => format!("{}..{}", first.1, last.1),
                 _ => run[0].1.into(),
             },
-            hosts: run.iter().map(|it| it.2).collect(),
+            hosts: run.iter().map(|&(_, _, address)| address).collect(),
         });
         all.extend(braced(stem, runs, tail));
     }
@@ -57,7 +58,7 @@ pub(super) fn templates(
 }
 
 fn follows(digits: &str, next: &str) -> bool {
-    let number = digits.parse::<u32>().ok().and_then(|it| it.checked_add(1));
+    let number = digits.parse::<u32>().ok().and_then(|number| number.checked_add(1));
     number.is_some_and(|number| format!("{number:0width$}", width = digits.len()) == next)
 }
 

@@ -17,37 +17,44 @@ impl ImportedNetwork {
     /// `notes` describe the parts of the captures that were not read.
     pub(super) fn write_unread(&self, exports: &[Export], notes: &[String], page: &mut TomlWriter) {
         let (unknown, known): (Vec<_>, Vec<_>) =
-            exports.iter().partition(|it| it.format == Export::UNKNOWN);
-        let warnings = || known.iter().flat_map(|it| &it.warnings);
+            exports.iter().partition(|export| export.format == Export::UNKNOWN);
+        let warnings = || known.iter().flat_map(|export| &export.warnings);
         let places = |kind| {
-            unique_in_order(warnings().filter(|it| it.kind == kind).map(|it| it.at.to_string()))
+            unique_in_order(
+                warnings()
+                    .filter(|warning| warning.kind == kind)
+                    .map(|warning| warning.at.to_string()),
+            )
         };
-        let files = Vec::from_iter(unknown.iter().map(|it| it.file.to_string()));
+        let files = Vec::from_iter(unknown.iter().map(|export| export.file.to_string()));
         let lists = [
             ("files of unknown format", files, "export their settings in a supported format"),
             ("lines not understood", places(NotUnderstood), SEE_FINDINGS),
             ("input that was not read or is not simulated", places(Warning), SEE_FINDINGS),
         ];
-        let lists = lists.into_iter().filter(|it| !it.1.is_empty());
-        let mut all =
-            Vec::from_iter(lists.map(|(what, items, remedy)| {
-                (format!("{what}: {}", abbreviate_list(items)), remedy)
-            }));
-        let remedy = "capture again, or convert the capture";
-        all.extend(
-            notes.iter().take(NOTES_MAX).map(|it| (it.trim_end_matches('.').into(), remedy)),
-        );
-        if notes.len() > NOTES_MAX {
-            let more = pluralize((notes.len() - NOTES_MAX) as u64, "more warning");
-            all.push((format!("{more} about the captures"), SEE_FINDINGS));
-        }
-        let options = self.unsimulated_options();
-        all.extend(options.iter().map(|(what, remedy)| (what.clone(), &**remedy)));
-        all.extend(self.findings.unchecked.iter().cloned());
-        let item = |(what, remedy): (String, &str)| {
+        let item = |what: &str, remedy: &str| {
             format!("{{ what = {}, remedy = {} }}", toml_string(what), toml_string(remedy))
         };
-        page.list("impact.unread", all.into_iter().map(item));
+        let mut items = Vec::new();
+        for (what, places, remedy) in lists {
+            if !places.is_empty() {
+                items.push(item(&format!("{what}: {}", abbreviate_list(places)), remedy));
+            }
+        }
+        for note in notes.iter().take(NOTES_MAX) {
+            items.push(item(note.trim_end_matches('.'), "capture again, or convert the capture"));
+        }
+        if notes.len() > NOTES_MAX {
+            let more = pluralize((notes.len() - NOTES_MAX) as u64, "more warning");
+            items.push(item(&format!("{more} about the captures"), SEE_FINDINGS));
+        }
+        for (what, remedy) in self.unsimulated_options() {
+            items.push(item(&what, &remedy));
+        }
+        for (what, remedy) in &self.findings.unchecked {
+            items.push(item(what, remedy));
+        }
+        page.list("impact.unread", items);
     }
 
     /// Returns the unsettled options that no guess covers: those with too many alternatives, and
@@ -55,10 +62,10 @@ impl ImportedNetwork {
     fn unsimulated_options(&self) -> SortedSet<(String, String)> {
         let scopes = self.placed_scopes().into_iter().map(|placed| &placed.scope.options);
         let mut all = SortedSet::new();
-        for options in scopes.chain(self.machines.values().map(|it| &it.options)) {
+        for options in scopes.chain(self.machines.values().map(|host| &host.options)) {
             for ((unknown, settled_by), alternatives) in by_kind(options) {
                 let enables_netbios = options.netbios == Some(false)
-                    && alternatives.iter().any(|it| it.netbios == Some(true));
+                    && alternatives.iter().any(|other| other.netbios == Some(true));
                 if enables_netbios || alternatives.len() > OPTION_ALTERNATIVES_MAX {
                     all.insert((
                         format!("not all cases of {unknown} were simulated"),

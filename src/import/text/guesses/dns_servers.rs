@@ -15,11 +15,12 @@ impl Guesser<'_> {
 
     pub(super) fn dns_software(&self) -> Guess {
         let network = self.network;
-        let guessed = network.dns_servers.iter().copied().filter(|it| {
-            network.machines[it].guess("dns_server.software").is_some()
-                && network.zones_on(*it).next().is_some()
+        let guessed = network.dns_servers.iter().copied().filter(|server| {
+            network.machines[server].guess("dns_server.software").is_some()
+                && network.zones_on(*server).next().is_some()
         });
-        let changes = guessed.map(|it| (self.dns_path(it, "software"), toml_string("bind")));
+        let changes =
+            guessed.map(|server| (self.dns_path(server, "software"), toml_string("bind")));
         self.about_all("the software of the DNS server", "the DNS server's configuration")
             .or("the DNS server is BIND", changes.collect())
     }
@@ -28,31 +29,42 @@ impl Guesser<'_> {
     /// servers that a zone names.
     pub(super) fn dns_data(&self) -> Guess {
         let network = self.network;
-        let (mut unconfirmed, mut changes) = (SortedSet::new(), Vec::new());
+        let mut unconfirmed = SortedSet::new();
+        let mut changes = Vec::new();
         for &server in &network.dns_servers {
             let mut keys = Vec::new();
             match network.forwarding_of(server) {
-                Forwarding::All(it) => keys.extend(it.is_guessed.then(|| "forwarders".into())),
-                Forwarding::ByZone(all) => {
-                    let numbered = (network.zones_on(server).count() + 1..).zip(all);
-                    let guessed = numbered.filter(|(_, it)| it.0.is_guessed);
-                    keys.extend(guessed.map(|(n, _)| format!("zones.{n}")));
+                Forwarding::All(forwarders) if forwarders.is_guessed => {
+                    keys.push("forwarders".into())
+                }
+                Forwarding::All(_) => {}
+                Forwarding::ByZone(zones) => {
+                    // The forwarded zones are numbered after the server's own zones.
+                    let first = network.zones_on(server).count() + 1;
+                    for (number, (forwarders, _)) in (first..).zip(zones) {
+                        if forwarders.is_guessed {
+                            keys.push(format!("zones.{number}"));
+                        }
+                    }
                 }
             }
             if network.may_lack_global_names(server) && network.holds_global_names(server) {
                 keys.push("global_names".into());
             }
-            unconfirmed.extend((!keys.is_empty()).then_some(server));
-            changes.extend(keys.iter().map(|it| (self.dns_path(server, it), String::new())));
+            if !keys.is_empty() {
+                unconfirmed.insert(server);
+            }
+            changes.extend(keys.iter().map(|key| (self.dns_path(server, key), String::new())));
         }
         // A replica answers through its primary server, so it shares the primary's doubts.
         let is_affected = |server: Ipv4Addr| {
-            let mut held = network.zones.values().filter(|it| it.servers.contains(&server));
-            unconfirmed.contains(&server) || held.any(|it| unconfirmed.contains(&it.servers[0]))
+            let mut held = network.zones.values().filter(|zone| zone.servers.contains(&server));
+            unconfirmed.contains(&server) || held.any(|zone| unconfirmed.contains(&zone.servers[0]))
         };
         let clients = self.clients(|address, _| {
-            let first = network.options_at(address).dns.and_then(|it| it.first().copied());
-            first.is_some_and(|it| is_affected(network.primary_address(it)))
+            let first =
+                network.options_at(address).dns.and_then(|servers| servers.first().copied());
+            first.is_some_and(|server| is_affected(network.primary_address(server)))
         });
         let settled_by = "`nslookup NAME SERVER` for each DNS server";
         Guess { clients, ..Guess::new("whether all DNS servers have the same data", settled_by) }
@@ -64,17 +76,20 @@ impl Guesser<'_> {
         let network = self.network;
         let mut changes = Vec::new();
         for &server in &network.dns_servers {
-            let zones = (1..).zip(network.zones_on(server));
-            let zones =
-                zones.map(|(n, (name, it))| (format!("zones.{n}.records"), &**name, &it.records));
-            let has_global_names = network.holds_global_names(server);
-            let global = ("global_names".to_string(), GLOBAL_NAMES, &network.global_names);
-            for (key, zone, records) in zones.chain(has_global_names.then_some(global)) {
-                let names = network.disputed_names.get(zone).into_iter().flatten();
-                let keys = names
-                    .filter(|it| records.contains_key(*it))
-                    .map(|it| format!("{key}.{}", quoted_key(it)));
-                changes.extend(keys.map(|it| (self.dns_path(server, it), String::new())));
+            let mut tables = Vec::new();
+            for (number, (name, zone)) in (1..).zip(network.zones_on(server)) {
+                tables.push((format!("zones.{number}.records"), &**name, &zone.records));
+            }
+            if network.holds_global_names(server) {
+                tables.push(("global_names".into(), GLOBAL_NAMES, &network.global_names));
+            }
+            for (table, zone, records) in tables {
+                for name in network.disputed_names.get(zone).into_iter().flatten() {
+                    if records.contains_key(name) {
+                        let path = self.dns_path(server, format!("{table}.{}", quoted_key(name)));
+                        changes.push((path, String::new()));
+                    }
+                }
             }
         }
         self.about_all(
@@ -86,14 +101,18 @@ impl Guesser<'_> {
 
     pub(super) fn dynamic_updates(&self, exports: &[Export]) -> Guess {
         let network = self.network;
-        let is_dnsmasq =
-            exports.iter().flat_map(|it| &it.zones).any(|it| it.software == Some("dnsmasq"));
+        let mut exported_zones = exports.iter().flat_map(|export| &export.zones);
+        let is_dnsmasq = exported_zones.any(|zone| zone.software == Some("dnsmasq"));
         let mut changes = Vec::new();
         for &server in &network.dns_servers {
-            if !(is_dnsmasq || network.machines[&server].is_before_2000()) {
-                let unknown = (1..).zip(network.zones_on(server)).filter(|(_, it)| !it.1.has_file);
-                let keys = unknown.map(|(n, _)| format!("zones.{n}.dynamic_update"));
-                changes.extend(keys.map(|it| (self.dns_path(server, it), "true".into())));
+            if is_dnsmasq || network.machines[&server].is_before_2000() {
+                continue;
+            }
+            for (number, (_, zone)) in (1..).zip(network.zones_on(server)) {
+                if !zone.has_file {
+                    let path = self.dns_path(server, format!("zones.{number}.dynamic_update"));
+                    changes.push((path, "true".into()));
+                }
             }
         }
         Guess {

@@ -41,18 +41,32 @@ struct Guess {
     clients: Vec<Ipv4Addr>,
     /// The hosts whose names the guess concerns.
     owners: Vec<Ipv4Addr>,
-    alternatives: Vec<(String, Changes)>,
+    alternatives: Vec<Alternative>,
+}
+
+/// One way in which a guess may be wrong.
+struct Alternative {
+    /// What is true instead, such as "the subnet is smaller".
+    condition: String,
+    changes: Changes,
 }
 
 impl Guess {
     fn new(unknown: impl Into<String>, settled_by: &'static str) -> Guess {
-        let (clients, owners, alternatives) = Default::default();
-        Guess { unknown: unknown.into(), settled_by, clients, owners, alternatives }
+        Guess {
+            unknown: unknown.into(),
+            settled_by,
+            clients: Vec::new(),
+            owners: Vec::new(),
+            alternatives: Vec::new(),
+        }
     }
 
     /// Adds an alternative, unless it changes nothing.
     fn or(mut self, condition: impl Into<String>, changes: Changes) -> Guess {
-        self.alternatives.extend((!changes.is_empty()).then(|| (condition.into(), changes)));
+        if !changes.is_empty() {
+            self.alternatives.push(Alternative { condition: condition.into(), changes });
+        }
         self
     }
 }
@@ -85,9 +99,9 @@ impl ImportedNetwork {
             page.mark_guessed(Some("computers of unknown address do not share a subnet"));
             page.string("label", ISOLATION_LABEL);
             page.string("at", "0s");
-            page.set("block", block_local_lookups(unknown_sites.iter().map(|it| &it.id)));
+            page.set("block", block_local_lookups(unknown_sites.iter().map(|subnet| &subnet.id)));
         }
-        let mut all = vec![
+        let mut guesses = vec![
             guesser.dhcp_servers(),
             guesser.old_systems(),
             guesser.silent_devices(),
@@ -103,28 +117,34 @@ impl ImportedNetwork {
             guesser.programs(),
             guesser.unix_programs(),
         ];
-        all.extend(guesser.local_files().into_iter().chain(guesser.options()));
-        all.retain(|it| !it.alternatives.is_empty() && it.clients.len() + it.owners.len() > 0);
-        if !all.is_empty() {
+        guesses.extend(guesser.local_files().into_iter().chain(guesser.options()));
+        guesses.retain(|guess| {
+            !guess.alternatives.is_empty() && guess.clients.len() + guess.owners.len() > 0
+        });
+        if !guesses.is_empty() {
             page.heading("Guesses that could change a result (delete those that you have settled)");
         }
-        all.iter().for_each(|guess| guesser.write(guess, page));
+        for guess in &guesses {
+            guesser.write(guess, page);
+        }
     }
 }
 
 impl<'a> Guesser<'a> {
     fn new(network: &'a ImportedNetwork, entries: &'a [HostEntry], times: PlanTimes) -> Self {
-        let clients = network.demands.iter().flat_map(|it| &it.hosts).copied().collect();
-        let wanted = network.demands.iter().flat_map(|it| &it.names);
+        let clients = network.demands.iter().flat_map(|demand| &demand.hosts).copied().collect();
+        let wanted = network.demands.iter().flat_map(|demand| &demand.names);
         let wanted =
-            SortedMap::from_iter(wanted.map(|it| (it.with_suffix(Suffix::WORKSTATION), *it)));
+            SortedMap::from_iter(wanted.map(|name| (name.with_suffix(Suffix::WORKSTATION), *name)));
         let mut owners = SortedMap::new();
         for (&address, host) in &network.machines {
             let own = host.names_of_kind(false).copied().chain(host.computer);
             let own = own.chain(host.controlled_domain());
-            let asked = own.filter_map(|it| wanted.get(&it.with_suffix(Suffix::WORKSTATION)));
+            let asked = own.filter_map(|name| wanted.get(&name.with_suffix(Suffix::WORKSTATION)));
             let asked = unique_in_order(asked.copied());
-            owners.extend((!asked.is_empty()).then_some((address, asked)));
+            if !asked.is_empty() {
+                owners.insert(address, asked);
+            }
         }
         Guesser { network, entries, times, clients, owners, servers: network.infrastructure() }
     }
@@ -134,42 +154,55 @@ impl<'a> Guesser<'a> {
         page.string("unknown", &guess.unknown);
         page.string("settled_by", guess.settled_by);
         page.list("hosts", self.network.host_texts(guess.clients.iter().copied()));
-        let names = SortedSet::from_iter(guess.owners.iter().flat_map(|it| &self.owners[it]));
-        page.list("names", names.into_iter().map(|it| name_text(it, self.network.code_page)));
-        for (condition, changes) in &guess.alternatives {
+        let names = SortedSet::from_iter(guess.owners.iter().flat_map(|owner| &self.owners[owner]));
+        page.list("names", names.into_iter().map(|name| name_text(name, self.network.code_page)));
+        for Alternative { condition, changes } in &guess.alternatives {
             page.line(format_args!("[impact.guess.alternatives.{}]", toml_string(condition)));
-            let (removed, set): (Vec<_>, Vec<_>) = changes.iter().partition(|it| it.1.is_empty());
-            page.list("remove", removed.iter().map(|it| toml_string(&it.0)));
-            set.iter().for_each(|(path, value)| page.set(&toml_string(path), value));
+            let (removed, set): (Vec<_>, Vec<_>) =
+                changes.iter().partition(|(_, value)| value.is_empty());
+            page.list("remove", removed.iter().map(|(path, _)| toml_string(path)));
+            for (path, value) in set {
+                page.set(&toml_string(path), value);
+            }
         }
     }
 
     /// Returns the clients that `wanted` accepts.
     fn clients(&self, wanted: impl Fn(Ipv4Addr, &ImportedHost) -> bool) -> Vec<Ipv4Addr> {
-        self.clients.iter().copied().filter(|it| wanted(*it, &self.network.machines[it])).collect()
+        self.clients
+            .iter()
+            .copied()
+            .filter(|address| wanted(*address, &self.network.machines[address]))
+            .collect()
     }
 
     /// Returns the owners of looked-up names that `wanted` accepts.
     fn owners(&self, wanted: impl Fn(Ipv4Addr, &ImportedHost) -> bool) -> Vec<Ipv4Addr> {
-        self.owners.keys().copied().filter(|it| wanted(*it, &self.network.machines[it])).collect()
+        self.owners
+            .keys()
+            .copied()
+            .filter(|address| wanted(*address, &self.network.machines[address]))
+            .collect()
     }
 
     /// Returns the changes to every entry that contains one of the sorted `hosts`. `keys` returns
     /// the keys and values for the first such host of an entry.
     fn in_entries(&self, hosts: &[Ipv4Addr], keys: impl Fn(Ipv4Addr) -> Changes) -> Changes {
-        let mut all = Vec::new();
+        let mut changes = Vec::new();
         for HostEntry { template, .. } in self.entries {
-            let host = template.hosts.iter().find(|it| hosts.binary_search(it).is_ok());
-            let keys = host.into_iter().flat_map(|it| keys(*it));
-            all.extend(keys.map(|(key, value)| (format!("host.{}.{key}", template.text), value)));
+            let first = template.hosts.iter().find(|host| hosts.binary_search(host).is_ok());
+            let Some(&host) = first else { continue };
+            for (key, value) in keys(host) {
+                changes.push((format!("host.{}.{key}", template.text), value));
+            }
         }
-        all
+        changes
     }
 
     /// Returns a guess about the clients whose scenario key `key` is guessed. Its one alternative
     /// sets `keys` on these clients.
     fn about_key(&self, key: &str, guess: Guess, condition: &str, keys: &[(&str, &str)]) -> Guess {
-        let clients = self.clients(|_, it| it.guess(key).is_some());
+        let clients = self.clients(|_, host| host.guess(key).is_some());
         let keys = |_| keys.iter().map(|&(key, value)| (key.into(), value.into())).collect();
         let changes = self.in_entries(&clients, keys);
         Guess { clients, ..guess }.or(condition, changes)
@@ -185,9 +218,9 @@ impl<'a> Guesser<'a> {
     /// Windows NT 4.0 does not use DNS for file sharing. It registers suffix 03, so a host whose
     /// registrations are known and lack that suffix runs something else.
     fn old_systems(&self) -> Guess {
-        let clients = self.clients(|address, it| {
-            self.is_unknown_system(address, it)
-                && (it.has_suffix(Suffix::MESSENGER) || it.owner.is_none())
+        let clients = self.clients(|address, host| {
+            self.is_unknown_system(address, host)
+                && (host.has_suffix(Suffix::MESSENGER) || host.owner.is_none())
         });
         let changes = self.in_entries(&clients, |_| vec![("profile".into(), toml_string("nt40"))]);
         Guess { clients, ..Guess::new("the operating system of clients", "`ver` on the client") }
@@ -196,16 +229,16 @@ impl<'a> Guesser<'a> {
 
     /// A printer or a host behind a firewall may register with WINS and still ignore broadcasts.
     fn silent_devices(&self) -> Guess {
-        let subnet = |address| self.network.subnet_of(address).map(|it| it.prefix);
-        let with_clients = SortedSet::from_iter(self.clients.iter().map(|it| subnet(*it)));
-        let owners = self.owners(|address, it| {
-            let mut adapters = it.extra_addresses.iter().copied().chain([address]);
-            self.is_unknown_system(address, it)
-                && !it.has_suffix(Suffix::MESSENGER)
-                && adapters.any(|it| with_clients.contains(&subnet(it)))
+        let subnet = |address| self.network.subnet_of(address).map(|subnet| subnet.prefix);
+        let with_clients = SortedSet::from_iter(self.clients.iter().map(|client| subnet(*client)));
+        let owners = self.owners(|address, host| {
+            let mut adapters = host.extra_addresses.iter().copied().chain([address]);
+            self.is_unknown_system(address, host)
+                && !host.has_suffix(Suffix::MESSENGER)
+                && adapters.any(|adapter| with_clients.contains(&subnet(adapter)))
         });
         let changes =
-            blocking("silent-devices", owners.iter().map(|it| &self.network.machines[it].id));
+            blocking("silent-devices", owners.iter().map(|owner| &self.network.machines[owner].id));
         let settled_by = "`nmblookup NAME` or a packet capture on the device's subnet";
         Guess { owners, ..Guess::new("whether devices answer broadcasts", settled_by) }
             .or("the device ignores broadcasts", changes)
@@ -213,7 +246,7 @@ impl<'a> Guesser<'a> {
 
     fn is_unknown_site(&self, subnet: &ImportedSubnet) -> bool {
         let mut hosts = self.network.machines_on(subnet.prefix);
-        subnet.at.is_none() && hosts.any(|(_, it)| it.guess("address").is_some())
+        subnet.at.is_none() && hosts.any(|(_, host)| host.guess("address").is_some())
     }
 
     /// Returns the subnets of placeholder addresses in which one host could answer the broadcast of
@@ -230,22 +263,31 @@ impl<'a> Guesser<'a> {
     }
 
     fn masks(&self) -> Guess {
-        let is_guessed = |it: &&ImportedSubnet| it.at.is_none() && !self.is_unknown_site(it);
+        let is_guessed =
+            |subnet: &&ImportedSubnet| subnet.at.is_none() && !self.is_unknown_site(subnet);
         let is_on_guessed =
             |address, _: &ImportedHost| self.network.subnet_of(address).iter().any(is_guessed);
-        let (clients, owners) = (self.clients(is_on_guessed), self.owners(is_on_guessed));
-        let [of_clients, of_owners] = [&clients, &owners].map(|it| self.subnets_of(it));
-        let shared = of_clients.iter().filter(|(id, _)| of_owners.contains_key(*id));
-        let narrower = blocking("narrower-masks", shared.map(|it| it.1).map(|it| &it.id));
+        let clients = self.clients(is_on_guessed);
+        let owners = self.owners(is_on_guessed);
+        let of_clients = self.subnets_of(&clients);
+        let of_owners = self.subnets_of(&owners);
+        let has_owner = |subnet: &ImportedSubnet| of_owners.contains_key(&subnet.prefix.network());
+        let shared = of_clients.values().filter(|subnet| has_owner(subnet));
+        let narrower = blocking("narrower-masks", shared.map(|subnet| &subnet.id));
+
+        // Subnets count as neighbors if they are in the same /16.
         let mut neighbors: SortedMap<u32, Vec<&ImportedSubnet>> = SortedMap::new();
         for subnet in self.subnets_of(&[&clients[..], &owners].concat()).into_values() {
             neighbors.entry(subnet.prefix.network().to_bits() >> 16).or_default().push(subnet);
         }
-        let groups = neighbors.values().flat_map(|it| it.chunks(JOINED_SUBNETS_MAX));
-        let groups =
-            groups.filter(|it| it.iter().any(|it| of_owners.contains_key(&it.prefix.network())));
-        let wider = (1..).zip(groups).flat_map(|(n, it)| self.joining(&format!("wider-{n}"), it));
-        let wider = wider.collect();
+        let groups = neighbors
+            .values()
+            .flat_map(|subnets| subnets.chunks(JOINED_SUBNETS_MAX))
+            .filter(|group| group.iter().copied().any(has_owner));
+        let mut wider = Vec::new();
+        for (number, group) in (1..).zip(groups) {
+            wider.extend(self.joining(&format!("wider-{number}"), group));
+        }
         let settled_by = "the DHCP configuration or `ipconfig /all`";
         Guess { clients, ..Guess::new("the subnet masks", settled_by) }
             .or("the subnet is smaller", narrower)
@@ -253,11 +295,16 @@ impl<'a> Guesser<'a> {
     }
 
     fn addresses(&self, isolated: &[&ImportedSubnet]) -> Guess {
-        let is_unknown = |_, it: &ImportedHost| it.guess("address").is_some();
-        let (clients, owners) = (self.clients(is_unknown), self.owners(is_unknown));
+        let is_unknown = |_, host: &ImportedHost| host.guess("address").is_some();
+        let clients = self.clients(is_unknown);
+        let owners = self.owners(is_unknown);
         let mut near = [&clients[..], &owners].concat();
-        near.extend(self.owners.keys().filter(|_| !clients.is_empty()));
-        near.extend(self.clients.iter().filter(|_| !owners.is_empty()));
+        if !clients.is_empty() {
+            near.extend(self.owners.keys());
+        }
+        if !owners.is_empty() {
+            near.extend(&self.clients);
+        }
         let mut changes =
             self.joining("nearby", &Vec::from_iter(self.subnets_of(&near).into_values()));
         if !isolated.is_empty() {
@@ -269,21 +316,22 @@ impl<'a> Guesser<'a> {
 
     /// Returns the subnets of `hosts` by network address.
     fn subnets_of(&self, hosts: &[Ipv4Addr]) -> SortedMap<Ipv4Addr, &'a ImportedSubnet> {
-        let all = hosts.iter().filter_map(|it| self.network.subnet_of(*it));
-        all.map(|it| (it.prefix.network(), it)).collect()
+        let subnets = hosts.iter().filter_map(|host| self.network.subnet_of(*host));
+        subnets.map(|subnet| (subnet.prefix.network(), subnet)).collect()
     }
 
     /// Returns the changes that let broadcasts pass between `subnets`, through a router that starts
     /// only after all hosts have their leases.
     fn joining(&self, purpose: &str, subnets: &[&ImportedSubnet]) -> Changes {
-        let has_room = |it: &&&ImportedSubnet| {
-            let (first, last) = (it.prefix.network(), it.prefix.broadcast());
-            let taken = self.network.machines_on(it.prefix).count()
+        let has_room = |subnet: &&&ImportedSubnet| {
+            let (first, last) = (subnet.prefix.network(), subnet.prefix.broadcast());
+            let taken = self.network.machines_on(subnet.prefix).count()
                 + self.network.adapters.range(first..=last).count();
             // The broadcast address, the usual router, and this router and its like need room too.
             taken + 4 <= (last.to_bits() - first.to_bits()) as usize
         };
-        let on = Vec::from_iter(subnets.iter().filter(has_room).map(|it| toml_string(&it.id)));
+        let on =
+            Vec::from_iter(subnets.iter().filter(has_room).map(|subnet| toml_string(&subnet.id)));
         if on.len() < 2 {
             return Vec::new();
         }
@@ -307,13 +355,13 @@ impl<'a> Guesser<'a> {
 
     /// A host with a static address keeps its settings when a plan changes the DHCP options.
     fn static_settings(&self) -> Guess {
-        let clients = self.clients(|_, it| it.guess("dhcp").is_some());
+        let clients = self.clients(|_, host| host.guess("dhcp").is_some());
         let changes = self.in_entries(&clients, |address| {
             let host = &self.network.machines[&address];
             let mut options = OptionFacts { node_type: None, ..self.network.options_at(address) };
             // Samba takes no WINS server from a lease.
-            options.wins.take_if(|it| it.is_empty() || host.profile == Some("samba"));
-            options.dns.take_if(|it| it.is_empty());
+            options.wins.take_if(|servers| servers.is_empty() || host.profile == Some("samba"));
+            options.dns.take_if(|servers| servers.is_empty());
             self.network.host_changes(host, &options)
         });
         Guess { clients, ..Guess::new("which clients use DHCP", CLIENT_SETTINGS) }
@@ -323,22 +371,27 @@ impl<'a> Guesser<'a> {
     fn wins_servers(&self) -> Guess {
         let live = Vec::from_iter(self.network.live_servers());
         let is_guessed =
-            |_, it: &ImportedHost| it.guess("nbt.servers").is_some() && it.has_netbios();
+            |_, host: &ImportedHost| host.guess("nbt.servers").is_some() && host.has_netbios();
         let clients = self.clients(is_guessed);
-        let changes = |keeps_own: bool| {
-            self.in_entries(&clients, |address| {
-                let host = &self.network.machines[&address];
-                let own = host.options.wins.iter().flatten().next();
-                // The server that owns a host's records is certainly one of its servers.
-                let other = live.iter().find(|it| Some(*it) != own);
-                let other = other.filter(|_| keeps_own || host.owner.is_none());
-                let servers = other.map(|it| own.filter(|_| keeps_own).into_iter().chain([it]));
-                Vec::from_iter(
-                    servers.map(|it| ("nbt.servers".into(), self.network.references(it))),
-                )
-            })
-        };
-        let (other, both) = (changes(false), changes(true));
+        let other = self.in_entries(&clients, |address| {
+            let host = &self.network.machines[&address];
+            // The server that owns a host's records is certainly one of its servers.
+            if host.owner.is_some() {
+                return Vec::new();
+            }
+            let own = host.options.wins.iter().flatten().next();
+            let Some(other) = live.iter().find(|&server| Some(server) != own) else {
+                return Vec::new();
+            };
+            vec![("nbt.servers".into(), self.network.references([other]))]
+        });
+        let both = self.in_entries(&clients, |address| {
+            let own = self.network.machines[&address].options.wins.iter().flatten().next();
+            let Some(other) = live.iter().find(|&server| Some(server) != own) else {
+                return Vec::new();
+            };
+            vec![("nbt.servers".into(), self.network.references(own.into_iter().chain([other])))]
+        });
         Guess { clients, ..Guess::new("the WINS servers of clients", CLIENT_SETTINGS) }
             .or("the client uses another WINS server", other)
             .or("the client has a second WINS server", both)
@@ -350,18 +403,22 @@ impl<'a> Guesser<'a> {
     }
 
     fn programs(&self) -> Guess {
-        let clients = self.clients(|_, it| it.guess("lookups.by").is_some());
+        let clients = self.clients(|_, host| host.guess("lookups.by").is_some());
         // Sets the key `by` to `value` in the clients' workloads in which it is `guessed`.
         let changes = |guessed: Option<&str>, value: &str| {
-            let demands = (1..).zip(&self.network.demands).filter(|(_, it)| {
-                it.application == guessed
-                    && it.hosts.iter().any(|it| clients.binary_search(it).is_ok())
-            });
-            let path = |(n, demand)| format!("workload.{}.lookups.by", workload_name(n, demand));
-            Vec::from_iter(demands.map(|it| (path(it), value.to_string())))
+            let mut changes = Vec::new();
+            for (number, demand) in (1..).zip(&self.network.demands) {
+                if demand.application == guessed
+                    && demand.hosts.iter().any(|host| clients.binary_search(host).is_ok())
+                {
+                    let path = format!("workload.{}.lookups.by", workload_name(number, demand));
+                    changes.push((path, value.to_string()));
+                }
+            }
+            changes
         };
-        let (only_netbios, also_dns) =
-            (changes(None, &toml_string("netbios")), changes(Some("netbios"), ""));
+        let only_netbios = changes(None, &toml_string("netbios"));
+        let also_dns = changes(Some("netbios"), "");
         let settled_by = "a packet capture of the client's DNS and NetBIOS queries";
         Guess { clients, ..Guess::new("which programs look up the names", settled_by) }
             .or("the program uses only NetBIOS", only_netbios)
@@ -369,7 +426,8 @@ impl<'a> Guesser<'a> {
     }
 
     fn unix_programs(&self) -> Guess {
-        let (mut clients, mut changes) = (SortedSet::new(), Vec::new());
+        let mut clients = SortedSet::new();
+        let mut changes = Vec::new();
         for (n, demand) in (1..).zip(&self.network.demands) {
             let Some(other) = demand.other_application else { continue };
             clients.extend(&demand.hosts);
@@ -393,7 +451,7 @@ impl<'a> Guesser<'a> {
             )
             .or(
                 "the client does not use nss_wins",
-                self.in_entries(&self.clients(|_, it| it.guess("dns.order").is_some()), |_| {
+                self.in_entries(&self.clients(|_, host| host.guess("dns.order").is_some()), |_| {
                     vec![("dns.order".into(), r#"["hosts", "dns"]"#.into())]
                 }),
             ),
@@ -429,8 +487,9 @@ fn block_local_lookups<'a>(ids: impl Iterator<Item = &'a String>) -> String {
 /// Returns the change that adds [`block_local_lookups`] as a fault, unless `ids` is empty.
 fn blocking<'a>(label: &str, ids: impl Iterator<Item = &'a String>) -> Changes {
     let mut ids = ids.peekable();
-    let fault = ids.peek().is_some().then(|| block_local_lookups(ids));
-    Vec::from_iter(
-        fault.map(|it| (format!("fault.{label}"), format!("{{ at = \"0s\", block = {it} }}"))),
-    )
+    if ids.peek().is_none() {
+        return Vec::new();
+    }
+    let block = block_local_lookups(ids);
+    vec![(format!("fault.{label}"), format!("{{ at = \"0s\", block = {block} }}"))]
 }

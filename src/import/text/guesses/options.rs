@@ -36,14 +36,17 @@ impl ImportedNetwork {
             _ => self.reference(address),
         };
         let list = |all: &Vec<Ipv4Addr>| {
-            let usable = all.iter().filter(|it| is_usable(**it));
+            let usable = all.iter().filter(|address| is_usable(**address));
             toml_array(unique_in_order(usable.map(server)).into_iter().take(2))
         };
-        let domain = options.domain.as_ref().filter(|it| it.parse::<DnsName>().is_ok());
+        let domain = options.domain.as_ref().filter(|domain| domain.parse::<DnsName>().is_ok());
         let all = [
             ("wins", options.wins.as_ref().map(list)),
-            ("node_type", options.node_type.map(|it| toml_string(format_args!("{it:?}")))),
-            ("netbios", options.netbios.map(|it| it.to_string())),
+            (
+                "node_type",
+                options.node_type.map(|node_type| toml_string(format_args!("{node_type:?}"))),
+            ),
+            ("netbios", options.netbios.map(|is_on| is_on.to_string())),
             ("dns", options.dns.as_ref().map(list)),
             ("domain", domain.map(toml_string)),
         ];
@@ -103,15 +106,20 @@ impl Guesser<'_> {
                 let (concerned, runs) = all.entry(kind).or_default();
                 concerned.extend(hosts);
                 runs.resize(OPTION_ALTERNATIVES_MAX, Vec::new());
-                runs.iter_mut().zip(alternatives).for_each(|(run, it)| run.extend(changes(it)));
+                for (run, options) in runs.iter_mut().zip(alternatives) {
+                    run.extend(changes(options));
+                }
             }
         };
         for PlacedScope { subnet, scope, path, .. } in self.network.placed_scopes() {
-            let leased = self.network.machines_on(subnet.prefix).filter(|it| it.1.is_leased());
-            add(&Vec::from_iter(leased.map(|it| *it.0)), &scope.options, &|options| {
+            let leased =
+                self.network.machines_on(subnet.prefix).filter(|(_, host)| host.is_leased());
+            let leased = Vec::from_iter(leased.map(|(&address, _)| address));
+            add(&leased, &scope.options, &|options| {
                 // A scope cannot have an empty list, so the option is removed if the scope has it.
                 let own = self.network.option_values(&scope.options);
-                let is_set = |key| own.iter().any(|it| it.0 == key && it.1 != "[]");
+                let is_set =
+                    |key| own.iter().any(|(own_key, value)| *own_key == key && value != "[]");
                 let values = self.network.option_values(options).into_iter();
                 let values = values.filter_map(|(key, value)| match &*value {
                     "[]" => is_set(key).then(|| (key, String::new())),
@@ -129,7 +137,8 @@ impl Guesser<'_> {
         }
         let guesses = all.into_iter().map(|((unknown, settled_by), (hosts, runs))| {
             let is_concerned = |address, _: &ImportedHost| hosts.contains(&address);
-            let (clients, owners) = (self.clients(is_concerned), self.owners(is_concerned));
+            let clients = self.clients(is_concerned);
+            let owners = self.owners(is_concerned);
             let guess = Guess { clients, owners, ..Guess::new(unknown, settled_by) };
             (1..).zip(runs).fold(guess, |guess, (n, changes)| match n {
                 1 => guess.or("other options apply", changes),
