@@ -59,20 +59,23 @@ impl<'a> WinsAudit<'a> {
     pub fn new(seen: &'a SeenTraffic, shows_persons: bool, code_page: CodePage) -> WinsAudit<'a> {
         let hosts = seen.hosts.iter();
         let mut clients =
-            Vec::from_iter(hosts.filter_map(|(at, it)| AuditedClient::new(seen, *at, it)));
+            Vec::from_iter(hosts.filter_map(|(at, host)| AuditedClient::new(seen, *at, host)));
         for asker in 0..clients.len() {
             let needed: SortedSet<Ipv4Addr> =
-                clients[asker].needs().flat_map(|it| it.addresses()).copied().collect();
+                clients[asker].needs().flat_map(|need| need.addresses()).copied().collect();
             for address in needed {
-                match clients.binary_search_by_key(&address, |it| it.address) {
+                match clients.binary_search_by_key(&address, |client| client.address) {
                     Ok(holder) if holder != asker => clients[holder].needed_by += 1,
                     _ => {}
                 }
             }
         }
-        let clients = sorted_by_key(clients, |it| {
-            let times: u64 = it.needs().map(|need| u64::from(need.seen.times)).sum();
-            (it.dependence, Reverse((it.asks_for_dns(), it.needs().count(), times, it.needed_by)))
+        let clients = sorted_by_key(clients, |client| {
+            let times: u64 = client.needs().map(|need| u64::from(need.seen.times)).sum();
+            (
+                client.dependence,
+                Reverse((client.asks_for_dns(), client.needs().count(), times, client.needed_by)),
+            )
         });
         let persons = if shows_persons { SortedMap::new() } else { persons(seen) };
         WinsAudit { code_page, seen, clients, persons }
@@ -93,7 +96,9 @@ impl<'a> WinsAudit<'a> {
     /// Formats an address with its computer name, such as `10.0.0.5 FILES`.
     pub(super) fn display_host(&self, address: Ipv4Addr) -> String {
         let name = self.seen.hosts.get(&address).and_then(|host| host.computer());
-        name.map_or(address.to_string(), |it| format!("{address} {}", it.text_in(self.code_page)))
+        name.map_or(address.to_string(), |name| {
+            format!("{address} {}", name.text_in(self.code_page))
+        })
     }
 
     pub(super) fn clients_with(
@@ -133,8 +138,10 @@ impl<'a> AuditedClient<'a> {
             verdict: NameVerdict::of(seen, name, question),
             seen: question,
         });
-        let relevant = evaluated.filter(|it| it.seen.packets() > 0 || it.verdict.depends());
-        let questions = sorted_by_key(relevant, |it| (it.verdict, Reverse(it.seen.times)));
+        let relevant =
+            evaluated.filter(|question| question.seen.packets() > 0 || question.verdict.depends());
+        let questions =
+            sorted_by_key(relevant, |question| (question.verdict, Reverse(question.seen.times)));
         let dependence = Dependence::NoWins;
         let mut client = AuditedClient { address, host, dependence, questions, needed_by: 0 };
         client.dependence = match client.questions.first().map(|worst| worst.verdict) {
@@ -167,7 +174,7 @@ impl<'a> AuditedClient<'a> {
     /// takes precedence over the type that DHCP assigned.
     pub(super) fn node_type(&self) -> Option<String> {
         let node_type = self.host.node_type.or_else(|| self.host.lease.as_ref()?.node_type);
-        node_type.map(|it| format!("{it:?}"))
+        node_type.map(|node_type| format!("{node_type:?}"))
     }
 }
 

@@ -95,7 +95,8 @@ impl WinsAudit<'_> {
             let ((name, why), NoiseCount { questions, packets }) = (rule.describe(), count);
             json!({ "rule": name, "why": why, "questions": questions, "packets": packets })
         });
-        let standings = Dependence::ALL.map(|it| (it.labels().0, self.clients_with(it).count()));
+        let standings = Dependence::ALL
+            .map(|dependence| (dependence.labels().0, self.clients_with(dependence).count()));
         json!({
             "standings": self.has_evidence().then(|| Value::from_iter(standings)),
             "files": Value::from_iter(files),
@@ -128,13 +129,14 @@ impl WinsAudit<'_> {
 }
 
 fn client_json(client: &AuditedClient<'_>, page: CodePage) -> Value {
-    let (host, system) = (client.host, client.host.system());
+    let host = client.host;
+    let system = client.host.system();
     json!({
         "address": client.address,
         "computer": host.computer().map(|name| name.text_in(page)),
         "workgroup": host.workgroup().map(|name| name.text_in(page)),
-        "system": system.map(|it| it.text),
-        "system_by": system.map(|it| it.sign),
+        "system": system.map(|system| system.text),
+        "system_by": system.map(|system| system.sign),
         "node_type": client.node_type(),
         "standing": client.dependence.labels().0,
         "wins_servers": host.wins_servers,

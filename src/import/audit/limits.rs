@@ -13,8 +13,11 @@ const PORTS: &str = "udp port 137 or 138 or 53 or 67 or 5353 or 5355 or tcp port
 
 impl WinsAudit<'_> {
     pub(super) fn notes(&self) -> Vec<String> {
-        let (seen, mut notes) = (self.seen, self.seen.notes.clone());
-        notes.extend(seen.remarks.iter().map(|it| format!("{}: {}", it.subjects, it.text)));
+        let seen = self.seen;
+        let mut notes = self.seen.notes.clone();
+        notes.extend(
+            seen.remarks.iter().map(|remark| format!("{}: {}", remark.subjects, remark.text)),
+        );
         if !self.has_evidence() {
             let filter = format!("({PORTS}) or (vlan and ({PORTS}))");
             notes.push(format!("capture traffic on the WINS servers with the filter `{filter}`"));
@@ -34,19 +37,20 @@ impl WinsAudit<'_> {
             notes
                 .push("only a capture taken on the WINS servers shows all of their clients".into());
         }
-        let skipped_dns = |it: &SeenQuestion| it.dns.asked == 0 && !it.is_for_dns;
+        let skipped_dns = |question: &SeenQuestion| question.dns.asked == 0 && !question.is_for_dns;
         let mut needs = self.clients.iter().flat_map(|client| client.needs());
         if users > 0 && seen.files.iter().all(|file| file.dns_packets == 0) {
             let note = "no DNS traffic was captured, so DNS may also have names that only WINS was seen \
                  to resolve; add a capture of port 53";
             notes.push(note.into());
-        } else if needs.any(|it| is_host_name(&it.name) && skipped_dns(it.seen)) {
+        } else if needs.any(|need| is_host_name(&need.name) && skipped_dns(need.seen)) {
             let note = "\"DNS not queried\" is weak evidence: DNS may have responded before the capture \
                  began";
             notes.push(note.into());
         }
-        let mut broadcasts = seen.questions.values().filter(|it| it.broadcast.asked > 0);
-        if broadcasts.any(|it| it.noise.is_none() && !it.is_found()) {
+        let mut broadcasts =
+            seen.questions.values().filter(|question| question.broadcast.asked > 0);
+        if broadcasts.any(|question| question.noise.is_none() && !question.is_found()) {
             let note =
                 "responses to broadcasts are unicast, so a switch may hide them from the capture";
             notes.push(note.into());

@@ -35,11 +35,25 @@ enum NameTask {
     AnsweredNoise,
 }
 
-/// A client's query that calls for a task in the audit report, as
-/// `((task, name), client address, query)`.
-///
-/// A name with the suffix `<00>` stands for both its `<00>` and `<20>` forms.
-type NameAsker<'a> = ((NameTask, NetbiosName), Ipv4Addr, &'a EvaluatedQuestion<'a>);
+/// A client's query that calls for a task in the audit report.
+#[derive(Copy, Clone)]
+struct NameAsker<'a> {
+    task: NameTask,
+    /// A name with the suffix `<00>` stands for both its `<00>` and `<20>` forms.
+    name: NetbiosName,
+    client: Ipv4Addr,
+    question: &'a EvaluatedQuestion<'a>,
+}
+
+/// Consecutive askers that have the same task and name. The fields sort the to-do list.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct AskerGroup {
+    rank: NameTask,
+    clients: Reverse<usize>,
+    lookups: Reverse<u64>,
+    /// The index of the first asker.
+    start: usize,
+}
 
 impl WinsAudit<'_> {
     pub(super) fn tasks(&self) -> impl Iterator<Item = AuditTask> {
@@ -52,33 +66,52 @@ impl WinsAudit<'_> {
         look_up.into_iter().chain(self.for_names()).chain(self.last_tasks().into_iter().flatten())
     }
 
-    fn for_names(&self) -> impl Iterator<Item = AuditTask> {
-        let mut askers: Vec<NameAsker<'_>> = Vec::new();
+    /// Returns one asker for each task, name and client, sorted in that order.
+    fn name_askers(&self) -> Vec<NameAsker<'_>> {
+        let mut askers = Vec::new();
         for client in &self.clients {
-            let questions = client.questions.iter();
-            askers.extend(questions.filter_map(|it| Some((task_of(it)?, client.address, it))));
+            for question in &client.questions {
+                if let Some((task, name)) = task_of(question) {
+                    askers.push(NameAsker { task, name, client: client.address, question });
+                }
+            }
         }
-        askers.sort_unstable_by_key(|&(task, client, question)| (task, client, question.name));
-        askers.dedup_by_key(|&mut (task, client, _)| (task, client));
-        let (mut order, mut at) = (Vec::new(), 0);
-        for same in askers.chunk_by(|a, b| a.0 == b.0) {
-            let times: u64 = same.iter().map(|(.., question)| u64::from(question.seen.times)).sum();
-            // All names that would break share one rank, whatever the remedy.
-            order.push((same[0].0.0.max(NameTask::Netbios), Reverse((same.len(), times)), at));
-            at += same.len();
+        askers.sort_unstable_by_key(|asker| {
+            (asker.task, asker.name, asker.client, asker.question.name)
+        });
+        askers.dedup_by_key(|asker| (asker.task, asker.name, asker.client));
+        askers
+    }
+
+    fn for_names(&self) -> impl Iterator<Item = AuditTask> {
+        let askers = self.name_askers();
+        let mut groups = Vec::new();
+        let mut start = 0;
+        for same in askers.chunk_by(|a, b| a.task == b.task && a.name == b.name) {
+            let lookups = same.iter().map(|asker| u64::from(asker.question.seen.times)).sum();
+            groups.push(AskerGroup {
+                // All names that would break share one rank, whatever the remedy.
+                rank: same[0].task.max(NameTask::Netbios),
+                clients: Reverse(same.len()),
+                lookups: Reverse(lookups),
+                start,
+            });
+            start += same.len();
         }
-        order.sort_unstable();
+        groups.sort_unstable();
         let mut in_dns = SortedMap::new();
         for (full, answer) in &self.seen.dns_names {
             in_dns.insert((short_name(full), answer.addresses.first()), full.as_str());
         }
-        order.into_iter().map(move |(_, Reverse((count, _)), at)| {
-            let (same, ((task, name), _, question)) = (&askers[at..at + count], askers[at]);
-            let is_from_wins = same.iter().any(|(.., it)| it.seen.is_for_dns);
+        groups.into_iter().map(move |AskerGroup { clients: Reverse(count), start, .. }| {
+            let same = &askers[start..start + count];
+            let NameAsker { task, name, question, .. } = same[0];
+            let is_from_wins = same.iter().any(|asker| asker.question.seen.is_for_dns);
             let full =
                 question.addresses().iter().find_map(|address| in_dns.get(&(name, Some(address))));
-            let (kind, text) = self.advice(task, question, full.copied().filter(|_| !is_from_wins));
-            AuditTask { kind, text, clients: same.iter().map(|(_, client, _)| *client).collect() }
+            let full = if is_from_wins { None } else { full.copied() };
+            let (kind, text) = self.advice(task, question, full);
+            AuditTask { kind, text, clients: same.iter().map(|asker| asker.client).collect() }
         })
     }
 
@@ -88,8 +121,8 @@ impl WinsAudit<'_> {
         question: &EvaluatedQuestion<'_>,
         in_dns: Option<&str>,
     ) -> (&'static str, String) {
-        let (name, at) =
-            (question.name.text_in(self.code_page), abbreviate_list(question.addresses()));
+        let name = question.name.text_in(self.code_page);
+        let at = abbreviate_list(question.addresses());
         let dns = &question.seen.dns;
         match (task, in_dns) {
             (NameTask::PutInDns, Some(full)) => {
@@ -112,12 +145,13 @@ impl WinsAudit<'_> {
             }
             (NameTask::PutInDns, None) => ("put-in-dns", format!("Add {name} ({at}) to DNS.")),
             (NameTask::Netbios, _) => {
-                let (name, advice) =
-                    (self.display_name(question.name), remedy_for(question.name.suffix()));
+                let name = self.display_name(question.name);
+                let advice = remedy_for(question.name.suffix());
                 ("netbios-only", format!("{name} ({at}) has no DNS equivalent: {advice}."))
             }
             (NameTask::Differs, _) => {
-                let (other, advice) = (abbreviate_list(&dns.addresses), "correct the stale record");
+                let other = abbreviate_list(&dns.addresses);
+                let advice = "correct the stale record";
                 ("differs", format!("{name} is {at} in WINS but {other} in DNS; {advice}."))
             }
             (NameTask::AnsweredNoise, _) => {
@@ -132,7 +166,10 @@ impl WinsAudit<'_> {
 
     fn last_tasks(&self) -> [Option<AuditTask>; 7] {
         let is_silent = |server| {
-            self.seen.servers.get(&server).is_some_and(|it| it.requests > 0 && it.answers == 0)
+            self.seen
+                .servers
+                .get(&server)
+                .is_some_and(|seen| seen.requests > 0 && seen.answers == 0)
         };
         let silent = abbreviate_list(self.seen.servers.keys().filter(|server| is_silent(**server)));
         [
@@ -192,14 +229,18 @@ impl WinsAudit<'_> {
         text: &str,
         concerns: impl Fn(&AuditedClient<'_>) -> bool,
     ) -> Option<AuditTask> {
-        let clients: Vec<_> =
-            self.clients.iter().filter(|it| concerns(it)).map(|it| it.address).collect();
+        let clients: Vec<_> = self
+            .clients
+            .iter()
+            .filter(|client| concerns(client))
+            .map(|client| client.address)
+            .collect();
         (!clients.is_empty()).then(|| AuditTask { kind, text: text.into(), clients })
     }
 }
 
 fn is_samba(client: &AuditedClient<'_>) -> bool {
-    client.host.system().is_some_and(|it| it.profile == Some("samba"))
+    client.host.system().is_some_and(|system| system.profile == Some("samba"))
 }
 
 fn is_dead(question: &EvaluatedQuestion<'_>) -> bool {

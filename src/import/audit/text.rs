@@ -30,7 +30,9 @@ impl WinsAudit<'_> {
         text.answer();
         text.tasks();
         text.servers();
-        Dependence::ALL.into_iter().for_each(|dependence| text.clients(dependence));
+        for dependence in Dependence::ALL {
+            text.clients(dependence);
+        }
         text.noise();
     }
 }
@@ -53,9 +55,10 @@ impl AuditText<'_> {
     }
 
     fn answer(&mut self) {
-        let (audit, seen) = (self.audit, self.audit.seen);
+        let audit = self.audit;
+        let seen = self.audit.seen;
         let [depend, unclear, configured, _] =
-            Dependence::ALL.map(|it| audit.clients_with(it).count() as u64);
+            Dependence::ALL.map(|dependence| audit.clients_with(dependence).count() as u64);
         let all = pluralize(audit.clients.len() as u64, "client");
         let mut answer = match depend {
             _ if !audit.has_evidence() => {
@@ -87,13 +90,19 @@ impl AuditText<'_> {
         let span = duration(seen.span.as_secs_f64());
         let mut read = format!("{names}: {packets} in {span}, {of_names} on port 137");
         let twice: u64 = seen.files.iter().map(|file| file.duplicates).sum();
-        read.extend((twice > 0).then(|| format!("; {} captured twice", grouped(twice))));
+        if twice > 0 {
+            read += &format!("; {} captured twice", grouped(twice));
+        }
         self.line("  read  ", &read);
-        audit.notes().iter().for_each(|note| self.line("  note  ", note));
+        for note in &audit.notes() {
+            self.line("  note  ", note);
+        }
     }
 
     fn tasks(&mut self) {
-        let (audit, mut of_kind, mut left_out) = (self.audit, SortedMap::new(), 0);
+        let audit = self.audit;
+        let mut of_kind = SortedMap::new();
+        let mut left_out = 0;
         for (number, task) in (1..).zip(audit.tasks()) {
             if number == 1 {
                 self.heading("Recommended actions, in order");
@@ -112,7 +121,8 @@ impl AuditText<'_> {
     }
 
     fn servers(&mut self) {
-        let (audit, seen) = (self.audit, self.audit.seen);
+        let audit = self.audit;
+        let seen = self.audit.seen;
         if !seen.servers.is_empty() {
             self.heading("WINS servers");
         }
@@ -122,8 +132,10 @@ impl AuditText<'_> {
                 (server.requests, "request"),
                 (server.answers, "response"),
             ]);
-            for ((_, source), it) in seen.partners.iter().filter(|(ends, _)| ends.0 == address) {
-                text += &format!("; pulls from {source} ({})", pluralize(it.records, "record"));
+            for ((_, source), partner) in seen.partners.iter().filter(|(ends, _)| ends.0 == address)
+            {
+                text +=
+                    &format!("; pulls from {source} ({})", pluralize(partner.records, "record"));
             }
             self.line(&format!("  {}: ", audit.display_host(address)), &text);
         }
@@ -131,7 +143,8 @@ impl AuditText<'_> {
     }
 
     fn clients(&mut self, dependence: Dependence) {
-        let (audit, count) = (self.audit, self.audit.clients_with(dependence).count());
+        let audit = self.audit;
+        let count = self.audit.clients_with(dependence).count();
         if count > 0 {
             self.heading(&format!("{} ({})", dependence.labels().1, grouped(count as u64)));
         }
@@ -144,15 +157,20 @@ impl AuditText<'_> {
 
     fn client(&mut self, client: &AuditedClient<'_>) {
         let host = client.host;
-        let system = host.system().map(|it| format!("{} (detected by {})", it.text, it.sign));
+        let system =
+            host.system().map(|system| format!("{} (detected by {})", system.text, system.sign));
         let mut about = vec![system.unwrap_or("unknown operating system".into())];
-        about.extend(client.asks_for_dns().then(|| "DNS server".into()));
+        if client.asks_for_dns() {
+            about.push("DNS server".into());
+        }
         about.extend(client.node_type().map(|letter| format!("{letter}-node")));
         for (what, servers) in
             [("uses WINS", &host.wins_servers[..]), ("DHCP assigns WINS", client.servers_by_dhcp())]
         {
             let servers = Vec::from_iter(servers.iter().map(Ipv4Addr::to_string));
-            about.extend((!servers.is_empty()).then(|| format!("{what} {}", servers.join(", "))));
+            if !servers.is_empty() {
+                about.push(format!("{what} {}", servers.join(", ")));
+            }
         }
         if !host.wins_servers.is_empty() {
             let ending = if host.refreshes == 1 { "" } else { "es" };
@@ -171,7 +189,8 @@ impl AuditText<'_> {
     }
 
     fn questions(&mut self, all: &[EvaluatedQuestion<'_>]) {
-        let (real, noise) = all.split_at(all.partition_point(|it| it.seen.noise.is_none()));
+        let (real, noise) =
+            all.split_at(all.partition_point(|question| question.seen.noise.is_none()));
         for question in real.iter().take(self.shown_max) {
             let name = self.audit.display_name(question.name);
             let times = grouped(question.seen.times.into());
@@ -189,10 +208,12 @@ impl AuditText<'_> {
     }
 
     fn noise(&mut self) {
-        let (noise, all) = (self.audit.noise(), self.audit.query_packets());
+        let noise = self.audit.noise();
+        let all = self.audit.query_packets();
         let packets: u64 = noise.values().map(|count| count.packets).sum();
         if packets > 0 {
-            let (percent, all) = (packets * 100 / all, pluralize(all, "query packet"));
+            let percent = packets * 100 / all;
+            let all = pluralize(all, "query packet");
             self.heading(&format!("Noise: {} of {all} ({percent} %)", grouped(packets)));
         }
         for (rule, count) in noise {

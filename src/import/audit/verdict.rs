@@ -104,7 +104,10 @@ fn forwarded_query<'a>(
     name: NetbiosName,
     answer: &SeenAnswers,
 ) -> Option<&'a SeenQuestion> {
-    seen.questions.get(&(host, name)).map(Box::as_ref).filter(|it| it.wins.agrees_with(answer))
+    seen.questions
+        .get(&(host, name))
+        .map(Box::as_ref)
+        .filter(|query| query.wins.agrees_with(answer))
 }
 
 /// Returns `true` if a DNS answer came from WINS, through either the answering DNS server or one of
@@ -114,9 +117,9 @@ fn forwarded_query<'a>(
 /// suffix (Q173161).
 pub(crate) fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
     let server = dns.from.and_then(|server| seen.hosts.get(&server));
-    let mut servers = dns.from.iter().chain(server.into_iter().flat_map(|it| &it.dns_servers));
+    let mut servers = dns.from.iter().chain(server.into_iter().flat_map(|host| &host.dns_servers));
     let name = name.with_suffix(Suffix::WORKSTATION);
-    servers.any(|at| forwarded_query(seen, *at, name, dns).is_some_and(|it| it.is_for_dns))
+    servers.any(|at| forwarded_query(seen, *at, name, dns).is_some_and(|query| query.is_for_dns))
 }
 
 fn is_through_proxy(seen: &SeenTraffic, name: NetbiosName, broadcast: &SeenAnswers) -> bool {
