@@ -74,7 +74,7 @@ pub struct CaptureSummary {
 /// compressed with gzip, `start` should hold the first 4 KiB of the file.
 pub fn has_capture_magic(start: &[u8]) -> bool {
     is_plain_capture(start)
-        || magic_of(&mut MultiGzDecoder::new(start)).is_ok_and(|it| is_plain_capture(&it))
+        || magic_of(&mut MultiGzDecoder::new(start)).is_ok_and(|magic| is_plain_capture(&magic))
 }
 
 /// Returns the time of the first UDP or TCP packet of a capture, if one is near its beginning.
@@ -106,12 +106,12 @@ pub fn read_capture(
     file: &mut dyn Read,
     each: &mut dyn FnMut(SniffedPacket<'_>),
 ) -> Result<CaptureSummary, CaptureReadError> {
-    let (start, mut sink) =
-        (magic_of(file)?, FrameSink { each, summary: CaptureSummary::default() });
+    let start = magic_of(file)?;
+    let mut sink = FrameSink { each, summary: CaptureSummary::default() };
     let mut file = start.chain(file);
     let is_whole = if start.starts_with(GZIP_MAGIC) {
         let mut file = MultiGzDecoder::new(file);
-        let start = magic_of(&mut file).ok().filter(|it| is_plain_capture(it));
+        let start = magic_of(&mut file).ok().filter(|magic| is_plain_capture(magic));
         let start = start.ok_or(CaptureReadError::Compressed)?;
         read_plain(&start, &mut start.chain(file), &mut sink)?
     } else {
@@ -131,7 +131,9 @@ impl FrameSink<'_> {
         match read_frame(self.summary.packets + 1, time, link, bytes) {
             Ok(packet) => {
                 self.summary.packets += 1;
-                packet.into_iter().for_each(&mut *self.each);
+                if let Some(packet) = packet {
+                    (self.each)(packet);
+                }
             }
             Err(why) => self.skip(why),
         }
@@ -149,7 +151,8 @@ fn magic_of(file: &mut dyn Read) -> io::Result<Vec<u8>> {
 }
 
 fn is_plain_capture(start: &[u8]) -> bool {
-    let mut magics = PCAP_MAGICS.iter().flat_map(|it| [it.to_le_bytes(), it.to_be_bytes()]);
+    let mut magics =
+        PCAP_MAGICS.iter().flat_map(|magic| [magic.to_le_bytes(), magic.to_be_bytes()]);
     [PCAPNG_MAGIC, netmon::MAGIC].iter().any(|magic| start.starts_with(magic))
         || magics.any(|magic| start.starts_with(&magic))
 }
@@ -199,7 +202,9 @@ fn pcap(mut reader: PcapReader<impl Read>, sink: &mut FrameSink<'_>) -> Result<(
 }
 
 fn pcapng(mut reader: PcapNgReader<impl Read>, sink: &mut FrameSink<'_>) -> Result<(), PcapError> {
-    let (mut interfaces, mut described, mut time) = (Vec::new(), 0, WallTime(0));
+    let mut interfaces = Vec::new();
+    let mut described = 0;
+    let mut time = WallTime(0);
     loop {
         let order = reader.section().endianness;
         let Some(block) = reader.next_raw_block().transpose()? else { return Ok(()) };
@@ -248,7 +253,8 @@ struct SniffedInterface {
 
 impl SniffedInterface {
     fn new(block: &InterfaceDescriptionBlock<'_>) -> SniffedInterface {
-        let (mut ticks_per_second, mut offset_s) = (1_000_000, 0);
+        let mut ticks_per_second = 1_000_000;
+        let mut offset_s = 0;
         for option in &block.options {
             match *option {
                 InterfaceDescriptionOption::IfTsResol(power) => {

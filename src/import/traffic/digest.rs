@@ -74,7 +74,8 @@ impl TrafficDigest {
     /// last packet.
     pub fn packet(&mut self, packet: &SniffedPacket<'_>) {
         self.advance_time(packet.time);
-        let (tables, reading) = (&mut self.tables, &mut self.reading);
+        let tables = &mut self.tables;
+        let reading = &mut self.reading;
         if let Some(place) = packet.tcp {
             if packet.has_port(replication::PORT) {
                 self.replication.receive(packet, place, tables);
@@ -83,8 +84,8 @@ impl TrafficDigest {
         }
         // A capture on all interfaces includes the queries that a server sends to itself. Other
         // loopback addresses than 127.0.0.1 occur in recordings of `winstorm serve`.
-        let is_local = |it: &Ipv4Addr| {
-            *it == Ipv4Addr::LOCALHOST || it.is_loopback() && packet.has_port(DNS_PORT)
+        let is_local = |address: &Ipv4Addr| {
+            *address == Ipv4Addr::LOCALHOST || address.is_loopback() && packet.has_port(DNS_PORT)
         };
         if is_local(packet.from.ip()) || is_local(packet.to.ip()) {
             return;
@@ -172,7 +173,7 @@ impl TrafficDigest {
         let mut reached = None;
         for (first, last) in self.stretches {
             let from = reached
-                .filter(|&it| first <= it || apart(it, first) <= FILE_GAP_MAX)
+                .filter(|&time| first <= time || apart(time, first) <= FILE_GAP_MAX)
                 .unwrap_or(first);
             seen.span += SimDuration(last.0.saturating_sub(from.0));
             reached = reached.max(Some(last));
@@ -210,7 +211,10 @@ impl TrafficDigest {
 
     fn end_stretch(&mut self) {
         let has_room = self.tables.full.has_room(STRETCHES, self.stretches.len());
-        self.stretches.extend(self.reading.stretch.take().filter(|_| has_room));
+        let stretch = self.reading.stretch.take();
+        if has_room {
+            self.stretches.extend(stretch);
+        }
     }
 }
 
@@ -220,12 +224,12 @@ impl TrafficDigest {
 /// VLANs, or with different network cards.
 fn shared_addresses(seen: &SeenTraffic) -> Option<SeenRemark> {
     let shared = seen.hosts.iter().filter_map(|(&address, host)| {
-        let mut computers = host.names.iter().filter(|(name, it)| {
-            let is_held = !it.is_group && !it.is_given_up && it.address == address;
+        let mut computers = host.names.iter().filter(|(name, claim)| {
+            let is_held = !claim.is_group && !claim.is_given_up && claim.address == address;
             is_held && name.suffix() == Suffix::WORKSTATION
         });
         let (one, first) = computers.next()?;
-        let (other, _) = computers.find(|(_, it)| it.origin != first.origin)?;
+        let (other, _) = computers.find(|(_, claim)| claim.origin != first.origin)?;
         Some(format!("{address} ({} and {})", one.text(), other.text()))
     });
     let subjects = Some(abbreviate_list(shared)).filter(|list| !list.is_empty())?;

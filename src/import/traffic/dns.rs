@@ -64,7 +64,8 @@ pub(super) struct DnsListener {
 
 impl Default for DnsListener {
     fn default() -> DnsListener {
-        let (short_names, waiting) = (RecentKeys::new(RECENT_KEPT), RecentKeys::new(RECENT_KEPT));
+        let short_names = RecentKeys::new(RECENT_KEPT);
+        let waiting = RecentKeys::new(RECENT_KEPT);
         DnsListener { questions: SortedMap::new(), short_names, waiting, since_pruning: 0 }
     }
 }
@@ -77,7 +78,8 @@ impl DnsListener {
         tables: &mut SeenTables,
     ) -> Option<()> {
         let (message, has_all_answers) = parse(&packet.payload)?;
-        let (head, from) = (message.metadata, *packet.from.ip());
+        let head = message.metadata;
+        let from = *packet.from.ip();
         let asked = message.queries.iter().filter(|query| query.query_type == RecordType::A);
         match (head.op_code, head.message_type) {
             // The sender of a dynamic update is a host of the network.
@@ -86,7 +88,9 @@ impl DnsListener {
                 if packet.to.port() == DNS_PORT && head.recursion_desired {
                     tables.list(from, |host| &mut host.dns_servers, *packet.to.ip());
                 }
-                asked.for_each(|query| self.query(packet, &query.name, head.id, tables));
+                for query in asked {
+                    self.query(packet, &query.name, head.id, tables);
+                }
             }
             (OpCode::Query, _) if packet.from.port() == MDNS_PORT => {
                 for record in message.answers.iter().filter(|record| address_in(record).is_some()) {
@@ -133,8 +137,9 @@ impl DnsListener {
         time: WallTime,
     ) -> bool {
         let key = |hash| (client, name.with_suffix(Suffix::WORKSTATION), QueryProtocol::Dns(hash));
-        self.questions.range(key(0)..=key(u32::MAX)).take(SUFFIXES_MAX).any(|(_, it)| {
-            apart(it.last, time) <= PASSED_ON_WITHIN && it.answers.addresses.contains(&address)
+        self.questions.range(key(0)..=key(u32::MAX)).take(SUFFIXES_MAX).any(|(_, question)| {
+            apart(question.last, time) <= PASSED_ON_WITHIN
+                && question.answers.addresses.contains(&address)
         })
     }
 
@@ -156,7 +161,9 @@ impl DnsListener {
             question.times.saturating_add((question.id.replace(id) != Some(id)).into());
         let short = short_name(&question.name);
         if packet.to.port() == LLMNR_PORT {
-            tables.host(client).into_iter().for_each(|host| host.asks_llmnr = true);
+            if let Some(host) = tables.host(client) {
+                host.asks_llmnr = true;
+            }
             self.short_name_asked(client, short, packet.time);
         } else if client != server {
             self.waiting.mark(name_key(server, short), packet.time);
@@ -172,10 +179,11 @@ impl DnsListener {
         tables: &mut SeenTables,
     ) {
         let Some(question) = self.question(packet, *packet.to.ip(), name, tables) else { return };
-        let (head, server) = (message.metadata, *packet.from.ip());
+        let head = message.metadata;
+        let server = *packet.from.ip();
         let is_final = matches!(head.response_code, ResponseCode::NoError | ResponseCode::NXDomain);
-        let (addresses, known) =
-            (message.answers.iter().filter_map(address_in), &mut question.answers);
+        let addresses = message.answers.iter().filter_map(address_in);
+        let known = &mut question.answers;
         let is_incomplete = head.truncation || !has_all_answers;
         if is_final && is_incomplete && addresses.clone().next().is_none() {
             (known.is_incomplete, known.denied) = (true, false);
@@ -195,7 +203,8 @@ impl DnsListener {
         name: &Name,
         tables: &mut SeenTables,
     ) -> Option<&mut FullQuestion> {
-        let (name, time) = (text_of(name), packet.time);
+        let name = text_of(name);
+        let time = packet.time;
         let protocol = if packet.has_port(DNS_PORT) {
             QueryProtocol::Dns(hash_bytes(name.as_bytes()) as u32)
         } else if packet.has_port(LLMNR_PORT) {
@@ -239,7 +248,7 @@ impl FullQuestion {
     /// address is private or has the same first octet as `client`.
     pub(super) fn is_local(&self, client: Ipv4Addr) -> bool {
         let mut addresses = self.answers.addresses.iter();
-        addresses.any(|it| it.is_private() || it.octets()[0] == client.octets()[0])
+        addresses.any(|address| address.is_private() || address.octets()[0] == client.octets()[0])
     }
 }
 
@@ -250,8 +259,8 @@ fn parse(bytes: &[u8]) -> Option<(Message, bool)> {
         return Some((message, true));
     }
     // The library parses only whole messages, so lower the record counts (RFC 1035 4.1.1).
-    let (answers, mut bytes) =
-        (u16::from_be_bytes(*bytes.get(6..12)?.first_chunk()?), bytes.to_vec());
+    let answers = u16::from_be_bytes(*bytes.get(6..12)?.first_chunk()?);
+    let mut bytes = bytes.to_vec();
     bytes[8..12].fill(0);
     (0..=answers.min(RECOVERED_MAX)).rev().find_map(|count| {
         bytes[6..8].copy_from_slice(&count.to_be_bytes());

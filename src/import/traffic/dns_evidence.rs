@@ -21,18 +21,19 @@ pub(super) fn add(questions: &SortedMap<FullQuestionKey, FullQuestion>, tables: 
         match protocol {
             QueryProtocol::Dns(_) => of_dns.push((client, short, full)),
             QueryProtocol::Llmnr => {
-                each_short(tables, client, short, |it| it.llmnr = full.answers.clone())
+                each_short(tables, client, short, |question| question.llmnr = full.answers.clone())
             }
-            QueryProtocol::Mdns => each_short(tables, client, short, |it| {
+            QueryProtocol::Mdns => each_short(tables, client, short, |question| {
                 let multicast = questions.get(&(ANY_CLIENT, short, protocol)).unwrap_or(full);
-                it.mdns = SeenAnswers { asked: full.answers.asked, ..multicast.answers.clone() };
+                question.mdns =
+                    SeenAnswers { asked: full.answers.asked, ..multicast.answers.clone() };
             }),
         }
     }
     sort_by_key(&mut of_dns, |(client, _, full)| (*client, full.first));
     of_dns.retain(|&(client, short, full)| {
         let mut is_ours = !full.answers.is_found() || full.is_local(client);
-        each_short(tables, client, short, |it| is_ours |= agrees(it, full));
+        each_short(tables, client, short, |question| is_ours |= agrees(question, full));
         let is_searched = full.is_near_short || SEARCHED.contains(&short.base());
         if is_ours && is_searched && !full.suffix().is_empty() {
             tables.list(client, |host| &mut host.dns_suffixes, full.suffix().into());
@@ -63,7 +64,9 @@ fn agrees(short: &SeenQuestion, full: &FullQuestion) -> bool {
 
 fn add_answer(tables: &mut SeenTables, client: Ipv4Addr, short: NetbiosName, full: &FullQuestion) {
     let server = full.answers.from.and_then(|server| tables.seen.questions.get(&(server, short)));
-    if appends(tables, client, full) == Some(false) && !server.is_some_and(|it| it.is_for_dns) {
+    if appends(tables, client, full) == Some(false)
+        && !server.is_some_and(|question| question.is_for_dns)
+    {
         return;
     }
     let mut is_known = false;

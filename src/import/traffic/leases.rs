@@ -25,7 +25,7 @@ pub(super) fn receive(packet: &SniffedPacket<'_>, tables: &mut SeenTables) -> Op
 
 fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
     let mut addresses = [message.yours, message.client].into_iter().chain(message.requested());
-    let address = addresses.find(|it| is_host_address(*it))?;
+    let address = addresses.find(|address| is_host_address(*address))?;
     match message.kind {
         MessageType::Request | MessageType::Inform => {
             let host = tables.host(address)?;
@@ -34,7 +34,8 @@ fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
                 text(&message.options, OptionCode::ClassIdentifier).or(host.dhcp_vendor.take());
         }
         MessageType::Ack => {
-            let (kept, new) = (&mut tables.host(address)?.lease, lease(message));
+            let kept = &mut tables.host(address)?.lease;
+            let new = lease(message);
             let domain = new.domain.clone();
             match kept {
                 // A reply to DHCPINFORM holds only the requested options, so it supplements the
@@ -53,7 +54,11 @@ fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
 fn lease(message: &DhcpMessage) -> SeenLease {
     let options = &message.options;
     let servers = |code| {
-        options.addresses(code).filter(|it| is_host_address(*it)).take(SERVERS_MAX).collect()
+        options
+            .addresses(code)
+            .filter(|address| is_host_address(*address))
+            .take(SERVERS_MAX)
+            .collect()
     };
     let vendor = options.get(OptionCode::VendorExtensions).unwrap_or_default();
     let seconds = options.number(OptionCode::AddressLeaseTime);
@@ -67,7 +72,7 @@ fn lease(message: &DhcpMessage) -> SeenLease {
         dns_servers: servers(OptionCode::DomainNameServer),
         domain: domain.map(|name| name.trim_end_matches('.').to_lowercase()),
         wins_servers: servers(OptionCode::NetBiosNameServers),
-        node_type: node_type.and_then(|it| NodeType::from_number(it.into())),
+        node_type: node_type.and_then(|number| NodeType::from_number(number.into())),
         netbios_off: vendor.windows(NETBIOS_OFF.len()).any(|part| part == NETBIOS_OFF),
     }
 }

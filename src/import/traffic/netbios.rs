@@ -155,7 +155,9 @@ impl NameListener {
             _ => return None,
         };
         if is_of_wins {
-            tables.server(from).into_iter().for_each(|server| server.answers += 1);
+            if let Some(server) = tables.server(from) {
+                server.answers += 1;
+            }
         } else if is_own {
             tables.name(packet, name, record.entries().any(|entry| entry.flags.is_group()));
         }
@@ -163,7 +165,10 @@ impl NameListener {
         let question = tables.question(bound, (to, name), packet.time)?;
         question.times = question.times.max(1);
         question.is_for_dns |= packet.to.port() == DNS_PORT;
-        if let Some(address) = addresses.clone().next().filter(|_| is_of_wins && !is_own) {
+        if is_of_wins
+            && !is_own
+            && let Some(address) = addresses.clone().next()
+        {
             question.is_from_dns_proxy |= is_host_name(&name)
                 && !question.is_for_dns
                 && (record.ttl == NMBD_DNS_TTL
@@ -216,8 +221,10 @@ fn count_request(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<(
 
 /// Processes a registration, refresh or release.
 fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
-    let (record, opcode) = (message.decoded.additional.as_ref()?, message.decoded.opcode());
-    let (entry, is_release) = (record.entries().next()?, opcode == Opcode::Release);
+    let record = message.decoded.additional.as_ref()?;
+    let opcode = message.decoded.opcode();
+    let entry = record.entries().next()?;
+    let is_release = opcode == Opcode::Release;
     if is_release && entry.address == message.to && message.from != message.to {
         return None;
     }
@@ -240,14 +247,16 @@ fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
 
 /// Processes the response to a registration, refresh or release.
 fn claim_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
-    let (client, rcode) = (tables.seen.hosts.get_mut(&message.to)?, message.decoded.flags.rcode());
+    let client = tables.seen.hosts.get_mut(&message.to)?;
+    let rcode = message.decoded.flags.rcode();
     if let Some(name) = client.names.get_mut(&message.name) {
         name.is_given_up |= matches!(rcode, Rcode::Active | Rcode::Conflict);
     }
     if !client.wins_servers.contains(&message.from) {
         return None;
     }
-    let (server, ttl) = (tables.server(message.from)?, message.decoded.answer.as_ref()?.ttl);
+    let server = tables.server(message.from)?;
+    let ttl = message.decoded.answer.as_ref()?.ttl;
     server.answers += 1;
     let grants_ttl = !matches!(message.decoded.opcode(), Opcode::Wack | Opcode::Release);
     if rcode == Rcode::Ok && ttl > 0 && grants_ttl {
@@ -272,12 +281,15 @@ pub(super) fn receive_datagram(packet: &SniffedPacket<'_>, tables: &mut SeenTabl
         host.broadcast_address = Some(*packet.to.ip());
     }
     if let Some((group, frame)) = peek_frame(&packet.payload)
-        && let BrowseFrame::HostAnnouncement(it) | BrowseFrame::LocalMasterAnnouncement(it) = frame
-        && it.server_type.0 != 0
+        && let BrowseFrame::HostAnnouncement(announcement)
+        | BrowseFrame::LocalMasterAnnouncement(announcement) = frame
+        && announcement.server_type.0 != 0
     {
-        host.announced =
-            Some(SeenAnnouncement { os_version: it.os_version, server_type: it.server_type });
-        tables.name(packet, it.name.name(Suffix::SERVER), false);
+        host.announced = Some(SeenAnnouncement {
+            os_version: announcement.os_version,
+            server_type: announcement.server_type,
+        });
+        tables.name(packet, announcement.name.name(Suffix::SERVER), false);
         tables.name(packet, group.with_suffix(Suffix::WORKSTATION), true);
     }
     Some(())

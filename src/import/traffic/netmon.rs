@@ -70,10 +70,11 @@ impl<'a> NetmonFile<'a> {
         let (frame, rest) = rest.split_at_checked(size_at(header, 12)?)?;
         let trailer = rest.get(..self.trailer_len)?;
         let nanos = i64::from_le_bytes(*header.first_chunk()?).saturating_mul(1000);
-        let filetime = trailer.get(6..).and_then(|it| Some(u64::from_le_bytes(*it.first_chunk()?)));
-        let utc = filetime.and_then(|it| it.checked_sub(FILETIME_OF_1970)?.checked_mul(100));
+        let filetime =
+            trailer.get(6..).and_then(|bytes| Some(u64::from_le_bytes(*bytes.first_chunk()?)));
+        let utc = filetime.and_then(|ticks| ticks.checked_sub(FILETIME_OF_1970)?.checked_mul(100));
         let time = WallTime(utc.unwrap_or(self.start.0.saturating_add_signed(nanos)));
-        match trailer.first_chunk().map_or(self.medium, |it| u16::from_le_bytes(*it)) {
+        match trailer.first_chunk().map_or(self.medium, |bytes| u16::from_le_bytes(*bytes)) {
             1 => sink.frame(time, DataLink::ETHERNET, frame),
             // Tunnel interfaces, mobile broadband and raw IP.
             7..=9 => sink.frame(time, DataLink::RAW, frame),

@@ -79,10 +79,13 @@ impl NameKinds {
     fn of(seen: &SeenTraffic) -> NameKinds {
         let mut kinds = NameKinds::default();
         for host in seen.hosts.values() {
-            host.names.iter().for_each(|(name, seen)| kinds.add(*name, seen.is_group));
+            for (name, seen) in &host.names {
+                kinds.add(*name, seen.is_group);
+            }
             kinds.computers.extend(host.dhcp_name.as_deref().map(short_name));
             let controller = ServerType::PDC | ServerType::BDC;
-            if host.announced.is_some_and(|it| it.server_type.intersects(controller)) {
+            if host.announced.is_some_and(|announced| announced.server_type.intersects(controller))
+            {
                 kinds.domains.extend(host.workgroup());
             }
         }
@@ -158,8 +161,12 @@ fn is_default_computer_name(name: &[u8]) -> bool {
 fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)> {
     let has_shape =
         |base: &[u8]| base.len() >= PROBE_LETTERS_MIN && base.iter().all(u8::is_ascii_uppercase);
-    let (mut askers, mut maybe) = (SortedMap::<_, u32>::new(), Vec::new());
-    for (&(client, name), question) in seen.questions.iter().filter(|it| has_shape(it.0.1.base())) {
+    let mut askers = SortedMap::<_, u32>::new();
+    let mut maybe = Vec::new();
+    for (&(client, name), question) in &seen.questions {
+        if !has_shape(name.base()) {
+            continue;
+        }
         *askers.entry(name.with_suffix(Suffix::WORKSTATION)).or_default() +=
             u32::from(!question.is_for_dns);
         let is_brief = apart(question.first, question.last) <= PROBE_LASTS_MAX;

@@ -80,7 +80,8 @@ struct FrameReader {
 
 impl FrameReader {
     fn ethernet<'a>(&mut self, frame: &'a [u8]) -> FrameResult<'a> {
-        let (kind, payload) = (word(frame, 12)?, after(frame, 14)?);
+        let kind = word(frame, 12)?;
+        let payload = after(frame, 14)?;
         self.station = hash_bytes(&frame[6..12]);
         self.is_link_broadcast = frame[..6] == [0xFF; 6];
         match self.network(kind, payload)? {
@@ -116,7 +117,7 @@ impl FrameReader {
         let payload = ip.payload().payload;
         match (&ip, ip.payload().ip_number) {
             // The first fragment, which has the port numbers, stands for the whole datagram.
-            (LaxIpSlice::Ipv4(it), _) if it.header().fragments_offset().value() > 0 => Ok(None),
+            (LaxIpSlice::Ipv4(ipv4), _) if ipv4.header().fragments_offset().value() > 0 => Ok(None),
             (LaxIpSlice::Ipv6(_), _) if ip.payload().fragmented => unknown(payload),
             (_, IpNumber::UDP | IpNumber::TCP) => self.transport(&ip),
             (_, IpNumber::IPV4 | IpNumber::IPV6) => self.network(EtherType::IPV4.0, payload),
@@ -136,14 +137,16 @@ impl FrameReader {
         const ERSPAN_1_OR_2: u16 = 0x88BE;
         const ERSPAN_3: u16 = 0x22EB;
         const PPTP: u16 = 0x880B;
-        let (flags, kind) = (word(bytes, 0)?, word(bytes, 2)?);
+        let flags = word(bytes, 0)?;
+        let kind = word(bytes, 2)?;
         let payload = after(bytes, 4 + 4 * (flags & OPTIONAL_FIELDS).count_ones() as usize)?;
         match kind {
             ERSPAN_1_OR_2 if flags & HAS_SEQUENCE == 0 => self.ethernet(payload),
             ERSPAN_1_OR_2 => self.ethernet(after(payload, 8)?),
             ERSPAN_3 => {
                 let options = word(payload, 10)?;
-                let (has_subheader, is_ethernet) = (options & 1 == 1, options & 0x7C00 == 0);
+                let has_subheader = options & 1 == 1;
+                let is_ethernet = options & 0x7C00 == 0;
                 let inner = after(payload, if has_subheader { 20 } else { 12 })?;
                 if is_ethernet {
                     self.ethernet(inner)
@@ -157,18 +160,19 @@ impl FrameReader {
     }
 
     fn transport<'a>(&mut self, ip: &LaxIpSlice<'a>) -> FrameResult<'a> {
-        let (bytes, is_tcp) = (ip.payload().payload, ip.payload().ip_number == IpNumber::TCP);
+        let bytes = ip.payload().payload;
+        let is_tcp = ip.payload().ip_number == IpNumber::TCP;
         let ports = [word(bytes, 0)?, word(bytes, 2)?];
         let port = analyzed_port(is_tcp, ports);
-        let (tcp, payload) = match is_tcp {
-            true => match TcpSlice::from_slice(bytes) {
-                Ok(tcp) => (Some((tcp.sequence_number(), tcp.syn())), tcp.payload()),
-                Err(_) => return port.map_or(Ok(None), |_| Err(FrameSkipReason::Headless)),
-            },
-            false => match UdpSlice::from_slice_lax(bytes) {
-                Ok(udp) => (None, udp.payload()),
-                Err(_) => return port.map_or(Ok(None), |_| Err(FrameSkipReason::Headless)),
-            },
+        let parsed = if is_tcp {
+            TcpSlice::from_slice(bytes)
+                .ok()
+                .map(|tcp| (Some((tcp.sequence_number(), tcp.syn())), tcp.payload()))
+        } else {
+            UdpSlice::from_slice_lax(bytes).ok().map(|udp| (None, udp.payload()))
+        };
+        let Some((tcp, payload)) = parsed else {
+            return if port.is_some() { Err(FrameSkipReason::Headless) } else { Ok(None) };
         };
         if port.is_none() && !is_tcp {
             // VXLAN (RFC 7348 section 5), on its standard port and on Linux's default port.
@@ -180,10 +184,10 @@ impl FrameReader {
             unknown(payload)?;
         }
         let header = match (ip, port) {
-            (LaxIpSlice::Ipv4(it), _)
+            (LaxIpSlice::Ipv4(ipv4), _)
                 if !(ip.payload().fragmented || is_tcp && port == Some(DNS_PORT)) =>
             {
-                it.header()
+                ipv4.header()
             }
             (_, Some(DNS_PORT)) if !payload.is_empty() => return Err(FrameSkipReason::OtherDns),
             (_, None | Some(DNS_PORT | LLMNR_PORT | MDNS_PORT)) => return Ok(None),
@@ -235,9 +239,10 @@ fn is_encrypted(port: u16, payload: &[u8]) -> bool {
 /// begins somewhere in it. The search detects any unencrypted tunnel, whatever its header.
 fn unknown(bytes: &[u8]) -> FrameResult<'static> {
     let mut starts = 0..bytes.len().min(SEARCHED_BYTES);
-    match starts.any(|at| is_relevant_ip(&bytes[at..])) {
-        true => Err(FrameSkipReason::Tunnel),
-        false => Ok(None),
+    if starts.any(|at| is_relevant_ip(&bytes[at..])) {
+        Err(FrameSkipReason::Tunnel)
+    } else {
+        Ok(None)
     }
 }
 

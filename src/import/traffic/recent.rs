@@ -16,7 +16,16 @@ const DUPLICATE_CAPACITY: usize = 1 << 12;
 /// A fixed-size cache of recently seen keys, each with the time at which it was last seen. Keys are
 /// hashes from [`key_of`].
 #[derive(Debug)]
-pub(super) struct RecentKeys(Vec<[(u64, WallTime); WAYS]>);
+pub(super) struct RecentKeys {
+    /// In each set, the entry that was marked last comes first.
+    sets: Vec<[Entry; WAYS]>,
+}
+
+#[derive(Copy, Clone, Default, Debug)]
+struct Entry {
+    key: u64,
+    seen_at: WallTime,
+}
 
 /// Detects packets that occur twice in a capture.
 #[derive(Debug)]
@@ -40,20 +49,22 @@ pub(super) fn key_of(ends: &[SocketAddrV4], id: u16, bytes: &[u8]) -> u64 {
 
 impl RecentKeys {
     pub(super) fn new(keys: usize) -> RecentKeys {
-        RecentKeys(vec![Default::default(); keys / WAYS])
+        RecentKeys { sets: vec![Default::default(); keys / WAYS] }
     }
 
+    /// Records that `key` was seen at `time`.
     pub(super) fn mark(&mut self, key: u64, time: WallTime) {
-        let at = key as usize % self.0.len();
-        let ways = &mut self.0[at];
-        let old = ways.iter().position(|way| way.0 == key).unwrap_or(WAYS - 1);
-        ways.copy_within(..old, 1);
-        ways[0] = (key, time);
+        let index = key as usize % self.sets.len();
+        let set = &mut self.sets[index];
+        let replaced = set.iter().position(|entry| entry.key == key).unwrap_or(WAYS - 1);
+        set.copy_within(..replaced, 1);
+        set[0] = Entry { key, seen_at: time };
     }
 
+    /// Returns `true` if `key` was last seen at most `within` before or after `time`.
     pub(super) fn has(&self, key: u64, time: WallTime, within: SimDuration) -> bool {
-        let ways = &self.0[key as usize % self.0.len()];
-        ways.iter().any(|way| way.0 == key && apart(way.1, time) <= within)
+        let set = &self.sets[key as usize % self.sets.len()];
+        set.iter().any(|entry| entry.key == key && apart(entry.seen_at, time) <= within)
     }
 }
 

@@ -350,6 +350,8 @@ pub(crate) fn is_host_name(name: &NetbiosName) -> bool {
 pub(crate) fn short_name(full: &str) -> NetbiosName {
     let mut bytes = [b' '; 16];
     let label = full.bytes().take_while(|byte| *byte != b'.');
-    bytes.iter_mut().zip(label).for_each(|(to, byte)| *to = byte.to_ascii_uppercase());
+    for (to, byte) in bytes.iter_mut().zip(label) {
+        *to = byte.to_ascii_uppercase();
+    }
     NetbiosName::from_bytes(bytes).with_suffix(Suffix::WORKSTATION)
 }

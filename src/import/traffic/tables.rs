@@ -113,9 +113,13 @@ impl SeenTables {
         name: NetbiosName,
         is_group: bool,
     ) -> Option<&mut SeenName> {
-        let (address, place) = (*packet.from.ip(), packet.station as u32 ^ self.file() as u32);
+        let address = *packet.from.ip();
+        let place = packet.station as u32 ^ self.file() as u32;
         if !self.host(address)?.names.contains_key(&name) {
-            self.full.has_room(NAMES, self.names).then(|| self.names += 1)?;
+            if !self.full.has_room(NAMES, self.names) {
+                return None;
+            }
+            self.names += 1;
         }
         let new = SeenName { address, is_group, is_given_up: false, origin: place };
         Some(self.host(address)?.names.entry(name).or_insert(new))

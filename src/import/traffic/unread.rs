@@ -32,9 +32,9 @@ impl UnreadParts {
     /// Adds the notes and the number of unread packets to `seen`, whose queries must be complete.
     pub(super) fn report(self, seen: &mut SeenTraffic) {
         // Unread DNS can change only the verdict on a name that NetBIOS alone was seen to resolve.
-        let needs_dns = seen.questions.iter().any(|((_, name), it)| {
-            let is_found = it.wins.is_found() || it.broadcast.is_found();
-            is_found && is_host_name(name) && it.noise.is_none() && !it.dns.is_found()
+        let needs_dns = seen.questions.iter().any(|((_, name), question)| {
+            let is_found = question.wins.is_found() || question.broadcast.is_found();
+            is_found && is_host_name(name) && question.noise.is_none() && !question.dns.is_found()
         });
         for (reason, (packets, places)) in self.0 {
             if reason == UnreadReason::Frame(FrameSkipReason::OtherDns) && !needs_dns {
@@ -42,7 +42,8 @@ impl UnreadParts {
             }
             let count =
                 (packets > 0).then(|| format!("{} skipped: ", pluralize(packets, "packet")));
-            let (places, count) = (abbreviate_list(places), count.unwrap_or_default());
+            let places = abbreviate_list(places);
+            let count = count.unwrap_or_default();
             seen.notes.push(format!("{places}: {count}{}", reason.describe()));
             seen.unread_packets += packets;
         }
