@@ -28,10 +28,14 @@ pub fn anonymize(exports: &mut [Export], page: CodePage) {
     let (addresses, files) = Default::default();
     let mut anonymizer =
         Anonymizer { is_learning: true, names: Pseudonyms::new(page), addresses, files };
-    exports.iter_mut().for_each(|export| export.hide(&mut anonymizer));
+    for export in exports.iter_mut() {
+        export.hide(&mut anonymizer);
+    }
     anonymizer.addresses.settle();
     anonymizer.is_learning = false;
-    exports.iter_mut().for_each(|export| export.hide(&mut anonymizer));
+    for export in exports.iter_mut() {
+        export.hide(&mut anonymizer);
+    }
 }
 
 struct Anonymizer {
@@ -97,9 +101,10 @@ impl_anonymize! {
 
 impl Anonymize for String {
     fn hide(&mut self, anonymizer: &mut Anonymizer) {
-        match anonymizer.is_learning {
-            true => anonymizer.names.learn(self),
-            false => *self = anonymizer.names.of(self),
+        if anonymizer.is_learning {
+            anonymizer.names.learn(self);
+        } else {
+            *self = anonymizer.names.of(self);
         }
     }
 }
@@ -112,7 +117,11 @@ impl Anonymize for [u8] {
         let mut text: String = self.iter().map(letter).collect();
         text.hide(anonymizer);
         for (byte, letter) in self.iter_mut().zip(text.chars()) {
-            *byte = page.encode(letter).filter(|_| letter.is_alphanumeric()).unwrap_or(*byte);
+            if letter.is_alphanumeric()
+                && let Some(encoded) = page.encode(letter)
+            {
+                *byte = encoded;
+            }
         }
     }
 }
@@ -139,11 +148,14 @@ impl Anonymize for ScopeId {
 
 impl Anonymize for Ipv4Addr {
     fn hide(&mut self, anonymizer: &mut Anonymizer) {
-        match anonymizer.is_learning {
-            // The model recognizes these addresses, and they do not identify the network.
-            _ if is_public_resolver(*self) => {}
-            true => anonymizer.addresses.learn(*self, 32),
-            false => *self = anonymizer.addresses.of(*self),
+        // The model recognizes these addresses, and they do not identify the network.
+        if is_public_resolver(*self) {
+            return;
+        }
+        if anonymizer.is_learning {
+            anonymizer.addresses.learn(*self, 32);
+        } else {
+            *self = anonymizer.addresses.of(*self);
         }
     }
 }
@@ -193,19 +205,25 @@ impl Anonymize for MachineRef {
 
 impl Anonymize for SortedMap<&'static str, (Citation, SettingValue)> {
     fn hide(&mut self, anonymizer: &mut Anonymizer) {
-        self.values_mut().for_each(|(at, _)| at.hide(anonymizer));
+        for (at, _) in self.values_mut() {
+            at.hide(anonymizer);
+        }
     }
 }
 
 impl<T: Anonymize> Anonymize for Option<T> {
     fn hide(&mut self, anonymizer: &mut Anonymizer) {
-        self.iter_mut().for_each(|one| one.hide(anonymizer));
+        if let Some(value) = self {
+            value.hide(anonymizer);
+        }
     }
 }
 
 impl<T: Anonymize> Anonymize for Vec<T> {
     fn hide(&mut self, anonymizer: &mut Anonymizer) {
-        self.iter_mut().for_each(|one| one.hide(anonymizer));
+        for one in self {
+            one.hide(anonymizer);
+        }
     }
 }
 

@@ -449,7 +449,7 @@ impl Export {
     /// Returns `true` if the export shows the contents of a server's database. A script of static
     /// mappings does not.
     pub fn is_database(&self) -> bool {
-        self.records.iter().any(|it| !it.is_static || it.owner.is_some())
+        self.records.iter().any(|record| !record.is_static || record.owner.is_some())
             || self.database_of.is_some() && self.servers.is_empty()
     }
 
@@ -458,7 +458,7 @@ impl Export {
         let has_wins = self.database_of.is_some() || self.records.len() + self.servers.len() > 0;
         !has_wins
             && self.failover.is_empty()
-            && self.host_file.as_ref().is_none_or(|it| it.settings == HostSettings::default())
+            && self.host_file.as_ref().is_none_or(|file| file.settings == HostSettings::default())
             && self.dhcp.len() + self.lmhosts.len() + self.zones.len() + self.clients.len() == 0
     }
 }
@@ -531,7 +531,8 @@ impl OptionFacts {
     ///
     /// A reservation's options take precedence over its scope's, and a scope's over its server's.
     pub fn or(&self, wider: &OptionFacts) -> OptionFacts {
-        let (own, wider) = (self.clone(), wider.clone());
+        let own = self.clone();
+        let wider = wider.clone();
         OptionFacts {
             wins: own.wins.or(wider.wins),
             node_type: own.node_type.or(wider.node_type),

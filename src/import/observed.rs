@@ -20,7 +20,8 @@ impl Export {
 
     /// Adds replicated records that have the same owner.
     pub fn add_replicas(&mut self, owner: Option<Ipv4Addr>, replicas: &[ReplicaRecord]) {
-        let (at, profile) = (self.cite_file(), WinsProfile::new(WinsVersion::W2k3, 0));
+        let at = self.cite_file();
+        let profile = WinsProfile::new(WinsVersion::W2k3, 0);
         for wire in replicas {
             let Some(record) = from_wire(wire, Owner(Ipv4Addr::UNSPECIFIED), &profile, WallTime(0))
             else {
@@ -62,8 +63,9 @@ impl Export {
         let empty =
             |file: &str| Export { file: file.into(), format, code_page, ..Export::default() };
         let mut files = Vec::from_iter(seen.files.iter().map(|file| empty(&file.name)));
-        let proxied = seen.questions.iter().filter(|(_, it)| it.is_from_dns_proxy);
-        let proxied = proxied.filter_map(|(&(_, name), it)| Some(proxy_key(it.wins.from?, name)));
+        let proxied = seen.questions.iter().filter(|(_, question)| question.is_from_dns_proxy);
+        let proxied =
+            proxied.filter_map(|(&(_, name), question)| Some(proxy_key(question.wins.from?, name)));
         let proxied = SortedSet::from_iter(proxied);
         // Skip link-local addresses: a host that was briefly without a lease also appears under its
         // real address.
@@ -74,22 +76,25 @@ impl Export {
             files[seen.hosts.get(&address).map_or(0, |host| host.file)]
                 .add_seen_server(seen, address);
         }
-        files.iter_mut().for_each(|file| file.mark_dns_proxies(&proxied));
+        for file in &mut files {
+            file.mark_dns_proxies(&proxied);
+        }
         if let Some(first) = files.first_mut() {
             first.zones = zones(seen, &first.cite_file());
             for remark in &seen.remarks {
-                let kind = match remark.is_harmless() {
-                    true => ExportWarningKind::Notice,
-                    false => ExportWarningKind::Warning,
+                let kind = if remark.is_harmless() {
+                    ExportWarningKind::Notice
+                } else {
+                    ExportWarningKind::Warning
                 };
                 first.warn_about(kind, remark.text, remark.subjects.clone());
             }
         }
         let mut databases = SortedMap::new();
-        for it in seen.records.values() {
-            let empty = || Export::replicated(&seen.files[it.file].name, it.server);
-            let database = databases.entry((it.file, it.server)).or_insert_with(empty);
-            database.add_replicas(it.owner, std::slice::from_ref(&it.record));
+        for replica in seen.records.values() {
+            let empty = || Export::replicated(&seen.files[replica.file].name, replica.server);
+            let database = databases.entry((replica.file, replica.server)).or_insert_with(empty);
+            database.add_replicas(replica.owner, std::slice::from_ref(&replica.record));
         }
         files.into_iter().chain(databases.into_values()).collect()
     }
@@ -102,8 +107,10 @@ impl Export {
             answer.is_static = answer.owner.is_some_and(|server| has(server, answer.name));
         }
         self.lookups.retain(|lookup| !has(lookup.client, lookup.name));
-        let servers = SortedSet::from_iter(proxied.iter().map(|it| Some(it.0)));
-        self.servers.iter_mut().for_each(|it| it.is_samba |= servers.contains(&it.address));
+        let proxies = SortedSet::from_iter(proxied.iter().map(|&(server, _)| Some(server)));
+        for server in &mut self.servers {
+            server.is_samba |= proxies.contains(&server.address);
+        }
     }
 
     /// Returns a citation of the file as a whole.
@@ -119,7 +126,8 @@ impl Export {
     fn add_seen_host(&mut self, seen: &SeenTraffic, address: Ipv4Addr, host: &SeenHost) {
         let asks = self.add_questions(seen, address, host);
         let mask = host.lease.as_ref().and_then(|lease| lease.mask);
-        let by_mask = mask.and_then(|it| Prefix::new(address, it.to_bits().leading_ones() as u8));
+        let by_mask =
+            mask.and_then(|mask| Prefix::new(address, mask.to_bits().leading_ones() as u8));
         let lease = host.lease.as_deref().filter(|lease| lease.lease_time.is_some());
         if let (Some(lease), Some(subnet)) = (lease, by_mask) {
             self.add_lease(lease, subnet);
@@ -150,14 +158,17 @@ impl Export {
         let options = OptionFacts {
             wins: wins.clone(),
             // Tools call themselves B-nodes when they talk to a server.
-            node_type: host.node_type.filter(|&it| it != NodeType::B || wins.is_none()),
+            node_type: host
+                .node_type
+                .filter(|&node_type| node_type != NodeType::B || wins.is_none()),
             netbios_scope: Some(host.scope.clone()).filter(|scope| !scope.is_none()),
             dns: non_empty(&host.dns_servers),
             domain: host.dns_suffixes.first().cloned(),
             ..OptionFacts::default()
         };
-        let is_own =
-            |name: &NetbiosName| !names.values().flatten().any(|(it, _)| it.base() == name.base());
+        let is_own = |name: &NetbiosName| {
+            !names.values().flatten().any(|(other, _)| other.base() == name.base())
+        };
         let subnet = by_mask.or_else(|| by_broadcast(address, host.broadcast_address?));
         self.clients.push(ClientFact {
             at: self.cite_file(),
@@ -165,7 +176,11 @@ impl Export {
             addresses: vec![(address, subnet)],
             by_dhcp: lease.map(|_| true),
             options: options.or(&leased),
-            search: Some(host.dns_suffixes.clone()).filter(|it| it.len() > 1).unwrap_or_default(),
+            search: if host.dns_suffixes.len() > 1 {
+                host.dns_suffixes.clone()
+            } else {
+                Vec::new()
+            },
             server_type: host.announced.map(|text| text.server_type.0),
             profile: host.system().and_then(|system| system.profile),
             is_windows: host.system().is_some_and(|system| system.text.starts_with("Windows")),
@@ -184,11 +199,11 @@ impl Export {
     /// noise. Returns `true` if any lookup was added.
     fn add_questions(&mut self, seen: &SeenTraffic, client: Ipv4Addr, host: &SeenHost) -> bool {
         let before = self.lookups.len();
-        for (name, asked) in seen.questions_of(client).filter(|(_, it)| it.noise.is_none()) {
+        for (name, asked) in seen.questions_of(client).filter(|(_, asked)| asked.noise.is_none()) {
             let methods = [&asked.wins, &asked.broadcast, &asked.llmnr, &asked.mdns];
-            if let Some(answers) = methods.into_iter().find(|it| it.is_found()) {
+            if let Some(answers) = methods.into_iter().find(|answers| answers.is_found()) {
                 let addresses = Vec::from_iter(
-                    answers.addresses.iter().copied().filter(|&it| is_host_address(it)),
+                    answers.addresses.iter().copied().filter(|&address| is_host_address(address)),
                 );
                 let kind = match addresses.len() {
                     0 => NameKind::Group,
@@ -196,8 +211,9 @@ impl Export {
                     1 => NameKind::Unique,
                     _ => NameKind::Multihomed,
                 };
-                let owner = asked.wins.from.filter(|_| asked.wins.is_found());
-                let (scope, record) = (host.scope.clone(), RecordFact::new(self.cite_file(), name));
+                let owner = if asked.wins.is_found() { asked.wins.from } else { None };
+                let scope = host.scope.clone();
+                let record = RecordFact::new(self.cite_file(), name);
                 self.answers.push(RecordFact { kind, addresses, owner, scope, ..record });
             }
             if asked.packets() > 0 || asked.is_found() {
@@ -221,10 +237,11 @@ impl Export {
     }
 
     fn add_lease(&mut self, lease: &SeenLease, subnet: Prefix) {
-        let (at, server) = (self.cite_file(), lease.server.map(MachineRef::Address));
+        let at = self.cite_file();
+        let server = lease.server.map(MachineRef::Address);
         let scope = ScopeFact { options: options_of(lease), ..ScopeFact::new(at.clone(), subnet) };
         match self.dhcp.iter_mut().find(|known| known.server == server) {
-            Some(known) if known.scopes.iter().any(|it| it.subnet == subnet) => {}
+            Some(known) if known.scopes.iter().any(|other| other.subnet == subnet) => {}
             Some(known) => known.scopes.push(scope),
             None => {
                 let scopes = vec![scope];
@@ -234,22 +251,24 @@ impl Export {
     }
 
     fn add_seen_server(&mut self, seen: &SeenTraffic, address: Ipv4Addr) {
-        let (at, server) = (self.cite_file(), seen.servers[&address]);
+        let at = self.cite_file();
+        let server = seen.servers[&address];
         let sources =
             seen.partners.range((address, Ipv4Addr::UNSPECIFIED)..=(address, Ipv4Addr::BROADCAST));
         let partners = sources.map(|(&(_, from), how)| {
-            let seconds = how.pull_interval.map(|it| (it + SimDuration::from_millis(500)).secs());
-            let interval = seconds.filter(|&it| it > 0).map(SimDuration::from_secs);
+            let seconds =
+                how.pull_interval.map(|interval| (interval + SimDuration::from_millis(500)).secs());
+            let interval = seconds.filter(|&seconds| seconds > 0).map(SimDuration::from_secs);
             let pull =
-                interval.into_iter().map(|it| ("interval", SettingValue::Time(it))).collect();
+                interval.into_iter().map(|time| ("interval", SettingValue::Time(time))).collect();
             let partner = MachineRef::Address(from);
             PartnerFact { at: at.clone(), partner, pull: Some(pull), push: None }
         });
         let renewal = server.renewal_interval.map(SettingValue::Time);
-        let renewal = renewal.map(|it| ("renewal_interval", (at.clone(), it)));
+        let renewal = renewal.map(|value| ("renewal_interval", (at.clone(), value)));
         let is_unanswered = server.requests > 0 && server.answers == 0;
         // A capture without any answer may hold only one direction, or truncated packets.
-        let has_answers = seen.servers.values().any(|it| it.answers > 0);
+        let has_answers = seen.servers.values().any(|other| other.answers > 0);
         if is_unanswered && !has_answers {
             self.warn_about(ExportWarningKind::Guessed, NEVER_ANSWERED, address.to_string());
         }
@@ -291,7 +310,8 @@ fn options_of(lease: &SeenLease) -> OptionFacts {
 /// one closest to 24 is chosen.
 fn by_broadcast(address: Ipv4Addr, broadcast: Ipv4Addr) -> Option<Prefix> {
     let all = (8..=30).filter_map(|bits| Prefix::new(address, bits));
-    all.filter(|it| it.broadcast() == broadcast).min_by_key(|it| it.bits().abs_diff(24))
+    all.filter(|prefix| prefix.broadcast() == broadcast)
+        .min_by_key(|prefix| prefix.bits().abs_diff(24))
 }
 
 /// Builds DNS zones from the DNS answers in the captured traffic.
@@ -299,18 +319,20 @@ fn by_broadcast(address: Ipv4Addr, broadcast: Ipv4Addr) -> Option<Prefix> {
 /// A name that the DNS server resolved itself becomes an address record. If the server obtained a
 /// name from WINS instead, its zone gets a WINS lookup record.
 fn zones(seen: &SeenTraffic, at: &Citation) -> Vec<ZoneFact> {
-    let for_dns = seen.questions.values().filter(|it| it.is_for_dns);
-    let servers = Vec::from_iter(SortedSet::from_iter(for_dns.filter_map(|it| it.wins.from)));
+    let for_dns = seen.questions.values().filter(|question| question.is_for_dns);
+    let servers =
+        Vec::from_iter(SortedSet::from_iter(for_dns.filter_map(|question| question.wins.from)));
     let mut zones = SortedMap::new();
     for (full, answer) in &seen.dns_names {
         let Some((label, name)) = full.split_once('.') else { continue };
         let new = || ZoneFact { at: at.clone(), name: name.into(), ..ZoneFact::default() };
         let zone = zones.entry(name).or_insert_with(new);
         if is_through_dns(seen, short_name(full), answer) {
-            zone.wins = non_empty(&servers).map(|it| WinsLookupFact::new(at.clone(), it));
+            zone.wins = non_empty(&servers).map(|servers| WinsLookupFact::new(at.clone(), servers));
         } else {
-            zone.addresses
-                .extend(answer.addresses.iter().map(|&it| (at.clone(), label.into(), it)));
+            zone.addresses.extend(
+                answer.addresses.iter().map(|&address| (at.clone(), label.into(), address)),
+            );
         }
     }
     zones.into_values().collect()
