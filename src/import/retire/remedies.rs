@@ -177,7 +177,7 @@ impl<'a> Advisor<'a> {
         let owner = site.host_called(label).map(|host| &site.hosts[site.plan.name_of(host)]);
         let registered = owner.and_then(|owner| {
             let resolver = owner.resolver.as_ref().filter(|resolver| resolver.profile.register)?;
-            resolver.domain.as_ref().or(site.scope_of(owner)?.domain.as_ref())
+            resolver.domain.as_ref().or_else(|| site.scope_of(owner)?.domain.as_ref())
         });
         site.zones.iter().find(|hosted| match self.in_zone(label, &hosted.zone.name) {
             Some(addresses) => overlap(addresses, wanted),

@@ -331,3 +331,30 @@ fn a_server_inherits_its_scopes_from_a_template() {
     let commands = Steps::of(scenario, &[]).lines("option 44", "commands");
     assert_contains(&commands, &["Remove-DhcpServerv4OptionValue"]);
 }
+
+#[test]
+fn a_host_with_a_static_address_that_registers_itself_needs_no_record() {
+    let scenario = r#"
+        title = "site"
+        duration = "1d"
+        subnet = { office = "10.1.0.0/24", hall = "10.2.0.0/24" }
+        router.core.on = ["office", "hall"]
+        host.wins = { on = "office", wins = true }
+        host.ns = { on = "office", profile = "w2019", dns_server.zones = [{ name = "a.test" }] }
+        host.pc = { on = "hall", profile = "w10", nbt.servers = ["wins"] }
+        step = [{ at = "12:00", stop_wins = "wins" }]
+        impact.since = "12:00"
+        [host.files]
+        on = "office"
+        profile = "w2019"
+        boot = "5min"
+        nbt.servers = ["wins"]
+        dns = { servers = ["ns"], domain = "a.test" }
+        [workload.users]
+        estimated = true
+        lookups = { hosts = "pc", names = ["files"], every = "1h" }
+    "#;
+    let commands = Steps::of(scenario, &[]).lines("", "commands");
+    assert_contains(&commands, &["SetDNSServerSearchOrder"]);
+    assert!(!commands.contains("Add-DnsServerResourceRecord"), "{commands}");
+}
