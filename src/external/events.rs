@@ -47,13 +47,13 @@ pub(crate) struct Executables {
 pub(crate) struct Logs(pub SortedMap<HostId, Vec<(SimTime, String)>>);
 
 pub(crate) fn log_of(host: HostId, world: &World) -> &[(SimTime, String)] {
-    world.shared::<Logs>().and_then(|it| it.0.get(&host)).map_or(&[], Vec::as_slice)
+    world.shared::<Logs>().and_then(|Logs(logs)| logs.get(&host)).map_or(&[], Vec::as_slice)
 }
 
 /// Picks the line that most likely explains a problem: the last one that mentions an error or a warning,
 /// or else the very last one.
 pub(crate) fn likely_complaint(log: &[(SimTime, String)]) -> Option<&(SimTime, String)> {
     let is_complaint =
-        |line: &str| ["error", "warning", "panic"].iter().any(|it| line.contains(it));
-    log.iter().rfind(|it| is_complaint(&it.1.to_lowercase())).or(log.last())
+        |line: &str| ["error", "warning", "panic"].iter().any(|word| line.contains(word));
+    log.iter().rfind(|(_, line)| is_complaint(&line.to_lowercase())).or(log.last())
 }

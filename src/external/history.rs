@@ -98,14 +98,16 @@ impl History for ProgramHistory {
 
 impl ProgramHistory {
     fn record_packet(&mut self, host: HostId, packet: &ObservedPacket, run: &Recording<'_>) {
-        let (plan, world) = (run.plan, run.world);
+        let plan = run.plan;
+        let world = run.world;
         if packet.stage == PacketStage::Sent && plan.runs_program(host) {
             self.sent += 1;
         }
         if !packet.is_udp() {
             return;
         }
-        let (from, to) = (*packet.header.source.ip(), packet.header.destination);
+        let from = *packet.header.source.ip();
+        let to = packet.header.destination;
         let reason = match packet.stage {
             PacketStage::Sent
                 if host_at(*to.ip(), world).is_none() && !is_broadcast(plan, *to.ip()) =>

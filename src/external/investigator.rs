@@ -12,8 +12,8 @@ use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_netbios::wire::replication;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{
-    CrashedService, FailedLookup, HostHistory, HostUnavailable, Inquiry, MissingAddress, Port,
-    Recording, Unreachable, host_at,
+    CrashedService, FailedLookup, HostHistory, HostUnavailable, Inquiry, MissingAddress, Plan,
+    Port, Recording, Unreachable, host_at,
 };
 use winstorm_sim::{HostEvent, HostId, ObservedPacket, PacketStage};
 use winstorm_wire::NetbiosName;
@@ -36,9 +36,16 @@ pub(crate) struct Evidence {
     ports: SortedSet<(u16, HostId)>,
 }
 
-/// The server, the time and the addresses of an answer to a query.
-type Answer = (HostId, SimTime, Vec<Ipv4Addr>);
+/// A WINS server's answer to a query.
+#[derive(Clone)]
+struct Answer {
+    server: HostId,
+    at: SimTime,
+    /// Empty if the answer is negative.
+    addresses: Vec<Ipv4Addr>,
+}
 
+/// A WINS server's response to a registration or release.
 #[derive(Clone)]
 struct Decision {
     server: HostId,
@@ -58,26 +65,26 @@ impl Evidence {
             Some(&ProgramEvent::Bound(port)) => _ = self.ports.insert((port, host)),
             _ => {}
         }
-        let Some(packet) = kind
-            .protocol_event::<ObservedPacket>()
-            .filter(|it| it.is_udp() && it.stage == PacketStage::Sent)
-        else {
+        let Some(packet) = kind.protocol_event::<ObservedPacket>() else { return };
+        if !packet.is_udp() || packet.stage != PacketStage::Sent {
             return;
-        };
+        }
         let to = packet.header.destination;
         self.sent.entry(host).or_default().insert(to, at);
-        let message = NameMessage::of(packet).filter(|_| is_wins_server(run.plan, host));
-        let Some(NameMessage { key: (name, _), opcode, result: Some(result), addresses, .. }) =
-            message
+        if !is_wins_server(run.plan, host) {
+            return;
+        }
+        let Some(NameMessage { key, opcode, result: Some(result), addresses, .. }) =
+            NameMessage::of(packet)
         else {
             return;
         };
         let (code, verb) = match (opcode, result == Rcode::Ok) {
             (Opcode::Query, _) => {
-                let answer = (host, at, addresses);
-                return self
-                    .answers
-                    .extend(host_at(*to.ip(), run.world).map(|it| ((it, name), answer)));
+                if let Some(client) = host_at(*to.ip(), run.world) {
+                    self.answers.insert((client, key.name), Answer { server: host, at, addresses });
+                }
+                return;
             }
             (Opcode::Registration, true) => ("program.name-granted", "granted the name to"),
             (Opcode::Registration, false) => ("program.name-refused", "refused the name to"),
@@ -87,7 +94,7 @@ impl Evidence {
             _ => return,
         };
         let description = format!("At {at}, {} {verb} {}", run.name_of(host), to.ip());
-        self.decisions.insert(name, Decision { server: host, at, code, description });
+        self.decisions.insert(key.name, Decision { server: host, at, code, description });
     }
 
     pub(crate) fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
@@ -95,8 +102,10 @@ impl Evidence {
             self.failed_lookup(lookup, inquiry);
         } else if let Some(&MissingAddress(client)) = question.downcast_ref() {
             let world = inquiry.view.world;
-            let is_far = |it: &HostId| world.host(*it).subnet() != world.host(client).subnet();
-            let servers = self.ports.iter().filter(|it| it.0 == SERVER_PORT).map(|it| it.1);
+            let is_far =
+                |server: &HostId| world.host(*server).subnet() != world.host(client).subnet();
+            let servers =
+                self.ports.iter().filter(|&&(port, _)| port == SERVER_PORT).map(|&(_, host)| host);
             if let Some(server) = servers.min_by_key(is_far) {
                 self.no_result(client, server, SERVER_PORT, inquiry.at, "an address", inquiry);
             }
@@ -112,21 +121,39 @@ impl Evidence {
         of_program.into_iter().chain(of_host).max_by_key(|&(at, _)| at)
     }
 
+    /// Returns the destinations of the unicast datagrams that `client` has sent to name servers
+    /// since the time `since`: first WINS, then DNS.
+    fn asked_servers(&self, client: HostId, since: SimTime, plan: &Plan) -> Vec<SocketAddrV4> {
+        let mut servers = Vec::new();
+        let Some(sent) = self.sent.get(&client) else { return servers };
+        for port in [name_service::PORT, DNS_PORT] {
+            for (&to, &at) in sent {
+                if to.port() == port && at >= since && !is_broadcast(plan, *to.ip()) {
+                    servers.push(to);
+                }
+            }
+        }
+        servers
+    }
+
     fn failed_lookup(
         &self,
         &FailedLookup { client, name, started, .. }: &FailedLookup,
         inquiry: &mut Inquiry<'_>,
     ) {
-        let (plan, world) = (inquiry.view.plan, inquiry.view.world);
-        let owner =
-            plan.host_refs().find(|it| plan.hosts[it.index()].computer.as_bytes() == name.base());
-        let lacks_address = |it: HostId| {
-            let own = world.host(it);
+        let plan = inquiry.view.plan;
+        let world = inquiry.view.world;
+        let owner = plan
+            .host_refs()
+            .find(|host| plan.hosts[host.index()].computer.as_bytes() == name.base());
+        let lacks_address = |host: HostId| {
+            let own = world.host(host);
             own.is_running() && (own.address().is_unspecified() || own.address().is_link_local())
         };
         // A negative answer needs no further explanation if the name's owner is down.
-        let answer = self.answers.get(&(client, name)).filter(|it| it.1 >= started);
-        let needed = owner.filter(|_| answer.is_none_or(|it| it.2.is_empty()));
+        let answer = self.answers.get(&(client, name)).filter(|answer| answer.at >= started);
+        let has_no_address = answer.is_none_or(|answer| answer.addresses.is_empty());
+        let needed = if has_no_address { owner } else { None };
         for host in [client].into_iter().chain(needed) {
             if lacks_address(host) && inquiry.ask(&MissingAddress(host)).is_some()
                 || inquiry.ask(&HostUnavailable(host)).is_some()
@@ -134,41 +161,34 @@ impl Evidence {
                 return;
             }
         }
-        let sent = self
-            .sent
-            .get(&client)
-            .into_iter()
-            .flatten()
-            .filter(|it| *it.1 >= started)
-            .map(|it| it.0);
-        let unicast = sent.filter(|it| !is_broadcast(plan, *it.ip()));
-        let [wins, dns] = [name_service::PORT, DNS_PORT]
-            .map(|port| Vec::from_iter(unicast.clone().filter(|it| it.port() == port)));
-        let servers = wins.iter().chain(&dns).filter_map(|it| host_at(*it.ip(), world));
-        if !servers
-            .chain(owner)
-            .chain(self.decisions.get(&name).map(|it| it.server))
-            .any(|it| plan.runs_program(it))
-        {
+        let asked = self.asked_servers(client, started, plan);
+        let servers = asked.iter().filter_map(|to| host_at(*to.ip(), world));
+        let decider = self.decisions.get(&name).map(|decision| decision.server);
+        let mut involved = servers.chain(owner).chain(decider);
+        if !involved.any(|host| plan.runs_program(host)) {
             return;
         }
-        let (asker, wanted) = (plan.name_of(client), format!("the right address of {name}"));
-        let subnet = |it: HostId| world.host(it).subnet();
-        let broadcasts = wins.is_empty() && plan.nbt_of(client).is_some();
-        match (answer, owner.filter(|_| broadcasts)) {
+        let asker = plan.name_of(client);
+        let wanted = format!("the right address of {name}");
+        let subnet = |host: HostId| world.host(host).subnet();
+        let has_asked_wins = asked.iter().any(|to| to.port() == name_service::PORT);
+        let broadcasts = !has_asked_wins && plan.nbt_of(client).is_some();
+        let broadcast_target = if broadcasts { owner } else { None };
+        match (answer, broadcast_target) {
             (Some(answer), _) => {
                 self.wrong_answer(client, name, answer, inquiry);
                 // The owner's registration may never have arrived.
-                let to = SocketAddrV4::new(plan.server_address(answer.0), name_service::PORT);
-                if let Some(from) = owner.filter(|_| !self.decisions.contains_key(&name))
-                    && let Some(&since) = self.sent.get(&from).and_then(|it| it.get(&to))
+                let to = SocketAddrV4::new(plan.server_address(answer.server), name_service::PORT);
+                if !self.decisions.contains_key(&name)
+                    && let Some(from) = owner
+                    && let Some(&since) = self.sent.get(&from).and_then(|sent| sent.get(&to))
                 {
                     inquiry.ask(&Unreachable {
                         from,
                         to: *to.ip(),
                         port: Port::Udp(to.port()),
                         since,
-                        until: answer.1,
+                        until: answer.at,
                     });
                 }
             }
@@ -185,9 +205,9 @@ impl Evidence {
             }
             (None, None) => {}
         }
-        for to in wins.iter().chain(&dns) {
+        for to in &asked {
             match host_at(*to.ip(), world) {
-                Some(server) if answer.is_some_and(|it| it.0 == server) => {}
+                Some(server) if answer.is_some_and(|answer| answer.server == server) => {}
                 Some(server) => {
                     self.no_result(client, server, to.port(), started, &wanted, inquiry)
                 }
@@ -207,22 +227,22 @@ impl Evidence {
         &self,
         client: HostId,
         name: NetbiosName,
-        (server, at, addresses): &Answer,
+        Answer { server, at, addresses }: &Answer,
         inquiry: &mut Inquiry<'_>,
     ) {
-        let (plan, decision) = (inquiry.view.plan, self.decisions.get(&name));
-        let (who, listed) = (
-            describe(plan, *server),
-            Vec::from_iter(addresses.iter().map(Ipv4Addr::to_string)).join(", "),
-        );
+        let plan = inquiry.view.plan;
+        let decision = self.decisions.get(&name);
+        let who = describe(plan, *server);
+        let listed = Vec::from_iter(addresses.iter().map(Ipv4Addr::to_string)).join(", ");
         let said = if listed.is_empty() { "unknown".into() } else { format!("at {listed}") };
         let mut summary =
             format!("{who} told {} at {at} that {name} is {said}. ", plan.name_of(client));
         summary += decision
-            .map_or("No server has answered a registration of the name", |it| &it.description);
-        if let Some((since, what)) = self
-            .latest_stop(*server, inquiry.view.hosts)
-            .filter(|stop| decision.is_some_and(|it| it.at < stop.0))
+            .map_or("No server has answered a registration of the name", |decision| {
+                &decision.description
+            });
+        if let Some((since, what)) = self.latest_stop(*server, inquiry.view.hosts)
+            && decision.is_some_and(|decision| decision.at < since)
         {
             let stop = format!("{} {what} at {since}", plan.name_of(*server));
             summary += &format!("; then {stop}");
@@ -231,13 +251,14 @@ impl Evidence {
         inquiry.stopped(
             *server,
             CauseKind::Event,
-            decision.map_or("program.name-unregistered", |it| it.code),
+            decision.map_or("program.name-unregistered", |decision| decision.code),
             summary + ".",
         );
-        if let Some(other) =
-            decision.filter(|it| pull_partners(plan, *server).iter().any(|own| own.0 == it.server))
+        if let Some(other) = decision
+            && pull_partners(plan, *server).iter().any(|&(partner, _)| partner == other.server)
         {
-            let (to, port) = (plan.server_address(other.server), Port::Tcp(replication::PORT));
+            let to = plan.server_address(other.server);
+            let port = Port::Tcp(replication::PORT);
             inquiry.ask(&Unreachable { from: *server, to, port, since: other.at, until: *at });
         }
     }
@@ -252,7 +273,9 @@ impl Evidence {
         wanted: &str,
         inquiry: &mut Inquiry<'_>,
     ) {
-        let (plan, world, until) = (inquiry.view.plan, inquiry.view.world, inquiry.at);
+        let plan = inquiry.view.plan;
+        let world = inquiry.view.world;
+        let until = inquiry.at;
         let path = Unreachable {
             from: client,
             to: world.host(server).address(),
@@ -265,7 +288,9 @@ impl Evidence {
             &CrashedService::new(server, SERVICE, (since, until)),
             &path,
         ];
-        if questions.into_iter().all(|it| inquiry.ask(it).is_none()) && plan.runs_program(server) {
+        if questions.into_iter().all(|question| inquiry.ask(question).is_none())
+            && plan.runs_program(server)
+        {
             let log = log_of(server, world);
             let lines = unique_in_order(likely_complaint(log).into_iter().chain(log.last()));
             let quoted = Vec::from_iter(

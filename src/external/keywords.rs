@@ -166,8 +166,8 @@ fn program_logged(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
         }
     };
     let who = describe_hosts(&builder.plan, &hosts);
-    let (description, about) =
-        (format!("the output of {who} has {amount} with {}", quoted(&text)), hosts.clone());
+    let description = format!("the output of {who} has {amount} with {}", quoted(&text));
+    let about = hosts.clone();
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, (from, until)| {
             let lines = hosts.iter().flat_map(|&host| log_of(host, view.world));

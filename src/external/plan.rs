@@ -92,18 +92,20 @@ pub(crate) fn programs(plan: &WorldPlan) -> impl Iterator<Item = (HostId, &Arc<P
 /// Returns a phrase such as `nmbd on files`, or only the host's name if it has no program.
 pub(crate) fn describe(plan: &WorldPlan, host: HostId) -> String {
     let name = plan.name_of(host);
-    program_of(plan, host).map_or(name.into(), |it| format!("{} on {name}", it.title))
+    program_of(plan, host).map_or(name.into(), |program| format!("{} on {name}", program.title))
 }
 
 /// Returns the partners from which a simulated or external WINS server pulls regularly, with the intervals.
 pub(crate) fn pull_partners(plan: &WorldPlan, server: HostId) -> Vec<(HostId, SimDuration)> {
-    let simulated = plan.wins_of(server).into_iter().flat_map(|it| &it.pull_from);
-    let external = program_of(plan, server).and_then(|it| it.wins_partners.clone());
-    external.unwrap_or_else(|| {
-        simulated.filter_map(|it| Some((it.host, it.settings.interval?))).collect()
-    })
+    if let Some(program) = program_of(plan, server)
+        && let Some(partners) = &program.wins_partners
+    {
+        return partners.clone();
+    }
+    let partners = plan.wins_of(server).into_iter().flat_map(|wins| &wins.pull_from);
+    partners.filter_map(|partner| Some((partner.host, partner.settings.interval?))).collect()
 }
 
 pub(crate) fn is_broadcast(plan: &WorldPlan, address: Ipv4Addr) -> bool {
-    address.is_broadcast() || plan.subnets.iter().any(|it| it.prefix.broadcast() == address)
+    address.is_broadcast() || plan.subnets.iter().any(|subnet| subnet.prefix.broadcast() == address)
 }

@@ -405,7 +405,8 @@ fn dnsmasq(config: &mut Configuration<'_, '_>) {
     if config.own_file.is_empty() && !config.own_lines.contains("dhcp-range") {
         let plan = &config.builder.plan;
         let prefix = plan.subnets[plan.hosts[config.host.index()].subnet.index()].prefix;
-        let (network, broadcast) = (prefix.network().to_bits(), prefix.broadcast().to_bits());
+        let network = prefix.network().to_bits();
+        let broadcast = prefix.broadcast().to_bits();
         let [first, last] =
             [network.midpoint(broadcast) + 1, broadcast - 1].map(Ipv4Addr::from_bits);
         lines.push(format!("dhcp-range={first},{last},12h"));
@@ -448,7 +449,8 @@ fn domain_controller(config: &mut Configuration<'_, '_>) {
     let wins = config.entry.host.inner(NetbiosKeys::WINS);
     let changes: u64 = written(wins.entry(PartnerDefaultKeys::PUSH_AFTER_CHANGES)).unwrap_or(0);
     let entries = partners.iter().map(|&(partner, interval)| {
-        let (address, interval) = (config.builder.plan.server_address(partner), interval.secs().max(1));
+        let address = config.builder.plan.server_address(partner);
+let interval = interval.secs().max(1);
         format!(
             "dn: CN={address},CN=PARTNERS\nobjectClass: wreplPartner\nname: {address}\naddress: {address}\n\
              pullInterval: {interval}\npushChangeCount: {changes}\ntype: 0x3\n\n"

@@ -106,8 +106,9 @@ impl Setup for ProgramSetup {
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
         for (host, hosts) in plan.by_group() {
-            text.host_lines
-                .extend(program_of(plan, host).map(|it| (hosts[0].group, explanation(it))));
+            if let Some(program) = program_of(plan, host) {
+                text.host_lines.insert(hosts[0].group, explanation(program));
+            }
         }
     }
 
@@ -155,8 +156,9 @@ pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
 pub(crate) fn identities(plan: &Plan, world: Option<&World>) -> Vec<ProgramIdentity> {
     let mut all: Vec<ProgramIdentity> = Vec::new();
     for (_, program) in programs(plan) {
-        let (name, sha256) = (program.title.clone(), program.executable.sha256.clone());
-        if all.iter().all(|it| it.sha256 != sha256) {
+        let name = program.title.clone();
+        let sha256 = program.executable.sha256.clone();
+        if all.iter().all(|known| known.sha256 != sha256) {
             let version = program.version.0.get_or_init(|| linux::version(program)).clone();
             all.push(ProgramIdentity {
                 name: file_name(&program.executable.path.to_string_lossy()).into(),
@@ -170,9 +172,11 @@ pub(crate) fn identities(plan: &Plan, world: Option<&World>) -> Vec<ProgramIdent
             .iter()
             .any(|file| file.path == name)
             .then(|| linux::find_executable(&name, &program.files));
-        let script =
-            script.flatten().filter(|script| all.iter().all(|it| it.sha256 != script.sha256));
-        all.extend(script.map(|it| ProgramIdentity { name, version: None, sha256: it.sha256 }));
+        if let Some(script) = script.flatten()
+            && all.iter().all(|known| known.sha256 != script.sha256)
+        {
+            all.push(ProgramIdentity { name, version: None, sha256: script.sha256 });
+        }
     }
     if let Some(started) = world.and_then(World::shared::<Executables>) {
         for (sha256, name) in sorted_by_key(&started.names, |&(_, name)| name) {
@@ -192,16 +196,22 @@ pub(crate) fn identities(plan: &Plan, world: Option<&World>) -> Vec<ProgramIdent
 fn explanation(program: &ProgramPlan) -> Vec<String> {
     let mut lines =
         vec![format!("runs {} {}", program.executable.path.display(), program.arguments.join(" "))];
-    lines.extend(program.wins_partners.as_ref().map(|_| "is a WINS server".into()));
-    lines.extend(program.every.map(|it| format!("starts again {it} after each exit")));
-    lines.extend(program.version_option.iter().map(|it| format!("is also run with {it}")));
+    if program.wins_partners.is_some() {
+        lines.push("is a WINS server".into());
+    }
+    if let Some(delay) = program.every {
+        lines.push(format!("starts again {delay} after each exit"));
+    }
+    lines.extend(program.version_option.iter().map(|option| format!("is also run with {option}")));
     lines.extend(
         program.environment.iter().map(|(name, value)| format!("has the variable {name}={value}")),
     );
     lines.extend(program.files.iter().map(|file| format!("has the file {}", file.path)));
     for (name, text) in &program.generated {
-        let settings =
-            text.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with(['#', ';']));
+        let settings = text
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty() && !line.starts_with(['#', ';']));
         lines.push(format!("{name}: {}", Vec::from_iter(settings).join("; ")));
     }
     lines
@@ -217,7 +227,7 @@ fn refusal(builder: &PlanBuilder<'_>) -> Option<(String, &'static str)> {
                     --allow-programs to the command line";
         Some(("this scenario runs external programs, which needs --allow-programs".into(), hint))
     } else {
-        let count = builder.plan.sum_over_hosts(|it| builder.plan.runs_program(it).into());
+        let count = builder.plan.sum_over_hosts(|host| builder.plan.runs_program(host).into());
         let message = format!("{count} hosts run programs, but the limit is {HOSTS_MAX}");
         (count > HOSTS_MAX as u64)
             .then_some((message, "simulate the others with `profile = \"samba\"`"))

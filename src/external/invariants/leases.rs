@@ -18,7 +18,7 @@ const TOLERANCE: SimDuration = SimDuration::from_secs(5);
 
 pub(super) const SET: InvariantSet = InvariantSet {
     invariants: &[LEASED_ONCE],
-    apply_to: |plan| plan.has_programs() || plan.hosts.iter().any(|it| it.obtains_address),
+    apply_to: |plan| plan.has_programs() || plan.hosts.iter().any(|host| host.obtains_address),
     checking: Checking::FromPackets,
     ledger: Some(|| Box::<LeaseLedger>::default()),
 };
@@ -26,8 +26,15 @@ pub(super) const SET: InvariantSet = InvariantSet {
 #[derive(Clone, Default)]
 struct LeaseLedger {
     leases: SortedMap<Ipv4Addr, Lease>,
-    /// The host that uses each hardware address, and the address of its latest lease.
-    clients: SortedMap<HardwareAddress, (HostId, Option<Ipv4Addr>)>,
+    clients: SortedMap<HardwareAddress, Client>,
+}
+
+/// The user of a hardware address.
+#[derive(Clone)]
+struct Client {
+    host: HostId,
+    /// The address of the client's latest lease.
+    address: Option<Ipv4Addr>,
 }
 
 #[derive(Clone)]
@@ -51,32 +58,46 @@ impl History for LeaseLedger {
                 !lease.keepers.is_empty()
             });
         }
-        let packet = kind.protocol_event::<ObservedPacket>();
-        let packet = packet.filter(|it| {
-            it.stage == PacketStage::Sent && it.is_udp() && it.header.has_port(SERVER_PORT)
-        });
-        let Some(message) = packet.and_then(|it| DhcpMessage::decode(&it.payload).ok()) else {
-            return;
+        if let Some(packet) = kind.protocol_event::<ObservedPacket>()
+            && packet.stage == PacketStage::Sent
+            && packet.is_udp()
+            && packet.header.has_port(SERVER_PORT)
+            && let Ok(message) = DhcpMessage::decode(&packet.payload)
+        {
+            self.on_sent(host, &message, at, run);
+        }
+    }
+}
+
+impl LeaseLedger {
+    /// Ends or replaces a client's lease according to a message that `host` has sent.
+    fn on_sent(
+        &mut self,
+        host: HostId,
+        message: &DhcpMessage,
+        at: SimTime,
+        run: &mut Recording<'_>,
+    ) {
+        let Client { host: client, address } =
+            self.clients.entry(message.hardware).or_insert(Client { host, address: None });
+        let seconds = match message.kind {
+            MessageType::Ack => message.options.number(OptionCode::AddressLeaseTime),
+            _ => None,
         };
-        let (client, address) = self.clients.entry(message.hardware).or_insert((host, None));
-        let seconds = message
-            .options
-            .number(OptionCode::AddressLeaseTime)
-            .filter(|_| message.kind == MessageType::Ack);
         let ends_lease = matches!(
             message.kind,
             MessageType::Discover | MessageType::Release | MessageType::Decline | MessageType::Nak
         );
         let is_relayed = !message.relay.is_unspecified()
-            && run.world.adapters(host).any(|it| it.2 == message.relay);
-        let lease = address.and_then(|it| self.leases.get(&it));
-        let is_foreign =
-            message.kind == MessageType::Nak && lease.is_some_and(|it| it.server != host);
-        if is_relayed || is_foreign || seconds.is_none() && !ends_lease {
+            && run.world.adapters(host).any(|(_, _, own)| own == message.relay);
+        let lease = address.and_then(|address| self.leases.get(&address));
+        let is_foreign_nak =
+            message.kind == MessageType::Nak && lease.is_some_and(|lease| lease.server != host);
+        if is_relayed || is_foreign_nak || (seconds.is_none() && !ends_lease) {
             return;
         }
-        if let Some(old) =
-            address.take().filter(|it| self.leases.get(it).is_some_and(|it| it.client == *client))
+        if let Some(old) = address.take()
+            && lease.is_some_and(|lease| lease.client == *client)
         {
             self.leases.remove(&old);
         }
@@ -92,7 +113,9 @@ impl History for LeaseLedger {
             message.yours,
             Lease { client: *client, server: host, keepers, granted: at, ends },
         );
-        if let Some(old) = old.filter(|it| wall(it.server) + TOLERANCE < it.ends) {
+        if let Some(old) = old
+            && wall(old.server) + TOLERANCE < old.ends
+        {
             let found = format!(
                 "{} leases {} to {}, although {} has had it from {} since {}",
                 describe(run.plan, host),

@@ -44,27 +44,27 @@ impl History for MasterLedger {
         if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
             self.forget(host);
         }
-        let packet = kind
-            .protocol_event::<ObservedPacket>()
-            .filter(|it| it.is_udp() && it.header.has_port(PORT));
-        let Some((packet, (group, frame))) =
-            packet.and_then(|it| Some((it, peek_frame(&it.payload)?)))
-        else {
+        let Some(packet) = kind.protocol_event::<ObservedPacket>() else { return };
+        if !packet.is_udp() || !packet.header.has_port(PORT) {
             return;
+        }
+        let Some((group, frame)) = peek_frame(&packet.payload) else { return };
+        let is_master = match &frame {
+            // A host that stops announces a server type of 0.
+            BrowseFrame::LocalMasterAnnouncement(announcement) => announcement.server_type.0 != 0,
+            _ => false,
         };
-        // A host that stops announces a server type of 0.
-        let is_master =
-            matches!(&frame, BrowseFrame::LocalMasterAnnouncement(it) if it.server_type.0 != 0);
         match packet.stage {
             PacketStage::Sent if is_master => self.on_announcement(host, group, at, run),
             PacketStage::Sent if matches!(frame, BrowseFrame::RequestElection(_)) => {
                 self.forget(host)
             }
             PacketStage::Received if is_master => {
-                let sender =
-                    host_at(*packet.header.source.ip(), run.world).filter(|&it| it != host);
-                if let Some((own, sender)) = self.masters.get_mut(&(host, group)).zip(sender) {
-                    own.heard.entry(sender).or_insert(at);
+                if let Some(sender) = host_at(*packet.header.source.ip(), run.world)
+                    && sender != host
+                    && let Some(master) = self.masters.get_mut(&(host, group))
+                {
+                    master.heard.entry(sender).or_insert(at);
                 }
             }
             _ => {}
@@ -74,8 +74,10 @@ impl History for MasterLedger {
 
 impl MasterLedger {
     fn forget(&mut self, host: HostId) {
-        self.masters.retain(|key, _| key.0 != host);
-        self.masters.values_mut().for_each(|it| _ = it.heard.remove(&host));
+        self.masters.retain(|&(master, _), _| master != host);
+        for master in self.masters.values_mut() {
+            master.heard.remove(&host);
+        }
     }
 
     fn on_announcement(
@@ -89,11 +91,12 @@ impl MasterLedger {
         self.masters.entry((host, group)).or_insert(new).latest_announcement = at;
         run.checked(ONE_MASTER);
         for (&other, &heard) in &self.masters[&(host, group)].heard {
-            let rival = self.masters.get(&(other, group));
-            if rival.is_some_and(|it| {
-                it.since <= heard && it.latest_announcement > heard + SETTLED_AFTER
-            }) {
-                let [first, second] = [host, other].map(|it| describe(run.plan, it));
+            if let Some(rival) = self.masters.get(&(other, group))
+                && rival.since <= heard
+                && rival.latest_announcement > heard + SETTLED_AFTER
+            {
+                let first = describe(run.plan, host);
+                let second = describe(run.plan, other);
                 let found = format!(
                     "{first} and {second} both still announce themselves as master browser of {}, \
                      although the first heard the second at {heard}",

@@ -53,13 +53,20 @@ pub(super) const SET: InvariantSet = InvariantSet {
 /// Returns whether `host` runs a simulated or external WINS server.
 pub(crate) fn is_wins_server(plan: &Plan, host: HostId) -> bool {
     plan.server_on(host).is_some()
-        || program_of(plan, host).is_some_and(|it| it.wins_partners.is_some())
+        || program_of(plan, host).is_some_and(|program| program.wins_partners.is_some())
+}
+
+/// A name in its NetBIOS scope, which identifies a record of a WINS server.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ScopedName {
+    pub name: NetbiosName,
+    scope: ScopeId,
 }
 
 /// The fields of a unicast name service packet that matter for its meaning.
 #[derive(Clone)]
 pub(crate) struct NameMessage {
-    pub key: (NetbiosName, ScopeId),
+    pub key: ScopedName,
     /// The operation. All kinds of registration and refresh are [`Opcode::Registration`].
     pub opcode: Opcode,
     /// The result, or `None` for a request.
@@ -73,17 +80,33 @@ pub(crate) struct NameMessage {
 }
 
 impl NameMessage {
+    /// Decodes `packet`. Returns `None` for other protocols, broadcasts and node status messages.
     pub(crate) fn of(packet: &ObservedPacket) -> Option<NameMessage> {
-        let payload =
-            (packet.is_udp() && packet.header.has_port(PORT)).then_some(&packet.payload)?;
-        let packet = NamePacket::decode(payload).ok().filter(|it| !it.flags.broadcast())?;
-        let ((name, scope), record) =
-            (packet.name()?, packet.answer.as_ref().or(packet.additional.as_ref()));
-        let kind = packet.question.as_ref().map(|it| it.rr_type).or(record.map(|it| it.rr_type));
+        if !packet.is_udp() || !packet.header.has_port(PORT) {
+            return None;
+        }
+        let packet = NamePacket::decode(&packet.payload).ok()?;
+        if packet.flags.broadcast() {
+            return None;
+        }
+        let (name, scope) = packet.name()?;
+        let record = packet.answer.as_ref().or(packet.additional.as_ref());
+        let question_type = packet.question.as_ref().map(|question| question.rr_type);
+        if question_type.or(record.map(|record| record.rr_type)) == Some(TYPE_NBSTAT) {
+            return None;
+        }
+
         let is_negative = packet.flags.is_response() && packet.flags.rcode() != Rcode::Ok;
-        let entries = || record.filter(|_| !is_negative).into_iter().flat_map(|it| it.entries());
-        (kind != Some(TYPE_NBSTAT)).then(|| NameMessage {
-            key: (*name, scope.clone()),
+        let mut addresses = Vec::new();
+        let mut is_group = false;
+        if !is_negative && let Some(record) = record {
+            for entry in record.entries() {
+                addresses.push(entry.address);
+                is_group |= entry.flags.is_group();
+            }
+        }
+        Some(NameMessage {
+            key: ScopedName { name: *name, scope: scope.clone() },
             opcode: match packet.opcode() {
                 Opcode::Refresh | Opcode::RefreshAlternate | Opcode::MultihomedRegistration => {
                     Opcode::Registration
@@ -91,27 +114,34 @@ impl NameMessage {
                 other => other,
             },
             result: packet.flags.is_response().then(|| packet.flags.rcode()),
-            addresses: entries().map(|it| it.address).collect(),
-            is_group: entries().any(|it| it.flags.is_group()),
+            addresses,
+            is_group,
             id: packet.id,
             is_recursive: packet.flags.recursion_desired(),
-            ttl: record.map_or(0, |it| it.ttl),
+            ttl: record.map_or(0, |record| record.ttl),
         })
     }
 }
 
 #[derive(Clone, Default)]
 struct NameLedger {
-    names: SortedMap<(NetbiosName, ScopeId), Name>,
+    names: SortedMap<ScopedName, Name>,
     servers: SortedMap<HostId, Server>,
     /// The time at which each host last stopped or changed its address.
     interrupted: SortedMap<HostId, SimTime>,
     /// The last time at which the network had a fault.
     disturbed: SimTime,
-    /// The oldest query that each server has not answered yet, by name, with its time.
-    unanswered: SortedMap<(HostId, NetbiosName), (SimTime, NameMessage)>,
+    /// The oldest query that each server has not answered yet, by name.
+    unanswered: SortedMap<(HostId, NetbiosName), PendingQuery>,
     /// The sender and ID of each query that was meant for the name table of a server's own host.
     direct_queries: SortedSet<(Ipv4Addr, u16)>,
+}
+
+/// A query that a running server has received but not answered.
+#[derive(Clone)]
+struct PendingQuery {
+    received: SimTime,
+    message: NameMessage,
 }
 
 #[derive(Clone, Default)]
@@ -131,12 +161,20 @@ struct Name {
     grants: SortedMap<Ipv4Addr, Grant>,
     /// The servers that have ever granted the name.
     granters: SortedSet<HostId>,
-    /// The server that has confirmed the release by each address, and the time of the confirmation.
-    releases: SortedMap<Ipv4Addr, (HostId, SimTime)>,
+    /// The confirmed release by each address.
+    releases: SortedMap<Ipv4Addr, Release>,
     /// The addresses whose latest request to any server was a release.
     releasing: SortedSet<Ipv4Addr>,
 }
 
+/// A server's positive response to a release.
+#[derive(Clone)]
+struct Release {
+    server: HostId,
+    confirmed: SimTime,
+}
+
+/// A server's promise to answer for a name with one address.
 #[derive(Clone)]
 struct Grant {
     server: HostId,
@@ -157,8 +195,19 @@ struct Grant {
     had_rival: bool,
 }
 
+/// A server's response, or its silence, to be checked against its earlier promises.
+struct Response<'a> {
+    server: HostId,
+    /// The response, or the query if the server has ignored it.
+    message: &'a NameMessage,
+    /// The words for the response in a violation, such as `grants FILES<20> to 10.0.0.5`.
+    action: &'a str,
+    at: SimTime,
+}
+
 impl History for NameLedger {
-    fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
+    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
+        let HostEvent { at, host, kind } = *event;
         if matches!(kind, HostEventKind::Down(_) | HostEventKind::Moved) {
             self.interrupted.insert(host, at);
         }
@@ -170,57 +219,18 @@ impl History for NameLedger {
         }
         // The nodes of a cluster count as one server.
         let server = run.plan.server_on(host).unwrap_or(host);
-        let own = self.servers.entry(server).or_default();
-        let before = std::mem::replace(&mut own.clock, run.world.host(host).wall(at));
-        if own.clock < before {
-            // Setting a clock back does not renew the names that have expired.
-            for name in self.names.values_mut() {
-                name.grants.retain(|_, it| it.server != server || before + TOLERANCE < it.expires);
-            }
-        }
-        match (kind, kind.protocol_event(), kind.protocol_event()) {
-            (_, Some(WinsProtocolEvent::Up), _) | (.., Some(ProgramEvent::Started)) => {
-                (own.started, own.running_since) = (at, at)
-            }
-            (HostEventKind::Paused(false), ..) => own.running_since = at,
-            (HostEventKind::Paused(true) | HostEventKind::Down(_), ..)
-            | (_, Some(WinsProtocolEvent::Down), _)
-            | (.., Some(ProgramEvent::Ended)) => own.running_since = SimTime::MAX,
-            _ => {}
-        }
-        let begins_to_listen = matches!(kind.protocol_event(), Some(ProgramEvent::Bound(PORT)));
-        if own.running_since == SimTime::MAX
-            || begins_to_listen
-            || matches!(kind, HostEventKind::QueueFull)
-        {
-            self.unanswered.retain(|key, _| key.0 != server);
-        }
+        self.track_clock(server, run.world.host(host).wall(at));
+        self.track_availability(server, event);
         let is_edit = kind.protocol_event::<DatabaseEdited>().is_some();
         if is_edit || kind.disk_lost_since().is_some() {
-            own.is_edited = true;
+            self.servers.entry(server).or_default().is_edited = true;
             // An edit can replicate to any server that has partners.
-            let is_affected =
-                |it| it == server || is_edit && !pull_partners(run.plan, it).is_empty();
-            for name in self.names.values_mut() {
-                name.grants.retain(|_, it| !is_affected(it.server));
-                name.releases.retain(|_, it| !is_affected(it.0));
-            }
+            self.forget_promises(|other| {
+                other == server || (is_edit && !pull_partners(run.plan, other).is_empty())
+            });
         }
-        if let Some(packet) = kind.protocol_event::<ObservedPacket>()
-            && let Some(message) =
-                NameMessage::of(packet).filter(|it| it.key.0.suffix() != Suffix::LOCAL_MASTER)
-        {
-            match packet.stage {
-                PacketStage::Sent => {
-                    self.on_sent(server, &message, *packet.header.destination.ip(), at, run)
-                }
-                // A query counts as ignored even if the server's port is closed.
-                PacketStage::Unclaimed
-                    if (message.opcode, message.result) != (Opcode::Query, None) => {}
-                PacketStage::Received | PacketStage::Unclaimed => {
-                    self.on_received(server, &message, *packet.header.source.ip(), run);
-                }
-            }
+        if let Some(packet) = kind.protocol_event::<ObservedPacket>() {
+            self.on_packet(server, packet, at, run);
         }
     }
 
@@ -230,18 +240,89 @@ impl History for NameLedger {
         if run.world.net.has_faults(now) {
             self.disturbed = now;
         }
-        let overdue = self.unanswered.extract_if(.., |_, it| it.0 + ANSWER_WAIT <= now);
-        for ((server, _), (_, query)) in Vec::from_iter(overdue) {
-            self.expire(&query);
-            self.on_answer(server, &query, now, run);
+        let overdue =
+            self.unanswered.extract_if(.., |_, query| query.received + ANSWER_WAIT <= now);
+        for ((server, _), query) in Vec::from_iter(overdue) {
+            self.expire(&query.message);
+            self.on_answer(server, &query.message, now, run);
         }
     }
 }
 
 impl NameLedger {
+    /// Records a reading of the server's clock.
+    fn track_clock(&mut self, server: HostId, clock: WallTime) {
+        let state = self.servers.entry(server).or_default();
+        let before = std::mem::replace(&mut state.clock, clock);
+        if clock < before {
+            // Setting a clock back does not renew the names that have expired.
+            for name in self.names.values_mut() {
+                name.grants.retain(|_, grant| {
+                    grant.server != server || before + TOLERANCE < grant.expires
+                });
+            }
+        }
+    }
+
+    /// Records starts, stops and pauses, and forgets the queries that the server cannot answer.
+    fn track_availability(&mut self, server: HostId, &HostEvent { at, kind, .. }: &HostEvent<'_>) {
+        let state = self.servers.entry(server).or_default();
+        let wins_event = kind.protocol_event::<WinsProtocolEvent>();
+        let program_event = kind.protocol_event::<ProgramEvent>();
+        match (kind, wins_event, program_event) {
+            (_, Some(WinsProtocolEvent::Up), _) | (.., Some(ProgramEvent::Started)) => {
+                state.started = at;
+                state.running_since = at;
+            }
+            (HostEventKind::Paused(false), ..) => state.running_since = at,
+            (HostEventKind::Paused(true) | HostEventKind::Down(_), ..)
+            | (_, Some(WinsProtocolEvent::Down), _)
+            | (.., Some(ProgramEvent::Ended)) => state.running_since = SimTime::MAX,
+            _ => {}
+        }
+        let is_stopped = state.running_since == SimTime::MAX;
+        let begins_to_listen = matches!(program_event, Some(ProgramEvent::Bound(PORT)));
+        if is_stopped || begins_to_listen || matches!(kind, HostEventKind::QueueFull) {
+            self.unanswered.retain(|&(asked, _), _| asked != server);
+        }
+    }
+
+    /// Forgets the grants and releases of the servers that `is_affected` selects.
+    fn forget_promises(&mut self, is_affected: impl Fn(HostId) -> bool) {
+        for name in self.names.values_mut() {
+            name.grants.retain(|_, grant| !is_affected(grant.server));
+            name.releases.retain(|_, release| !is_affected(release.server));
+        }
+    }
+
+    fn on_packet(
+        &mut self,
+        server: HostId,
+        packet: &ObservedPacket,
+        at: SimTime,
+        run: &mut Recording<'_>,
+    ) {
+        let Some(message) = NameMessage::of(packet) else { return };
+        if message.key.name.suffix() == Suffix::LOCAL_MASTER {
+            return;
+        }
+        let is_query = message.opcode == Opcode::Query && message.result.is_none();
+        match packet.stage {
+            PacketStage::Sent => {
+                self.on_sent(server, &message, *packet.header.destination.ip(), at, run)
+            }
+            // A query counts as ignored even if the server's port is closed.
+            PacketStage::Unclaimed if !is_query => {}
+            PacketStage::Received | PacketStage::Unclaimed => {
+                self.on_received(server, &message, *packet.header.source.ip(), run);
+            }
+        }
+    }
+
+    /// Forgets the expired grants of the message's name, and ensures that the name has an entry.
     fn expire(&mut self, message: &NameMessage) {
         let grants = &mut self.names.entry(message.key.clone()).or_default().grants;
-        grants.retain(|_, it| self.servers[&it.server].clock + TOLERANCE < it.expires);
+        grants.retain(|_, grant| self.servers[&grant.server].clock + TOLERANCE < grant.expires);
     }
 
     fn on_received(
@@ -262,9 +343,9 @@ impl NameLedger {
             (Opcode::Query, None, _)
                 if message.is_recursive && self.servers[&server].running_since <= at =>
             {
-                self.unanswered.entry((server, message.key.0)).or_insert_with(|| {
+                self.unanswered.entry((server, message.key.name)).or_insert_with(|| {
                     run.set_deadline(at + ANSWER_WAIT);
-                    (at, message.clone())
+                    PendingQuery { received: at, message: message.clone() }
                 });
             }
             (Opcode::Release, None, Some(&address)) => _ = name.releasing.insert(address),
@@ -274,10 +355,14 @@ impl NameLedger {
                     name.grants.remove(address);
                 }
             }
+            // The holder answers a challenge.
             (Opcode::Query, Some(Rcode::Ok), _) => {
-                name.grants
-                    .entry(from)
-                    .and_modify(|it| _ = it.challenged.take_if(|it| at < *it + CHALLENGE_WAIT));
+                if let Some(grant) = name.grants.get_mut(&from)
+                    && let Some(challenged) = grant.challenged
+                    && at < challenged + CHALLENGE_WAIT
+                {
+                    grant.challenged = None;
+                }
             }
             _ => {}
         }
@@ -292,13 +377,16 @@ impl NameLedger {
         run: &mut Recording<'_>,
     ) {
         if message.result.is_some() {
-            self.unanswered.remove(&(server, message.key.0));
+            self.unanswered.remove(&(server, message.key.name));
         }
         self.expire(message);
         let name = self.names.entry(message.key.clone()).or_default();
         match (message.opcode, message.result, message.addresses.first()) {
+            // The server challenges the holder.
             (Opcode::Query, None, _) => {
-                _ = name.grants.entry(to).and_modify(|it| it.challenged = Some(at))
+                if let Some(grant) = name.grants.get_mut(&to) {
+                    grant.challenged = Some(at);
+                }
             }
             (Opcode::Query, Some(_), _) if !self.direct_queries.contains(&(to, message.id)) => {
                 self.on_answer(server, message, at, run);
@@ -306,6 +394,7 @@ impl NameLedger {
             (Opcode::Registration, Some(Rcode::Ok), Some(&address)) if !message.is_group => {
                 self.on_grant(server, message, address, at, run);
             }
+            // The server demands the name back.
             (Opcode::Release, None, _) => _ = name.grants.remove(&to),
             (Opcode::Registration, Some(Rcode::Active | Rcode::Conflict), _)
                 if name.granters.len() > 1 =>
@@ -318,7 +407,7 @@ impl NameLedger {
                     && name.grants.contains_key(&to)
                     && name.granters.iter().eq([&server]) =>
             {
-                name.releases.insert(to, (server, at));
+                name.releases.insert(to, Release { server, confirmed: at });
             }
             _ => {}
         }
@@ -333,23 +422,25 @@ impl NameLedger {
         run: &mut Recording<'_>,
     ) {
         let holder = host_at(address, run.world);
-        let action = format!("grants {} to {address}", message.key.0);
-        self.check_grants(server, message, &action, at, run);
+        let action = format!("grants {} to {address}", message.key.name);
+        self.check_grants(&Response { server, message, action: &action, at }, run);
         let name = self.names.entry(message.key.clone()).or_default();
         let old = name.grants.remove(&address);
-        let is_shared = name.granters.iter().any(|&it| it != server)
-            && old.as_ref().is_none_or(|it| it.is_shared || it.server != server);
-        let is_running =
-            |it: Ipv4Addr| host_at(it, run.world).is_some_and(|it| run.world.host(it).is_running());
-        let mut had_rival = old.as_ref().is_some_and(|it| it.had_rival);
-        for (_, rival) in
-            name.grants.iter_mut().filter(|it| is_running(*it.0) && !name.releasing.contains(it.0))
-        {
-            (rival.had_rival, had_rival) = (true, true);
+        let is_shared = name.granters.iter().any(|&granter| granter != server)
+            && old.as_ref().is_none_or(|old| old.is_shared || old.server != server);
+        let mut had_rival = old.as_ref().is_some_and(|old| old.had_rival);
+        for (rival_address, rival) in &mut name.grants {
+            let is_running = host_at(*rival_address, run.world)
+                .is_some_and(|host| run.world.host(host).is_running());
+            if is_running && !name.releasing.contains(rival_address) {
+                rival.had_rival = true;
+                had_rival = true;
+            }
         }
-        let since = old
-            .filter(|it| it.server == server && it.challenged.is_none())
-            .map_or(at, |it| it.since);
+        let since = match old {
+            Some(old) if old.server == server && old.challenged.is_none() => old.since,
+            _ => at,
+        };
         // A TTL of 0 means "forever" (RFC 1001 section 15.1.3.2).
         let ttl = if message.ttl == 0 { u32::MAX } else { message.ttl };
         let expires = run.world.host(server).wall(at) + SimDuration::from_secs(ttl.into());
@@ -371,6 +462,7 @@ impl NameLedger {
         name.granters.insert(server);
     }
 
+    /// Checks the answer to a query. If the server has not answered, `message` is the query.
     fn on_answer(
         &mut self,
         server: HostId,
@@ -378,107 +470,136 @@ impl NameLedger {
         at: SimTime,
         run: &mut Recording<'_>,
     ) {
-        let (who, what) = (describe(run.plan, server), message.key.0);
+        let name = message.key.name;
         let action = match message.addresses.first() {
-            Some(address) => format!("answers a query for {what} with {address}"),
+            Some(address) => format!("answers a query for {name} with {address}"),
             None if message.result.is_none() => {
-                format!("has ignored a query for {what} for {ANSWER_WAIT}")
+                format!("has ignored a query for {name} for {ANSWER_WAIT}")
             }
-            None => format!("answers that {what} is unknown"),
+            None => format!("answers that {name} is unknown"),
         };
-        self.check_grants(server, message, &action, at, run);
-        let (name, own) = (&self.names[&message.key], &self.servers[&server]);
-        for (address, &(_, released)) in name.releases.iter().filter(|it| it.1.0 == server) {
+        let response = Response { server, message, action: &action, at };
+        self.check_grants(&response, run);
+        self.check_releases(&response, run);
+        self.check_convergence(&response, run);
+    }
+
+    /// Checks that an answer has no address whose release the server has confirmed.
+    fn check_releases(&self, response: &Response<'_>, run: &mut Recording<'_>) {
+        let Response { server, message, action, at } = *response;
+        let started = self.servers[&server].started;
+        for (address, release) in &self.names[&message.key].releases {
+            if release.server != server {
+                continue;
+            }
             run.checked(RELEASED);
-            if message.addresses.contains(address) {
-                let restart = if own.started > released {
-                    format!(", before its restart at {}", own.started)
-                } else {
-                    String::new()
-                };
-                let found = format!(
-                    "{who} {action}, although it confirmed the release at {released}{restart}"
-                );
-                let violation = Violation::of(RELEASED, at, found).since(released);
-                let violation =
-                    violation.with_hosts([server]).with_hosts(host_at(*address, run.world));
-                run.violated(violation.with_object(what).with_object(address));
+            if !message.addresses.contains(address) {
+                continue;
             }
-        }
-        // Partners may disagree about a name that several hosts hold.
-        let mut held = name.grants.iter().filter(|it| !name.releasing.contains(it.0));
-        if let (Some((address, grant)), None) = (held.next(), held.next())
-            && let Some(&(_, interval)) =
-                pull_partners(run.plan, server).iter().find(|it| it.0 == grant.server)
-            && grant.challenged.is_none()
-            && !grant.had_rival
-            && !own.is_edited
-            && !self.servers[&grant.server].is_edited
-        {
-            let source = &self.servers[&grant.server];
-            let quiet_since =
-                grant.since.max(self.disturbed).max(own.running_since).max(source.running_since);
-            // If the partner itself may have lost the name, another invariant is at stake.
-            if at.0.saturating_sub(quiet_since.0) / INTERVALS_TO_CONVERGE >= interval.0
-                && grant.confirmed >= source.started
-            {
-                run.checked(CONVERGE);
-                if !message.addresses.contains(address) {
-                    let partner = run.plan.name_of(grant.server);
-                    let found = format!(
-                        "{who} {action}, although its partner {partner} granted it to {address} at {}",
-                        grant.since
-                    );
-                    let violation = Violation::of(CONVERGE, at, found).since(grant.since);
-                    let violation =
-                        violation.with_hosts([server, grant.server]).with_hosts(grant.holder);
-                    run.violated(violation.with_object(what).with_object(address));
-                }
+            let who = describe(run.plan, server);
+            let released = release.confirmed;
+            let mut found =
+                format!("{who} {action}, although it confirmed the release at {released}");
+            if started > released {
+                found += &format!(", before its restart at {started}");
             }
+            let violation = Violation::of(RELEASED, at, found)
+                .since(released)
+                .with_hosts([server])
+                .with_hosts(host_at(*address, run.world));
+            run.violated(violation.with_object(message.key.name).with_object(address));
         }
     }
 
-    /// Checks the server's earlier grants against a response, which `action` describes.
-    fn check_grants(
-        &mut self,
-        server: HostId,
-        message: &NameMessage,
-        action: &str,
-        at: SimTime,
-        run: &mut Recording<'_>,
-    ) {
-        let (Name { grants, releasing, .. }, started) =
-            (self.names.entry(message.key.clone()).or_default(), self.servers[&server].started);
-        let (is_query, is_contested) = (message.opcode == Opcode::Query, grants.len() > 1);
+    /// Checks that an answer has the address that a pull partner granted long enough ago.
+    fn check_convergence(&self, response: &Response<'_>, run: &mut Recording<'_>) {
+        let Response { server, message, action, at } = *response;
+        let name = &self.names[&message.key];
+        // Partners may disagree about a name that several hosts hold.
+        let mut held = name.grants.iter().filter(|&(address, _)| !name.releasing.contains(address));
+        let (Some((address, grant)), None) = (held.next(), held.next()) else { return };
+        let partners = pull_partners(run.plan, server);
+        let Some(&(_, interval)) = partners.iter().find(|&&(partner, _)| partner == grant.server)
+        else {
+            return;
+        };
+        let puller = &self.servers[&server];
+        let source = &self.servers[&grant.server];
+        if grant.challenged.is_some() || grant.had_rival || puller.is_edited || source.is_edited {
+            return;
+        }
+        let quiet_since =
+            grant.since.max(self.disturbed).max(puller.running_since).max(source.running_since);
+        if at.0.saturating_sub(quiet_since.0) / INTERVALS_TO_CONVERGE < interval.0 {
+            return;
+        }
+        // If the partner itself may have lost the name, another invariant is at stake.
+        if grant.confirmed < source.started {
+            return;
+        }
+
+        run.checked(CONVERGE);
+        if !message.addresses.contains(address) {
+            let who = describe(run.plan, server);
+            let partner = run.plan.name_of(grant.server);
+            let found = format!(
+                "{who} {action}, although its partner {partner} granted it to {address} at {}",
+                grant.since
+            );
+            let violation = Violation::of(CONVERGE, at, found)
+                .since(grant.since)
+                .with_hosts([server, grant.server])
+                .with_hosts(grant.holder);
+            run.violated(violation.with_object(message.key.name).with_object(address));
+        }
+    }
+
+    /// Checks the server's earlier grants against a response, and forgets those that it omits.
+    fn check_grants(&mut self, response: &Response<'_>, run: &mut Recording<'_>) {
+        let Response { server, message, action, at } = *response;
+        let Name { grants, releasing, .. } = self.names.entry(message.key.clone()).or_default();
+        let started = self.servers[&server].started;
+        let is_query = message.opcode == Opcode::Query;
+        let is_contested = grants.len() > 1;
         grants.retain(|address, grant| {
             if grant.server != server || releasing.contains(address) {
                 return true;
             }
-            let is_holder =
-                |it: &Ipv4Addr| grant.holder.is_some() && host_at(*it, run.world) == grant.holder;
-            let is_live = is_holder(address)
-                && grant.holder.is_some_and(|it| {
-                    run.world.host(it).is_running()
-                        && self.interrupted.get(&it).is_none_or(|&it| it <= grant.renewed)
-                });
-            let is_excused = grant.challenged.is_some() || grant.is_shared && is_contested;
-            let invariant = match grant.confirmed < started {
-                _ if is_excused => None,
-                true if is_live || is_query && !is_contested => Some(GRANTED),
-                _ => is_live.then_some(HOLDER),
+            let is_holder = |address: &Ipv4Addr| {
+                grant.holder.is_some() && host_at(*address, run.world) == grant.holder
             };
-            if message.addresses.iter().any(|it| it == address || is_holder(it)) {
-                if let Some(invariant) = invariant.filter(|_| is_query) {
+            let has_kept_running = |holder| {
+                run.world.host(holder).is_running()
+                    && self.interrupted.get(&holder).is_none_or(|&time| time <= grant.renewed)
+            };
+            let is_live = is_holder(address) && grant.holder.is_some_and(has_kept_running);
+            let is_excused = grant.challenged.is_some() || (grant.is_shared && is_contested);
+            let has_restarted = grant.confirmed < started;
+            let at_stake = if is_excused {
+                None
+            } else if has_restarted && (is_live || (is_query && !is_contested)) {
+                Some(GRANTED)
+            } else if is_live {
+                Some(HOLDER)
+            } else {
+                None
+            };
+
+            // Any address of the holder keeps the promise.
+            if message.addresses.iter().any(|listed| listed == address || is_holder(listed)) {
+                if is_query && let Some(invariant) = at_stake {
                     run.checked(invariant);
                 }
                 // A refresh can create the record anew.
-                grant.since = if !is_query && grant.confirmed < started { at } else { grant.since };
+                if !is_query && has_restarted {
+                    grant.since = at;
+                }
                 grant.confirmed = at;
                 return message.addresses.contains(address);
             }
-            if let Some(invariant) = invariant {
+            if let Some(invariant) = at_stake {
                 let holder =
-                    grant.holder.map_or(address.to_string(), |it| run.plan.name_of(it).into());
+                    grant.holder.map_or(address.to_string(), |host| run.plan.name_of(host).into());
                 let rest = match invariant {
                     GRANTED => format!("before its restart at {started}"),
                     _ => "which is running and has not failed a challenge".into(),
@@ -490,7 +611,7 @@ impl NameLedger {
                 );
                 let violation = Violation::of(invariant, at, found).since(grant.renewed);
                 let violation = violation.with_hosts([server]).with_hosts(grant.holder);
-                run.violated(violation.with_object(message.key.0).with_object(address));
+                run.violated(violation.with_object(message.key.name).with_object(address));
             }
             false
         });

@@ -96,7 +96,7 @@ impl Folder {
             return Err(io::Error::other("the path in TMPDIR is too long for Unix sockets"));
         }
         let mut initial = Image::new();
-        if let Some((parent, name)) = copied.and_then(|it| it.parent().zip(it.file_name())) {
+        if let Some((parent, name)) = copied.and_then(|path| path.parent().zip(path.file_name())) {
             scan(parent, name.as_ref(), &mut initial, &mut |path, _| {
                 Ok(fs::read(parent.join(path))?.into())
             })?;
@@ -209,16 +209,17 @@ impl Folder {
     pub(super) fn replacement(&self, path: &Path) -> Option<PathBuf> {
         let name = path.strip_prefix("/etc").ok()?;
         [self.disk(), self.run()]
-            .map(|it| it.join("etc").join(name))
+            .map(|root| root.join("etc").join(name))
             .into_iter()
-            .find(|it| it.is_file())
+            .find(|candidate| candidate.is_file())
     }
 
     /// Makes the contents of the file with the inode `only`, or of all files, durable. As in a
     /// journaling file system, the names of all files become durable too.
     pub(super) fn flush(&mut self, only: Option<u64>) -> io::Result<()> {
-        let (disk, mut image, mut before) =
-            (self.disk(), Image::new(), std::mem::take(&mut self.by_inode));
+        let disk = self.disk();
+        let mut image = Image::new();
+        let mut before = std::mem::take(&mut self.by_inode);
         scan(&disk, Path::new(""), &mut image, &mut |path, file| {
             if let Some(Entry { kind: EntryKind::File(bytes), modified, .. }) =
                 self.initial.get(path)
@@ -235,7 +236,8 @@ impl Folder {
                         contents(&self.durable, path).unwrap_or_default().to_vec().into(),
                     ),
                 };
-            if only.is_none_or(|it| it == file.ino()) || self.synchronous.contains_key(&file.ino())
+            if only.is_none_or(|inode| inode == file.ino())
+                || self.synchronous.contains_key(&file.ino())
             {
                 let current = fs::read(disk.join(path))?;
                 bytes = if current == *bytes { bytes } else { current.into() };
@@ -243,7 +245,8 @@ impl Folder {
             self.by_inode.insert(file.ino(), (handle, bytes.clone()));
             Ok(bytes)
         })?;
-        self.synchronous.retain(|_, it| it.metadata().is_ok_and(|it| it.nlink() > 0));
+        self.synchronous
+            .retain(|_, file| file.metadata().is_ok_and(|metadata| metadata.nlink() > 0));
         self.durable = image;
         Ok(())
     }
@@ -265,7 +268,8 @@ impl Folder {
 
     /// Returns the current contents of the disk, flushed or not.
     pub(super) fn image(&self) -> io::Result<Image> {
-        let (disk, mut image) = (self.disk(), Image::new());
+        let disk = self.disk();
+        let mut image = Image::new();
         scan(&disk, Path::new(""), &mut image, &mut |path, _| {
             Ok(fs::read(disk.join(path))?.into())
         })?;
@@ -332,27 +336,31 @@ impl Folder {
         } else if bytes.contains(&0) {
             return Err(Failure::Program("printed binary data instead of text".into()));
         }
-        let end = bytes.iter().rposition(|&it| has_ended || it == b'\n').map_or(0, |it| it + 1);
+        let end =
+            bytes.iter().rposition(|&byte| has_ended || byte == b'\n').map_or(0, |last| last + 1);
         let text = String::from_utf8_lossy(bytes.drain(..end).as_slice()).into_owned();
         let text = self.with_placeholders(&text);
-        Ok(text.lines().map(printable).filter(|it| !it.is_empty()).collect())
+        Ok(text.lines().map(printable).filter(|line| !line.is_empty()).collect())
     }
 
     fn paths(&self) -> [(&'static str, String); 2] {
-        [("{dir}", self.disk()), ("{run}", self.run())].map(|it| (it.0, it.1.display().to_string()))
+        [("{dir}", self.disk()), ("{run}", self.run())]
+            .map(|(placeholder, path)| (placeholder, path.display().to_string()))
     }
 
     fn is_initial(&self, path: &Path, bytes: &Contents) -> bool {
-        contents(&self.initial, path).is_some_and(|it| Rc::ptr_eq(&it, bytes) || it == *bytes)
+        contents(&self.initial, path)
+            .is_some_and(|initial| Rc::ptr_eq(&initial, bytes) || initial == *bytes)
     }
 }
 
 /// Returns `TMPDIR`, or else a folder in memory if it has room, because Samba rewrites its files often.
 fn temporary_folder() -> PathBuf {
     const MEMORY: &str = "/dev/shm";
-    let is_suitable = statvfs(MEMORY).is_ok_and(|it| {
-        it.blocks_available() * it.fragment_size() >= 2 << 30
-            && !it.flags().intersects(FsFlags::ST_NOEXEC | FsFlags::ST_RDONLY)
+    const FREE_BYTES_MIN: u64 = 2 << 30;
+    let is_suitable = statvfs(MEMORY).is_ok_and(|volume| {
+        volume.blocks_available() * volume.fragment_size() >= FREE_BYTES_MIN
+            && !volume.flags().intersects(FsFlags::ST_NOEXEC | FsFlags::ST_RDONLY)
     });
     if is_suitable && std::env::var_os("TMPDIR").is_none() {
         MEMORY.into()
@@ -366,7 +374,7 @@ pub(super) fn printable(line: &str) -> String {
     line.trim()
         .chars()
         .take(LINE_CHARS_MAX)
-        .map(|it| if it.is_control() { ' ' } else { it })
+        .map(|character| if character.is_control() { ' ' } else { character })
         .collect()
 }
 
@@ -402,7 +410,8 @@ fn scan(
     };
     for found in fs::read_dir(base.join(folder)).map_err(|error| unreadable(folder, error))? {
         let found = found?;
-        let (path, metadata) = (folder.join(found.file_name()), found.metadata()?);
+        let path = folder.join(found.file_name());
+        let metadata = found.metadata()?;
         let kind = if metadata.is_dir() {
             scan(base, &path, image, read)?;
             EntryKind::Folder

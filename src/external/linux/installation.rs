@@ -25,9 +25,10 @@ pub(crate) fn find_executable(command: &str, files: &[InitialFile]) -> Option<Ex
     let search = env::var_os("PATH").unwrap_or_default();
     let folders = env::split_paths(&search).chain(env::split_paths(SYSTEM_PATH));
     let is_executable =
-        |it: &Path| it.metadata().is_ok_and(|it| it.is_file() && it.mode() & 0o111 != 0);
-    let path =
-        folders.map(|it| it.join(command)).find(|it| it.is_absolute() && is_executable(it))?;
+        |path: &Path| path.metadata().is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0);
+    let path = folders
+        .map(|folder| folder.join(command))
+        .find(|path| path.is_absolute() && is_executable(path))?;
     let bytes = fs::read(&path).ok()?;
     found(path, &bytes)
 }
@@ -51,7 +52,7 @@ pub(crate) fn version(program: &ProgramPlan) -> Option<String> {
     let command = command(program, &program.executable, &[option], &folder).ok()?;
     run_to_end(command, program, &mut folder).ok()?;
     let line = folder.read_output(true).ok()?.into_iter().next()?;
-    line.split("Copyright").next().map(|it| it.trim().into())
+    line.split("Copyright").next().map(|version| version.trim().into())
 }
 
 /// Returns the command that starts the program, through its start script if it has one.
@@ -80,7 +81,9 @@ pub(super) fn command(
     }
     command.envs([("TZ", "UTC0"), ("PYTHONHASHSEED", "0"), ("PYTHONUNBUFFERED", "1")]);
     command.envs(program.environment.iter().map(|(name, value)| (name, folder.expand(value))));
-    command.args(arguments.iter().map(|it| folder.expand(it))).current_dir(folder.disk());
+    command
+        .args(arguments.iter().map(|argument| folder.expand(argument)))
+        .current_dir(folder.disk());
     command.stdin(Stdio::null()).stdout(folder.open_output()?).stderr(folder.open_output()?);
     Ok(command)
 }
@@ -92,12 +95,14 @@ pub(super) fn run_to_end(
     folder: &mut Folder,
 ) -> Result<(), Failure> {
     let name = command.get_program().display().to_string();
-    let (interfaces, rng) = (vec![Interface::LOOPBACK], RngFactory::new(0).stream("command"));
+    let interfaces = vec![Interface::LOOPBACK];
+    let rng = RngFactory::new(0).stream("command");
     let mut system = System::start(command, "localhost", interfaces, rng, program)?;
     let wall = WallTime(SimDuration::from_secs(EPOCH_UNIX_S).0);
     system.run(Now { time: SimTime::ZERO, wall }, folder)?;
-    match system.status.is_some_and(|it| it.success()) {
-        true => Ok(()),
-        false => Err(Failure::Program(format!("cannot start, because {name} failed"))),
+    if system.status.is_some_and(|status| status.success()) {
+        Ok(())
+    } else {
+        Err(Failure::Program(format!("cannot start, because {name} failed")))
     }
 }

@@ -64,8 +64,8 @@ impl LineProgram {
         boot: Value,
         turn_limit: SimDuration,
     ) -> Result<LineProgram, Failure> {
-        let (killer, watchdog) =
-            (Cleanup::new("kill -KILL 0", "".as_ref())?, Watchdog::new(turn_limit)?);
+        let killer = Cleanup::new("kill -KILL 0", "".as_ref())?;
+        let watchdog = Watchdog::new(turn_limit)?;
         // These calls return 0 and have no effect, so `killer` finds every descendant in its group.
         let mut filter = Filter::new();
         filter.add_calls(&[libc::SYS_setsid, libc::SYS_setpgid], Action::Skip);
@@ -90,7 +90,7 @@ impl LineProgram {
     }
 
     pub(super) fn receive(&mut self, Received { from, to, bytes, .. }: &Received<'_>) {
-        let [from, to] = [from, to].map(|it| (*it.ip(), it.port()));
+        let [from, to] = [from, to].map(|address| (*address.ip(), address.port()));
         self.event =
             json!({ "type": "datagram", "from": from, "to": to, "data": HEXLOWER.encode(bytes) });
     }
@@ -126,11 +126,12 @@ impl LineProgram {
         if !line.trim_ascii().starts_with(b"{") {
             return Err(invalid(&"messages belong on standard error"));
         }
-        let reply: Reply = serde_json::from_slice(&line).map_err(|it| invalid(&it))?;
+        let reply: Reply = serde_json::from_slice(&line).map_err(|error| invalid(&error))?;
         if reply.turn != self.turn {
             return Err(invalid(&format_args!("`turn` must be {}", self.turn)));
         }
-        self.deadline = reply.deadline_us.map(|it| SimTime(it.saturating_mul(1000)).max(now.time));
+        self.deadline =
+            reply.deadline_us.map(|micros| SimTime(micros.saturating_mul(1000)).max(now.time));
         if event["type"] == "deadline" && self.deadline == Some(now.time) {
             return Err(Failure::Program(
                 "spun: it answered a deadline with a `deadline_us` that has passed".into(),
@@ -157,7 +158,9 @@ impl LineProgram {
 
     fn exchange(&mut self, event: &Value) -> Result<Vec<u8>, Failure> {
         // If the program has ended, reading finds out why.
-        _ = self.child.stdin.as_ref().map(|mut it| it.write_all(format!("{event}\n").as_bytes()));
+        if let Some(mut stdin) = self.child.stdin.as_ref() {
+            _ = stdin.write_all(format!("{event}\n").as_bytes());
+        }
         let mut line = Vec::new();
         while line.last() != Some(&b'\n') && line.len() < REPLY_BYTES_MAX {
             // The pipe stays open after the program's end if one of its children has inherited it.
@@ -165,7 +168,7 @@ impl LineProgram {
                 continue;
             }
             let bytes = if self.can_read() { self.replies.fill_buf()? } else { &[] };
-            let Some(part) = bytes.split_inclusive(|&it| it == b'\n').next() else {
+            let Some(part) = bytes.split_inclusive(|&byte| byte == b'\n').next() else {
                 return Err(Failure::exited(self.child.wait()?));
             };
             let length = part.len();

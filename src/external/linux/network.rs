@@ -19,7 +19,7 @@ pub(super) fn send_datagram(
             cx,
         );
     }
-    let own = cx.adapters().find(|it| it.2 == *from.ip());
+    let own = cx.adapters().find(|&(_, _, address)| address == *from.ip());
     let (interface, _, address) = own.unwrap_or_else(|| cx.adapter_toward(*to.ip()));
     cx.send(interface, &PacketHeader::udp(SocketAddrV4::new(address, from.port()), to), payload);
 }

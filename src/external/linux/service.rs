@@ -59,7 +59,8 @@ pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostId) {
     // nmbd counts whole seconds, and hosts whose seconds begin together tie in elections.
     let mut rng = builder.world.rng_factory().stream(&format!("host/{}/program/clock", own.name));
     let clock_offset = if program.offsets_clock { rng.below(1_000_000_000) } else { 0 };
-    let (name, computer) = (own.name.clone(), own.computer.clone());
+    let name = own.name.clone();
+    let computer = own.computer.clone();
     let service =
         ProgramService { program, name, computer, clock_offset, ..ProgramService::default() };
     builder.world.add_streams(host, TCP);
@@ -76,7 +77,7 @@ pub(crate) fn written_files(host: &Host) -> Vec<(PathBuf, Vec<u8>)> {
         .program
         .generated
         .iter()
-        .map(|it| (it.0.into(), it.1.clone().into()))
+        .map(|&(name, ref text)| (name.into(), text.clone().into()))
         .chain(written)
         .collect()
 }
@@ -120,7 +121,7 @@ impl fmt::Debug for ProgramService {
 
 impl Service for ProgramService {
     fn listens_on(&self, port: u16) -> bool {
-        self.ports.iter().any(|it| it.1 == port)
+        self.ports.iter().any(|&(_, bound)| bound == port)
     }
 
     fn process(&self) -> Option<ServiceProcess> {
@@ -193,7 +194,7 @@ impl Service for ProgramService {
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         if self.running.is_none() {
             self.restart(cx);
-        } else if self.killed_at.is_some_and(|it| it <= cx.time()) {
+        } else if self.killed_at.is_some_and(|at| at <= cx.time()) {
             self.end(cx);
         } else if count_in(&mut self.timeouts, cx.time().0 / 1_000_000_000)
             > TIMEOUTS_PER_SECOND_MAX
@@ -234,7 +235,7 @@ impl Service for ProgramService {
     }
 
     fn save_image(&self) -> Option<Box<dyn Any>> {
-        let current = || Some(self.folder.as_ref()?.image().map_err(|it| it.to_string()));
+        let current = || Some(self.folder.as_ref()?.image().map_err(|error| error.to_string()));
         Some(Box::new(self.restored.clone().or_else(current)))
     }
 
@@ -254,7 +255,8 @@ impl Service for ProgramService {
 impl ProgramService {
     /// Puts the folder into the state in which a booting host finds it.
     fn prepare_folder(&mut self, cx: &HostContext<'_>) -> Result<(), Failure> {
-        let (program, is_new) = (&*self.program, self.folder.is_none());
+        let program = &*self.program;
+        let is_new = self.folder.is_none();
         let folder = match &mut self.folder {
             Some(folder) => folder,
             none => none.insert(Folder::create(&program.files, program.copied_folder.as_deref())?),
@@ -268,14 +270,14 @@ impl ProgramService {
         empty(&folder.run())?;
         empty(&folder.run().join("etc"))?;
         let resolver = RESOLVER_FILES
-            .map(|it| (it.0, it.1.replace("{dns}", if has_dns { "dns" } else { "" })));
+            .map(|(name, text)| (name, text.replace("{dns}", if has_dns { "dns" } else { "" })));
         for (name, text) in resolver.iter().chain(&program.generated) {
             write_readable(&folder.run().join(name), &folder.expand(text))?;
         }
         if let Some(image) = self.restored.take() {
             folder.restore(&image.map_err(io::Error::other)?)?;
-        } else if let Some((executable, arguments)) =
-            program.preparation.as_ref().filter(|_| is_new)
+        } else if let Some((executable, arguments)) = program.preparation.as_ref()
+            && is_new
         {
             run_to_end(command(program, executable, arguments, folder)?, program, folder)?;
             folder.read_output(true)?;
@@ -287,7 +289,8 @@ impl ProgramService {
     fn start(&mut self, cx: &mut HostContext<'_>) -> Result<(), Failure> {
         (self.starts, self.starts_at) = (self.starts + 1, None);
         self.write_back(cx)?;
-        let (program, folder) = (&self.program, self.folder.as_ref().expect("the host has booted"));
+        let program = &self.program;
+        let folder = self.folder.as_ref().expect("the host has booted");
         let command = start_command(program, folder)?;
         let mut rng =
             cx.rng_factory().stream(&format!("host/{}/program/{}", self.name, self.starts));
@@ -313,7 +316,8 @@ impl ProgramService {
             Some(Running::Traced(system)) => {
                 let (Received { from, to, bytes, broadcast, .. }, all) =
                     (*received, &system.sockets.interfaces);
-                let interface = *all.iter().find(|it| it.address == adapter).unwrap_or(&all[1]);
+                let interface =
+                    *all.iter().find(|interface| interface.address == adapter).unwrap_or(&all[1]);
                 system
                     .sockets
                     .deliver(&Datagram { from, to, interface, payload: bytes.into() }, broadcast);
@@ -334,8 +338,8 @@ impl ProgramService {
         self.write_back(cx)?;
         let now =
             Now { wall: WallTime(cx.now().wall.0.saturating_add(self.clock_offset)), ..cx.now() };
-        let (folder, is_stopping) =
-            (self.folder.as_mut().expect("the host has booted"), self.killed_at.is_some());
+        let folder = self.folder.as_mut().expect("the host has booted");
+        let is_stopping = self.killed_at.is_some();
         let has_ended = loop {
             if count_in(&mut self.turns, now.time.0) > SIMULTANEOUS_TURNS_MAX {
                 return Err(Failure::Program(
@@ -354,7 +358,7 @@ impl ProgramService {
                     let has_more = system.sockets.perform(cx);
                     match system
                         .status
-                        .filter(|it| !is_stopping && !it.code().is_some_and(is_allowed))
+                        .filter(|status| !is_stopping && !status.code().is_some_and(is_allowed))
                     {
                         Some(status) => return Err(Failure::exited(status)),
                         None if has_more => {}
@@ -366,7 +370,10 @@ impl ProgramService {
         self.update_ports(cx);
         if has_ended {
             self.end(cx);
-            self.starts_at = self.program.every.filter(|_| !is_stopping).map(|it| now.time + it);
+            self.starts_at = match self.program.every {
+                Some(delay) if !is_stopping => Some(now.time + delay),
+                _ => None,
+            };
             if self.starts_at.is_none() {
                 cx.emit_event(ServiceControlEvent { name: SERVICE, runs: false });
             }
@@ -376,10 +383,11 @@ impl ProgramService {
 
     /// Logs the output of a turn, and ends the run if the turn has failed.
     fn finish_turn(&mut self, result: Result<(), Failure>, cx: &mut HostContext<'_>) {
-        let (has_ended, host, at) =
-            (result.is_err() || self.running.is_none(), cx.host(), cx.sim_time());
+        let has_ended = result.is_err() || self.running.is_none();
+        let host = cx.host();
+        let at = cx.sim_time();
         let (lines, result) =
-            match self.folder.as_mut().map(|it| it.read_output(has_ended)).transpose() {
+            match self.folder.as_mut().map(|folder| folder.read_output(has_ended)).transpose() {
                 Ok(lines) => (lines.unwrap_or_default(), result),
                 Err(failure) => (Vec::new(), Err(failure)),
             };
@@ -400,7 +408,7 @@ impl ProgramService {
         match failure {
             Failure::Program(cause) => {
                 let quoted = likely_complaint(&cx.shared::<Logs>().0[&host][earlier..])
-                    .map(|it| format!(" after printing `{}`", it.1));
+                    .map(|(_, line)| format!(" after printing `{line}`"));
                 let text = cause + &quoted.unwrap_or_default();
                 cx.emit_event(ProgramEvent::Failed(Incident { executable, text }));
                 cx.halt(Halt::Failed);
@@ -425,7 +433,10 @@ impl ProgramService {
     fn write_back(&mut self, cx: &HostContext<'_>) -> io::Result<()> {
         let due = SimTime(cx.sim_time().0 / WRITE_BACK.0 * WRITE_BACK.0);
         let is_due = std::mem::replace(&mut self.written_back_until, due) < due;
-        self.folder.as_mut().filter(|_| is_due).map_or(Ok(()), |it| it.flush(None))
+        if is_due && let Some(folder) = &mut self.folder {
+            folder.flush(None)?;
+        }
+        Ok(())
     }
 
     fn update_ports(&mut self, cx: &mut HostContext<'_>) {
@@ -435,12 +446,12 @@ impl ProgramService {
             None => SortedSet::new(),
         };
         let ports = SortedSet::from_iter(
-            cx.adapters().flat_map(|it| bound.iter().map(move |&port| (it.1, port))),
+            cx.adapters().flat_map(|(_, subnet, _)| bound.iter().map(move |&port| (subnet, port))),
         );
-        for &(subnet, port) in self.ports.iter().filter(|it| !ports.contains(*it)) {
+        for &(subnet, port) in self.ports.iter().filter(|binding| !ports.contains(*binding)) {
             cx.sniff(subnet, port, false);
         }
-        for &(subnet, port) in ports.iter().filter(|it| !self.ports.contains(*it)) {
+        for &(subnet, port) in ports.iter().filter(|binding| !self.ports.contains(*binding)) {
             cx.sniff(subnet, port, true);
             cx.emit_event(ProgramEvent::Bound(port));
         }

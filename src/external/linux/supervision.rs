@@ -60,10 +60,13 @@ pub(super) fn spawn(command: &mut Command) -> io::Result<Child> {
         command.pre_exec(|| {
             // An inherited descriptor could be a real socket. Linux before 5.11 needs the loop.
             if libc::syscall(libc::SYS_close_range, 3, u32::MAX, libc::CLOSE_RANGE_CLOEXEC) < 0 {
-                (3..libc::getdtablesize())
-                    .for_each(|it| _ = libc::fcntl(it, libc::F_SETFD, libc::FD_CLOEXEC));
+                for descriptor in 3..libc::getdtablesize() {
+                    libc::fcntl(descriptor, libc::F_SETFD, libc::FD_CLOEXEC);
+                }
             }
-            (1..32).for_each(|signal| _ = libc::signal(signal, libc::SIG_DFL));
+            for signal in 1..32 {
+                libc::signal(signal, libc::SIG_DFL);
+            }
             libc::umask(0o022);
             for (resource, limit) in [
                 (libc::RLIMIT_CORE, 0),
@@ -138,7 +141,8 @@ impl Watchdog {
         let watchdog = Watchdog(Arc::default(), limit);
         let shared = Arc::downgrade(&watchdog.0);
         thread::Builder::new().name("watchdog".into()).spawn(move || {
-            while shared.upgrade().map(|it| Watchdog(it, limit).tick()).is_some() {
+            while let Some(turn) = shared.upgrade() {
+                Watchdog(turn, limit).tick();
                 thread::sleep(Duration::from_nanos(TICK.0));
             }
         })?;
@@ -156,13 +160,14 @@ impl Watchdog {
         if *ticks <= self.ticks_max() {
             return Ok(());
         }
-        Err(Failure::Program(match blocked_ticks * 2 > *ticks {
-            true => format!(
+        Err(Failure::Program(if blocked_ticks * 2 > *ticks {
+            format!(
                 "hung: it was blocked outside the simulation for {limit} of real time (`turn_limit`)"
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "spun: it ran for {limit} of real time (`turn_limit`) without waiting for an event"
-            ),
+            )
         }))
     }
 
@@ -175,7 +180,7 @@ impl Watchdog {
         let Some(pid) = turn.pid else { return };
         let status = fs::read_to_string(format!("/proc/{pid}/status"));
         turn.ticks += 1;
-        turn.blocked_ticks += u64::from(status.is_ok_and(|it| it.contains("State:\tS")));
+        turn.blocked_ticks += u64::from(status.is_ok_and(|text| text.contains("State:\tS")));
         if turn.ticks > self.ticks_max() {
             _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
             turn.pid = None;

@@ -81,9 +81,10 @@ fn failover_declaration(config: &mut Configuration<'_, '_>, own_lines: &[&str]) 
         config.refuse(message, "write an entry for each of them");
         return None;
     }
-    let (role, peer) = match config.host == primary {
-        true => ("primary;\nmclt 3600;\nsplit 128;", secondary),
-        false => ("secondary;", primary),
+    let (role, peer) = if config.host == primary {
+        ("primary;\nmclt 3600;\nsplit 128;", secondary)
+    } else {
+        ("secondary;", primary)
     };
     // Without `load balance max seconds`, both servers would make offers to every client.
     Some(format!(
@@ -110,7 +111,9 @@ fn server_lines(config: &Configuration<'_, '_>, server: &DhcpConfig, is_pair: bo
         // dhcpd rejects a pool without addresses.
         if !ranges.is_empty() {
             lines.push("pool {".into());
-            lines.extend(is_pair.then(|| format!("{PAIR};")));
+            if is_pair {
+                lines.push(format!("{PAIR};"));
+            }
             for AddressRange { first, last } in ranges {
                 lines.push(format!("range {first} {last};"));
             }
@@ -120,7 +123,8 @@ fn server_lines(config: &Configuration<'_, '_>, server: &DhcpConfig, is_pair: bo
         for reservation in &scope.reservations {
             // The first byte of a client identifier is the hardware type.
             let hardware = hexadecimal(&reservation.client.as_bytes()[1..]);
-            let (address, number) = (reservation.address, reservation.address.to_bits());
+            let address = reservation.address;
+            let number = reservation.address.to_bits();
             lines.push(format!(
                 "host reserved-{number} {{ hardware ethernet {hardware}; fixed-address {address}; }}"
             ));

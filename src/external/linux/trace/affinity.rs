@@ -16,7 +16,8 @@ pub(super) struct Pinned {
 
 impl Pinned {
     pub(super) fn new() -> Option<Pinned> {
-        let (before, processor) = (sched_getaffinity(THIS_THREAD).ok()?, sched_getcpu().ok()?);
+        let before = sched_getaffinity(THIS_THREAD).ok()?;
+        let processor = sched_getcpu().ok()?;
         pin(THIS_THREAD.as_raw(), processor);
         Some(Pinned { processor, before })
     }

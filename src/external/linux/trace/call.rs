@@ -78,11 +78,11 @@ pub(super) fn refusal(what: &str) -> Failure {
 }
 
 pub(super) fn total_length(buffers: &[Buffer]) -> u64 {
-    buffers.iter().fold(0, |sum, it| it[1].saturating_add(sum))
+    buffers.iter().fold(0, |sum, [_, length]| length.saturating_add(sum))
 }
 
 pub(super) fn to_bytes(words: &[u64]) -> Vec<u8> {
-    words.iter().flat_map(|it| it.to_le_bytes()).collect()
+    words.iter().flat_map(|word| word.to_le_bytes()).collect()
 }
 
 impl Call<'_> {
@@ -106,7 +106,7 @@ impl Call<'_> {
 
     pub(super) fn read_buffers(&self, address: u64, count: u64) -> Answer<Vec<Buffer>> {
         let count = count.min(libc::UIO_MAXIOV as u64);
-        (0..count).map(|it| self.read_words(address.wrapping_add(16 * it))).collect()
+        (0..count).map(|index| self.read_words(address.wrapping_add(16 * index))).collect()
     }
 
     /// Writes `bytes` to the process, unless `address` is null.
@@ -246,7 +246,7 @@ impl Call<'_> {
 
     /// Suspends the process, or returns `result` if the deadline of `wait` has been reached.
     pub(super) fn wait(&mut self, wait: Wait, result: i64) -> Answer {
-        if wait.deadline.is_none_or(|it| self.system.now.time < it) {
+        if wait.deadline.is_none_or(|deadline| self.system.now.time < deadline) {
             return Ok(Outcome::Suspend(State::Waiting(wait)));
         }
         self.give_way(result)

@@ -27,7 +27,8 @@ const CONSTANT_DEVICES: [u64; 4] =
 impl Call<'_> {
     /// Handles `open` and `openat`, whose path is the argument at `index`.
     pub(super) fn open(&mut self, index: usize) -> Answer {
-        let (path, flags) = (self.path_argument(index), self.arguments[index + 1] as i32);
+        let path = self.path_argument(index);
+        let flags = self.arguments[index + 1] as i32;
         for (descriptor, names) in (1..).zip(OUTPUT_PATHS) {
             if names.iter().any(|name| path == Path::new(name)) {
                 // Opening the output file again could truncate it.
@@ -148,9 +149,10 @@ impl Call<'_> {
 
     /// Handles `pread` and `preadv`, which never wait.
     pub(super) fn read_at_offset(&mut self, buffers: &[Buffer]) -> Answer {
-        match is_random_device(&self.metadata(self.arguments[0])?) {
-            true => self.fill_randomly(buffers),
-            false => Ok(Outcome::PassOn),
+        if is_random_device(&self.metadata(self.arguments[0])?) {
+            self.fill_randomly(buffers)
+        } else {
+            Ok(Outcome::PassOn)
         }
     }
 

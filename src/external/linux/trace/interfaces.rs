@@ -35,25 +35,26 @@ impl Interface {
 
     /// Returns the name, padded with zeros.
     pub(super) fn name(&self) -> Vec<u8> {
-        let name = self.index.checked_sub(2).map_or("lo".into(), |it| format!("eth{it}"));
+        let name = self.index.checked_sub(2).map_or("lo".into(), |number| format!("eth{number}"));
         format!("{name:\0<0$}", libc::IFNAMSIZ).into_bytes()
     }
 
     pub(super) fn has_name(&self, name: &[u8]) -> bool {
-        self.name().split(|&it| it == 0).next() == name.split(|&it| it == 0).next()
+        self.name().split(|&byte| byte == 0).next() == name.split(|&byte| byte == 0).next()
     }
 
     /// Returns the hardware type and the flags.
     fn link(&self) -> (u16, i32) {
-        match self.address.is_loopback() {
-            true => (libc::ARPHRD_LOOPBACK, IFF_UP | IFF_RUNNING | IFF_LOOPBACK),
-            false => (libc::ARPHRD_ETHER, IFF_UP | IFF_RUNNING | IFF_BROADCAST | IFF_MULTICAST),
+        if self.address.is_loopback() {
+            (libc::ARPHRD_LOOPBACK, IFF_UP | IFF_RUNNING | IFF_LOOPBACK)
+        } else {
+            (libc::ARPHRD_ETHER, IFF_UP | IFF_RUNNING | IFF_BROADCAST | IFF_MULTICAST)
         }
     }
 
     /// Returns the beginning of the `ifreq` that answers `request`.
     pub(super) fn describe(&self, request: u64) -> nix::Result<Vec<u8>> {
-        let address = |it| encode_address(SocketAddrV4::new(it, 0));
+        let address = |ip| encode_address(SocketAddrV4::new(ip, 0));
         let value = match request {
             libc::SIOCGIFNAME | libc::SIOCGIFINDEX => self.index.to_le_bytes().into(),
             libc::SIOCGIFFLAGS => self.link().1.to_le_bytes().into(),
@@ -109,10 +110,11 @@ pub(super) fn answer_netlink(request: &[u8], interfaces: &[Interface]) -> nix::R
         let error = (-libc::EOPNOTSUPP).to_le_bytes();
         return Ok(message(libc::NLMSG_ERROR as u16, &[&error[..], header].concat()));
     }
-    let wants_ipv4 = body.first().is_none_or(|&it| [libc::AF_UNSPEC, AF_INET].contains(&it.into()));
-    let entries = interfaces.iter().flat_map(|it| match kind {
-        libc::RTM_GETLINK => message(libc::RTM_NEWLINK, &it.link_message()),
-        libc::RTM_GETADDR if wants_ipv4 => message(libc::RTM_NEWADDR, &it.address_message()),
+    let wants_ipv4 =
+        body.first().is_none_or(|&family| [libc::AF_UNSPEC, AF_INET].contains(&family.into()));
+    let entries = interfaces.iter().flat_map(|interface| match kind {
+        libc::RTM_GETLINK => message(libc::RTM_NEWLINK, &interface.link_message()),
+        libc::RTM_GETADDR if wants_ipv4 => message(libc::RTM_NEWADDR, &interface.address_message()),
         _ => Vec::new(),
     });
     Ok(entries.chain(message(libc::NLMSG_DONE as u16, &[0; 4])).collect())
@@ -124,8 +126,9 @@ pub(super) fn encode_netlink_address(port: u32) -> Vec<u8> {
 }
 
 /// Encodes a `sockaddr_in`.
-pub(super) fn encode_address(it: SocketAddrV4) -> Vec<u8> {
-    [&[AF_INET as u8, 0][..], &it.port().to_be_bytes(), &it.ip().octets(), &[0; 8]].concat()
+pub(super) fn encode_address(address: SocketAddrV4) -> Vec<u8> {
+    [&[AF_INET as u8, 0][..], &address.port().to_be_bytes(), &address.ip().octets(), &[0; 8]]
+        .concat()
 }
 
 /// Decodes a `sockaddr_in`.

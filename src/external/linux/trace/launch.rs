@@ -49,7 +49,8 @@ pub(super) fn confine(tracee: &mut Tracee, filter: Filter) -> io::Result<()> {
     tracee.run_to_first_call()?;
     tracee.execute(libc::SYS_prctl, &[libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64])?;
     let code = filter.encode(Action::Trace);
-    let (header, start) = (tracee.scratch(), tracee.scratch() - code.len() as u64);
+    let header = tracee.scratch();
+    let start = tracee.scratch() - code.len() as u64;
     tracee.write(start, &code)?;
     tracee
         .write(header, &to_bytes(&[(code.len() / size_of::<libc::sock_filter>()) as u64, start]))?;

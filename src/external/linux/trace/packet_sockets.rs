@@ -56,7 +56,7 @@ impl PacketSocket {
 
     /// Returns the UDP port whose datagrams the socket receives, if any.
     pub(super) fn port(self) -> Option<u16> {
-        self.port.filter(|_| self.ether_type != 0)
+        if self.ether_type == 0 { None } else { self.port }
     }
 
     /// Returns the `sockaddr_ll` for `getsockname`.
@@ -211,7 +211,9 @@ pub(super) fn auxiliary_data(frame: &[u8], socket: &Socket) -> Option<Vec<u8>> {
         return None;
     }
     let header = to_bytes(&[LENGTH as u64, SOL_PACKET as u64 | (PACKET_AUXDATA as u64) << 32]);
-    let (length, header_offsets, vlan) = (frame.len() as u32, (ETH_HLEN as u32) << 16, 0);
+    let length = frame.len() as u32;
+    let header_offsets = (ETH_HLEN as u32) << 16;
+    let vlan = 0;
     let data = [libc::TP_STATUS_USER, length, length, header_offsets, vlan];
     Some([header, data.map(u32::to_le_bytes).concat()].concat())
 }

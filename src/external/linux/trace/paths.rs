@@ -198,7 +198,10 @@ impl Call<'_> {
             return self.deny(&format!("opened {}", shown.display()), Errno::ENOENT);
         }
         // `/proc/self` itself must remain a symbolic link.
-        Ok(own.filter(|_| !path.ends_with("self") && !path.ends_with("thread-self")))
+        if path.ends_with("self") || path.ends_with("thread-self") {
+            return Ok(None);
+        }
+        Ok(own)
     }
 
     /// Returns whether the process has called `chroot`, after which its paths are all its own.

@@ -30,7 +30,8 @@ impl Call<'_> {
             return Err(Errno::EAGAIN.into());
         };
         let child = self.system.new_process(Tracee::new(pid)?, Some(self.process));
-        let (id, suspends_parent) = (child.id, flags & CLONE_VFORK != 0);
+        let id = child.id;
+        let suspends_parent = flags & CLONE_VFORK != 0;
         self.system.processes.insert(id, Process { suspends_parent, ..child });
         Ok(Outcome::Suspend(State::Forking(id)))
     }
@@ -139,7 +140,7 @@ impl Call<'_> {
         let start = tracee.next_instruction() - (CALL.len() as u64 - 1);
         if id_address.is_none()
             && !suspends_parent
-            && self.read(start, CALL.len() as u64).is_ok_and(|it| it == CALL)
+            && self.read(start, CALL.len() as u64).is_ok_and(|code| code == CALL)
         {
             self.write(start + 1, &[&id.to_le_bytes()[..], b"\x66\x90"].concat())?; // mov eax, id; nop
             self.process.id_address = Some(start + 1);
@@ -149,7 +150,7 @@ impl Call<'_> {
 
     pub(super) fn parent_id(&mut self) -> Answer {
         let parent = self.system.processes.get(&self.process.parent);
-        Ok(Outcome::Return(parent.map_or(INIT, |it| it.id).into()))
+        Ok(Outcome::Return(parent.map_or(INIT, |parent| parent.id).into()))
     }
 
     pub(super) fn set_group(&mut self, id: i32, group: i32) -> Answer {
@@ -167,8 +168,8 @@ impl Call<'_> {
     pub(super) fn uname(&mut self) -> Answer {
         const FIELD_BYTES: usize = 65;
         let fields = ["Linux", &self.system.host_name, "6.1.0", "#1 winstorm", "x86_64", "(none)"];
-        let padded = |it: &str| {
-            let text = it.bytes().take(FIELD_BYTES - 1);
+        let padded = |field: &str| {
+            let text = field.bytes().take(FIELD_BYTES - 1);
             Vec::from_iter(text.chain(std::iter::repeat(0)).take(FIELD_BYTES))
         };
         self.write(self.arguments[0], &fields.map(padded).concat())

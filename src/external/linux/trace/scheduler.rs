@@ -70,7 +70,7 @@ impl System {
     pub(in crate::linux) fn run(&mut self, now: Now, folder: &mut Folder) -> Result<(), Failure> {
         (self.now, self.turns) = (now, self.turns + 1);
         for process in self.processes.values_mut() {
-            if let Some((_, interval)) = process.alarm.take_if(|it| it.0 <= now.time) {
+            if let Some((_, interval)) = process.alarm.take_if(|(at, _)| *at <= now.time) {
                 process.alarm = (!interval.is_zero()).then(|| (now.time + interval, interval));
                 process.signal(libc::SIGALRM, 0);
                 process.is_woken = true;
@@ -83,13 +83,14 @@ impl System {
                 self.wake_all();
             }
             let mut order = self.processes.range(last + 1..).chain(&self.processes);
-            let Some((&id, _)) = order.find(|(_, it)| self.can_continue(it)) else {
+            let Some((&id, _)) = order.find(|(_, process)| self.can_continue(process)) else {
                 self.watchdog.end_turn();
                 self.sockets.check_filters()?;
                 return self.update_file_times(folder);
             };
             let mut process = self.processes.remove(&id).expect("the process was just found");
-            if let Some(own) = pinned.as_ref().filter(|it| process.processor != Some(it.processor))
+            if let Some(own) =
+                pinned.as_ref().filter(|own| process.processor != Some(own.processor))
             {
                 pin(process.tracee.pid, *process.processor.insert(own.processor));
             }
@@ -119,10 +120,10 @@ impl System {
         match process.state {
             State::Ready => true,
             State::Forking(child) => {
-                !self.processes.get(&child).is_some_and(|it| it.suspends_parent)
+                !self.processes.get(&child).is_some_and(|child| child.suspends_parent)
             }
             State::Waiting(wait) => {
-                process.is_woken || wait.deadline.is_some_and(|it| it <= self.now.time)
+                process.is_woken || wait.deadline.is_some_and(|deadline| deadline <= self.now.time)
             }
         }
     }
@@ -148,7 +149,7 @@ impl System {
                 process.tracee.step()?;
                 process.tracee.complete(child.into())?;
             }
-            State::Waiting(it) if it.times_out_with_zero && !process.is_woken => {
+            State::Waiting(wait) if wait.times_out_with_zero && !process.is_woken => {
                 process.tracee.complete(0)?
             }
             State::Waiting(wait) => {
@@ -178,7 +179,7 @@ impl System {
                 Stop::Ended(status) => {
                     let is_last = self.processes.is_empty() && status.code().is_some();
                     if process.id == self.first_id
-                        || is_last && self.status.is_some_and(|it| it.success())
+                        || is_last && self.status.is_some_and(|status| status.success())
                     {
                         self.status = Some(status);
                     }
@@ -250,7 +251,9 @@ impl System {
         let Some(wait) = repeated.take_if(|_| tracee.has_signal("SigCgt:", signal)) else {
             return Ok(());
         };
-        if let Some(deadline) = wait.deadline.filter(|_| wait.remaining != 0) {
+        if let Some(deadline) = wait.deadline
+            && wait.remaining != 0
+        {
             let left = vdso::timespec(deadline.0.saturating_sub(self.now.time.0));
             _ = tracee.write(wait.remaining, &to_bytes(&left));
         }
@@ -269,8 +272,9 @@ impl System {
         let tracee = &process.tracee;
         let vector = fs::read(format!("/proc/{}/auxv", tracee.pid))?;
         let words = Vec::from_iter(vector.as_chunks().0.iter().copied().map(u64::from_le_bytes));
-        let entry =
-            |key| words.chunks_exact(2).find(|it| it[0] == key && it[1] != 0).map(|it| it[1]);
+        let entry = |key| {
+            words.chunks_exact(2).find(|pair| pair[0] == key && pair[1] != 0).map(|pair| pair[1])
+        };
         let Some(loader_start) = entry(libc::AT_BASE) else {
             let file = fs::read_link(format!("/proc/{}/exe", tracee.pid))?;
             let name = file.file_name().unwrap_or_default().display();
@@ -289,7 +293,7 @@ impl System {
         }
         (process.suspends_parent, process.id_address) = (false, None);
         process.clock_table =
-            entry(libc::AT_SYSINFO_EHDR).map(|it| vdso::patch(tracee, it)).transpose()?;
+            entry(libc::AT_SYSINFO_EHDR).map(|base| vdso::patch(tracee, base)).transpose()?;
         process.clock_table.inspect(|&table| vdso::set_time(tracee, table, self.now));
         let path = tracee.read_string(entry(libc::AT_EXECFN).unwrap_or_default());
         let path = PathBuf::from(OsString::from_vec(path));

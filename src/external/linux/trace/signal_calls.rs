@@ -52,7 +52,8 @@ impl Call<'_> {
         if self.system.zombies.contains_key(&target) {
             return SUCCESS;
         }
-        let (own, group) = (self.process.id, self.process.group);
+        let own = self.process.id;
+        let group = self.process.group;
         let targets = self.processes().filter(|process| match target {
             0 => process.group == group,
             -1 => process.id != own,

@@ -39,7 +39,7 @@ pub(super) struct Envelope {
 /// Creating and connecting sockets.
 impl Call<'_> {
     pub(super) fn socket(&mut self) -> Answer {
-        let [family, kind, protocol, ..] = self.arguments.map(|it| it as i32);
+        let [family, kind, protocol, ..] = self.arguments.map(|argument| argument as i32);
         let protocol = match (family, kind & !CREATION_FLAGS, protocol) {
             (AF_UNIX, ..) => return Ok(Outcome::PassOn),
             (AF_INET, SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp,
@@ -174,15 +174,15 @@ impl Call<'_> {
 
     fn remove_closed_sockets(&mut self) {
         let processes = self.system.processes.values().chain([&*self.process]);
-        let entries =
-            processes.flat_map(|it| fs::read_dir(format!("/proc/{}/fd", it.tracee.pid))).flatten();
+        let entries = processes
+            .flat_map(|process| fs::read_dir(format!("/proc/{}/fd", process.tracee.pid)))
+            .flatten();
         let open = SortedSet::from_iter(
-            entries.flatten().flat_map(|it| fs::metadata(it.path())).map(|it| it.ino()),
+            entries.flatten().flat_map(|entry| fs::metadata(entry.path())).map(|file| file.ino()),
         );
-        self.system
-            .sockets
-            .all
-            .retain(|_, it| it.end.is_some() || it.inode.is_none_or(|it| open.contains(&it)));
+        self.system.sockets.all.retain(|_, socket| {
+            socket.end.is_some() || socket.inode.is_none_or(|inode| open.contains(&inode))
+        });
     }
 
     /// Connects the process's Unix socket to winstorm.
@@ -249,8 +249,11 @@ impl Call<'_> {
         if length > DATAGRAM_BYTES_MAX {
             return Err(Errno::EMSGSIZE.into());
         }
-        let payload =
-            buffers.iter().map(|it| self.read(it[0], it[1])).collect::<Answer<Vec<_>>>()?.concat();
+        let payload = buffers
+            .iter()
+            .map(|&[address, length]| self.read(address, length))
+            .collect::<Answer<Vec<_>>>()?
+            .concat();
         let Socket { protocol, peer, .. } = *self.get(id);
         let to = if address.is_empty() {
             peer.ok_or(Errno::EDESTADDRREQ)
@@ -308,20 +311,24 @@ impl Call<'_> {
 
     pub(super) fn receive_from(&mut self) -> Answer {
         let [_, buffer, length, flags, name, name_length] = self.arguments;
-        self.receive(&[[buffer, length]], flags, &|call, it| {
-            call.write_sized(name, name_length, &it.sender)
+        self.receive(&[[buffer, length]], flags, &|call, received| {
+            call.write_sized(name, name_length, &received.sender)
         })
     }
 
     pub(super) fn receive_message(&mut self) -> Answer {
         let [_, header, flags, ..] = self.arguments;
         let [name, _, buffers, count, control, room] = self.read_words(header)?;
-        self.receive(&self.read_buffers(buffers, count)?, flags, &|call, it| {
-            call.write_sized(name, header + offset_of!(msghdr, msg_namelen) as u64, &it.sender)?;
-            let used = call.scatter(&[[control, room]], &it.control)? as u64;
+        self.receive(&self.read_buffers(buffers, count)?, flags, &|call, received| {
+            call.write_sized(
+                name,
+                header + offset_of!(msghdr, msg_namelen) as u64,
+                &received.sender,
+            )?;
+            let used = call.scatter(&[[control, room]], &received.control)? as u64;
             call.write(
                 header + offset_of!(msghdr, msg_controllen) as u64,
-                &to_bytes(&[used, it.flags as u64]),
+                &to_bytes(&[used, received.flags as u64]),
             )
         })
     }
@@ -334,7 +341,8 @@ impl Call<'_> {
         describe: &dyn Fn(&Self, &Envelope) -> Answer,
     ) -> Answer {
         let Some(id) = self.simulated()? else { return self.receive_from_kernel(buffers) };
-        let (socket, has) = (self.get(id), |flag| flags as i32 & flag != 0);
+        let socket = self.get(id);
+        let has = |flag| flags as i32 & flag != 0;
         let protocol = socket.protocol;
         if let Some(error) = socket.error.take() {
             return Err(error.into());
@@ -397,9 +405,9 @@ impl Call<'_> {
         }
         let sockets = &mut self.system.sockets;
         let info = control.strip_prefix(&*to_bytes(&PACKET_INFO_HEADER)).unwrap_or_default();
-        let is_chosen = |it: &&Interface| {
-            info.starts_with(&it.index.to_le_bytes())
-                || info.get(4..8) == Some(&it.address.octets())
+        let is_chosen = |interface: &&Interface| {
+            info.starts_with(&interface.index.to_le_bytes())
+                || info.get(4..8) == Some(&interface.address.octets())
         };
         let chosen = sockets.interfaces.iter().find(is_chosen).copied();
         sockets.send(id, to, chosen.unwrap_or_else(|| sockets.route(id, *to.ip())), payload);
@@ -412,13 +420,14 @@ impl Call<'_> {
         else {
             return unsupported("sent an ICMP message other than an echo request");
         };
-        let (interface, mut payload) = (self.system.sockets.route(id, target), Vec::new());
+        let interface = self.system.sockets.route(id, target);
+        let mut payload = Vec::new();
         let reply = PacketBuilder::ipv4(target.octets(), interface.address.octets(), 64);
         reply
             .icmpv4_echo_reply(echo.id, echo.seq)
             .write(&mut payload, data)
             .or(Err(Errno::EMSGSIZE))?;
-        let [from, to] = [target, interface.address].map(|it| SocketAddrV4::new(it, 0));
+        let [from, to] = [target, interface.address].map(|ip| SocketAddrV4::new(ip, 0));
         self.system
             .sockets
             .outputs
@@ -456,8 +465,8 @@ impl Call<'_> {
 
     pub(super) fn set_option(&mut self, id: SocketId) -> Answer {
         let [_, level, name, value, length, _] = self.arguments;
-        let (option, bytes) =
-            ((level as i32, name as i32), self.read(value, (length as u32).into())?);
+        let option = (level as i32, name as i32);
+        let bytes = self.read(value, (length as u32).into())?;
         if matches!(option, (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) {
             // Waits take their timeouts from the kernel's socket, whatever its kind.
             self.execute_unchanged()?;
@@ -474,13 +483,14 @@ impl Call<'_> {
 
     pub(super) fn get_option(&mut self, id: SocketId) -> Answer {
         let [_, level, name, value, length, _] = self.arguments;
-        let (socket, option) = (self.get(id), (level as i32, name as i32));
+        let socket = self.get(id);
+        let option = (level as i32, name as i32);
         let is_packet = matches!(socket.protocol, Protocol::Packet(_));
         let default = match option {
             (SOL_SOCKET, libc::SO_DOMAIN) if is_packet => libc::AF_PACKET,
             (SOL_SOCKET, libc::SO_TYPE) if is_packet => SOCK_RAW,
             (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => 212_992,
-            (SOL_SOCKET, libc::SO_ERROR) => socket.error.take().map_or(0, |it| it as i32),
+            (SOL_SOCKET, libc::SO_ERROR) => socket.error.take().map_or(0, |errno| errno as i32),
             (SOL_SOCKET, libc::SO_DOMAIN) if socket.protocol == Protocol::Netlink => {
                 libc::AF_NETLINK
             }
@@ -498,7 +508,8 @@ impl Call<'_> {
     }
 
     pub(super) fn ioctl(&mut self) -> Answer {
-        let (request, argument) = (u64::from(self.arguments[1] as u32), self.arguments[2]);
+        let request = u64::from(self.arguments[1] as u32);
+        let argument = self.arguments[2];
         let interfaces = &self.system.sockets.interfaces;
         match request {
             libc::FIONREAD => self.on_socket(|call, id| {
@@ -527,9 +538,9 @@ impl Call<'_> {
             // These requests reach the real interfaces through a socket of any family.
             0x8900..=0x8BFF => {
                 let asked = self.read(argument, libc::IFNAMSIZ as u64 + 4)?;
-                let is_meant = |it: &&Interface| match request {
-                    libc::SIOCGIFNAME => asked.ends_with(&it.index.to_le_bytes()),
-                    _ => it.has_name(&asked),
+                let is_meant = |interface: &&Interface| match request {
+                    libc::SIOCGIFNAME => asked.ends_with(&interface.index.to_le_bytes()),
+                    _ => interface.has_name(&asked),
                 };
                 self.write(
                     argument,
@@ -544,8 +555,11 @@ impl Call<'_> {
     /// Returns the simulated socket that the first argument refers to, if it refers to one.
     pub(super) fn simulated(&self) -> Answer<Option<SocketId>> {
         let file = self.metadata(self.arguments[0])?;
-        let mut all = self.system.sockets.all.iter().filter(|_| file.file_type().is_socket());
-        Ok(all.find(|(_, it)| it.inode == Some(file.ino())).map(|it| *it.0))
+        if !file.file_type().is_socket() {
+            return Ok(None);
+        }
+        let mut all = self.system.sockets.all.iter();
+        Ok(all.find(|(_, socket)| socket.inode == Some(file.ino())).map(|(&id, _)| id))
     }
 
     fn get(&mut self, id: SocketId) -> &mut Socket {

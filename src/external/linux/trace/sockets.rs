@@ -116,33 +116,35 @@ impl Sockets {
     }
 
     pub(in crate::linux) fn udp_ports(&self) -> SortedSet<u16> {
-        let bound =
-            self.all.values().filter(|it| it.protocol == Protocol::Udp && it.local != UNBOUND);
+        let bound = self
+            .all
+            .values()
+            .filter(|socket| socket.protocol == Protocol::Udp && socket.local != UNBOUND);
         let filtered = self.packet_sockets().filter_map(|(_, packet)| packet.port());
-        bound.map(|it| it.local.port()).chain(filtered).collect()
+        bound.map(|socket| socket.local.port()).chain(filtered).collect()
     }
 
     /// Returns the socket that accepts TCP connections to `address`.
     pub(in crate::linux) fn listener(&self, address: SocketAddrV4) -> Option<SocketId> {
         let mut all = self.all.iter();
-        all.find(|(_, it)| it.state == TcpState::Listening && it.is_bound_to(address))
-            .map(|it| *it.0)
+        all.find(|(_, socket)| socket.state == TcpState::Listening && socket.is_bound_to(address))
+            .map(|(&id, _)| id)
     }
 
     /// Queues a broadcast on all matching sockets, or another datagram on the most specific one.
     pub(in crate::linux) fn deliver(&mut self, datagram: &Datagram, is_broadcast: bool) {
         let Datagram { from, to, interface, .. } = *datagram;
-        let matching = self.all.iter().filter(|(_, it)| {
-            it.protocol == Protocol::Udp
-                && it.is_bound_to(to)
-                && it.peer.is_none_or(|peer| peer == from)
-                && it.device().is_none_or(|name| interface.has_name(name))
+        let matching = self.all.iter().filter(|(_, socket)| {
+            socket.protocol == Protocol::Udp
+                && socket.is_bound_to(to)
+                && socket.peer.is_none_or(|peer| peer == from)
+                && socket.device().is_none_or(|name| interface.has_name(name))
         });
         let best = matching
             .clone()
-            .max_by_key(|(_, it)| (it.peer.is_some(), *it.local.ip()))
-            .map(|it| *it.0);
-        let receivers = matching.map(|it| *it.0).filter(|&id| is_broadcast || Some(id) == best);
+            .max_by_key(|(_, socket)| (socket.peer.is_some(), *socket.local.ip()))
+            .map(|(&id, _)| id);
+        let receivers = matching.map(|(&id, _)| id).filter(|&id| is_broadcast || Some(id) == best);
         for id in Vec::from_iter(receivers) {
             self.enqueue(id, datagram.clone());
         }
@@ -160,8 +162,9 @@ impl Sockets {
     ) {
         self.has_activity = true;
         if let StreamEvent::Opened(peer, port) = *event {
-            let local = cx.stream_address(stream).map(|it| SocketAddrV4::new(it, port));
-            let Some((local, listener)) = local.zip(local.and_then(|it| self.listener(it))) else {
+            let Some(ip) = cx.stream_address(stream) else { return cx.stream_close(stream) };
+            let local = SocketAddrV4::new(ip, port);
+            let Some(listener) = self.listener(local) else {
                 return cx.stream_close(stream);
             };
             let id = self.add(Protocol::Tcp);
@@ -217,7 +220,9 @@ impl Sockets {
 
     /// Closes all connections, as the kernel does for a process that has ended.
     pub(in crate::linux) fn close_streams(&self, cx: &mut HostContext<'_>) {
-        self.streams.keys().for_each(|&stream| cx.stream_close(stream));
+        for &stream in self.streams.keys() {
+            cx.stream_close(stream);
+        }
     }
 
     /// Returns whether a socket may have become ready since the last call.
@@ -227,7 +232,8 @@ impl Sockets {
 
     pub(super) fn add(&mut self, protocol: Protocol) -> SocketId {
         let (inode, end, peer, options, error, datagrams, backlog, unwritten) = Default::default();
-        let (local, state) = (UNBOUND, TcpState::Unused);
+        let local = UNBOUND;
+        let state = TcpState::Unused;
         self.next_id += 1;
         self.all.insert(
             self.next_id,
@@ -253,7 +259,8 @@ impl Sockets {
     }
 
     pub(super) fn bind(&mut self, id: SocketId, mut address: SocketAddrV4) -> nix::Result<()> {
-        let (ip, own) = (*address.ip(), &self.all[&id]);
+        let ip = *address.ip();
+        let own = &self.all[&id];
         if own.local != UNBOUND {
             return Err(Errno::EINVAL);
         } else if !(ip.is_unspecified()
@@ -263,19 +270,21 @@ impl Sockets {
         {
             return Err(Errno::EADDRNOTAVAIL);
         }
-        let others = || self.all.values().filter(|it| it.protocol == own.protocol);
+        let others = || self.all.values().filter(|other| other.protocol == own.protocol);
         if address.port() == 0 {
             let mut ports = (self.last_port + 1..EPHEMERAL_PORTS.end).chain(EPHEMERAL_PORTS);
-            let free = ports.find(|&port| others().all(|it| it.local.port() != port));
+            let free = ports.find(|&port| others().all(|other| other.local.port() != port));
             self.last_port = free.ok_or(Errno::EADDRINUSE)?;
             address.set_port(self.last_port);
         }
-        let overlaps = |it: &Socket| {
-            it.is_bound_to(address) || ip.is_unspecified() && it.local.port() == address.port()
+        let overlaps = |other: &Socket| {
+            other.is_bound_to(address)
+                || ip.is_unspecified() && other.local.port() == address.port()
         };
-        if others()
-            .any(|it| it.peer.is_none() && overlaps(it) && !(it.is_shared() && own.is_shared()))
-        {
+        let conflicts = |other: &Socket| {
+            other.peer.is_none() && overlaps(other) && !(other.is_shared() && own.is_shared())
+        };
+        if others().any(conflicts) {
             return Err(Errno::EADDRINUSE);
         }
         self.get(id).local = address;
@@ -284,12 +293,14 @@ impl Sockets {
 
     /// Returns the interface from which the socket reaches `to`.
     pub(super) fn route(&self, id: SocketId, to: Ipv4Addr) -> Interface {
-        let (socket, all) = (&self.all[&id], || self.interfaces.iter());
-        let is_bound = |it: &&Interface| {
-            it.address == *socket.local.ip()
-                || socket.device().is_some_and(|name| it.has_name(name))
+        let socket = &self.all[&id];
+        let all = || self.interfaces.iter();
+        let is_bound = |interface: &&Interface| {
+            interface.address == *socket.local.ip()
+                || socket.device().is_some_and(|name| interface.has_name(name))
         };
-        let found = all().find(is_bound).or_else(|| all().find(|it| it.is_on_link(to)));
+        let found =
+            all().find(is_bound).or_else(|| all().find(|interface| interface.is_on_link(to)));
         *found.or(self.interfaces.get(1)).unwrap_or(&Interface::LOOPBACK)
     }
 
@@ -306,7 +317,8 @@ impl Sockets {
             to.set_ip(Ipv4Addr::BROADCAST);
         }
         let from = SocketAddrV4::new(interface.address, self.all[&id].local.port());
-        let (is_own, is_broadcast) = (self.is_own(*to.ip()), self.is_broadcast(*to.ip()));
+        let is_own = self.is_own(*to.ip());
+        let is_broadcast = self.is_broadcast(*to.ip());
         if is_own || is_broadcast {
             let interface = if to.ip().is_loopback() { Interface::LOOPBACK } else { interface };
             self.deliver(&Datagram { from, to, interface, payload: payload.clone() }, is_broadcast);
@@ -317,7 +329,8 @@ impl Sockets {
     }
 
     pub(super) fn is_broadcast(&self, address: Ipv4Addr) -> bool {
-        address.is_broadcast() || self.interfaces.iter().any(|it| it.broadcast() == address)
+        address.is_broadcast()
+            || self.interfaces.iter().any(|interface| interface.broadcast() == address)
     }
 
     pub(super) fn enqueue(&mut self, id: SocketId, datagram: Datagram) {
@@ -335,11 +348,10 @@ impl Sockets {
 
     /// Fails if the program has made more requests in this turn than any real one would.
     pub(super) fn check_volume(&self) -> Result<(), Failure> {
-        match self.outputs.len() > OUTPUTS_MAX {
-            true => {
-                Err(Failure::Program(format!("sent over {OUTPUTS_MAX} packets without waiting")))
-            }
-            false => Ok(()),
+        if self.outputs.len() > OUTPUTS_MAX {
+            Err(Failure::Program(format!("sent over {OUTPUTS_MAX} packets without waiting")))
+        } else {
+            Ok(())
         }
     }
 
@@ -349,16 +361,16 @@ impl Sockets {
         for socket in self.all.values_mut() {
             self.has_activity |= socket.write_received();
         }
-        let watched = self.all.iter().filter_map(|(&id, it)| {
-            let is_connecting = it.state == TcpState::Connecting;
+        let watched = self.all.iter().filter_map(|(&id, socket)| {
+            let is_connecting = socket.state == TcpState::Connecting;
             let events =
                 if is_connecting { PollFlags::empty() } else { PollFlags::POLLIN | SHUT_DOWN };
-            Some((id, PollFd::new(it.end.as_ref()?.as_fd(), events)))
+            Some((id, PollFd::new(socket.end.as_ref()?.as_fd(), events)))
         });
         let (ids, mut ends): (Vec<_>, Vec<_>) = watched.unzip();
         while poll(&mut ends, PollTimeout::ZERO) == Err(Errno::EINTR) {}
-        let ready = ids.into_iter().zip(ends).filter(|(_, it)| it.any() != Some(false));
-        for (id, events) in Vec::from_iter(ready.map(|(id, it)| (id, it.revents()))) {
+        let ready = ids.into_iter().zip(ends).filter(|(_, end)| end.any() != Some(false));
+        for (id, events) in Vec::from_iter(ready.map(|(id, end)| (id, end.revents()))) {
             self.read_written(id, events == Some(PollFlags::POLLIN))?;
         }
         self.check_volume()
@@ -401,20 +413,21 @@ impl Sockets {
             self.close(waiting);
             self.all.remove(&waiting);
         }
-        for (stream, _) in self.streams.extract_if(.., |_, it| *it == id) {
+        for (stream, _) in self.streams.extract_if(.., |_, owner| *owner == id) {
             self.outputs.push(Output::Close(stream));
             self.has_activity = true;
         }
     }
 
     fn is_own(&self, address: Ipv4Addr) -> bool {
-        address.is_loopback() || self.interfaces.iter().any(|it| it.address == address)
+        address.is_loopback()
+            || self.interfaces.iter().any(|interface| interface.address == address)
     }
 }
 
 impl Socket {
     pub(super) fn is_on(&self, level: i32, name: i32) -> bool {
-        self.options.get(&(level, name)).is_some_and(|it| it.iter().any(|&byte| byte != 0))
+        self.options.get(&(level, name)).is_some_and(|value| value.iter().any(|&byte| byte != 0))
     }
 
     pub(super) fn has_input(&self) -> bool {
@@ -424,14 +437,21 @@ impl Socket {
     /// Passes received bytes, and then the end of the connection, to the program. Returns whether
     /// anything was passed.
     pub(super) fn write_received(&mut self) -> bool {
-        let end = self.end.as_ref().filter(|_| !self.unwritten.is_empty());
-        let written =
-            end.and_then(|it| it.send_with_flags(&self.unwritten, libc::MSG_NOSIGNAL).ok());
-        self.unwritten.drain(..written.unwrap_or(0));
-        let finished =
-            self.end.take_if(|_| self.state == TcpState::Closed && self.unwritten.is_empty());
-        // Closing alone can be delayed, because another thread may be starting a process.
-        finished.inspect(|it| _ = it.shutdown(Shutdown::Both)).is_some() || written.is_some()
+        let Some(end) = &self.end else { return false };
+        let mut has_passed = false;
+        if !self.unwritten.is_empty()
+            && let Ok(written) = end.send_with_flags(&self.unwritten, libc::MSG_NOSIGNAL)
+        {
+            self.unwritten.drain(..written);
+            has_passed = true;
+        }
+        if self.state == TcpState::Closed && self.unwritten.is_empty() {
+            // Closing alone can be delayed, because another thread may be starting a process.
+            _ = end.shutdown(Shutdown::Both);
+            self.end = None;
+            has_passed = true;
+        }
+        has_passed
     }
 
     fn on_stream_event(&mut self, stream: TcpStreamId, event: &StreamEvent) {
@@ -464,7 +484,9 @@ impl Socket {
 
     /// Makes the socket readable. Call this before adding to one of its queues.
     fn set_readable(&self) {
-        if let Some(end) = self.end.as_ref().filter(|_| !self.has_input()) {
+        if let Some(end) = self.end.as_ref()
+            && !self.has_input()
+        {
             // This fails only if the program has closed the socket.
             _ = end.send_with_flags(&[0], libc::MSG_NOSIGNAL);
         }
@@ -477,12 +499,14 @@ impl Socket {
     }
 
     fn is_shared(&self) -> bool {
-        [libc::SO_REUSEADDR, libc::SO_REUSEPORT].iter().any(|&it| self.is_on(libc::SOL_SOCKET, it))
+        [libc::SO_REUSEADDR, libc::SO_REUSEPORT]
+            .iter()
+            .any(|&option| self.is_on(libc::SOL_SOCKET, option))
     }
 
     /// Returns the name of the only interface that the socket uses, if it is restricted to one.
     fn device(&self) -> Option<&[u8]> {
         let name = self.options.get(&(libc::SOL_SOCKET, libc::SO_BINDTODEVICE))?;
-        name.first().is_some_and(|&it| it != 0).then_some(name)
+        name.first().is_some_and(|&byte| byte != 0).then_some(name)
     }
 }

@@ -51,7 +51,8 @@ impl Call<'_> {
     /// Handles `statfs` and `fstatfs`.
     pub(super) fn file_system_status(&mut self) -> Answer {
         self.execute_unchanged()?;
-        let (total, free) = (DISK_BYTES / BLOCK_BYTES, DISK_BYTES / BLOCK_BYTES / 2);
+        let total = DISK_BYTES / BLOCK_BYTES;
+        let free = DISK_BYTES / BLOCK_BYTES / 2;
         // The fields from `f_bsize` to `f_fsid`. There are as many inodes as blocks.
         let fields = [BLOCK_BYTES, total, free, free, total, free, 0];
         self.write(self.arguments[1] + offset_of!(statfs, f_bsize) as u64, &to_bytes(&fields))

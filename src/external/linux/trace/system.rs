@@ -142,19 +142,23 @@ impl System {
     pub(in crate::linux) fn next_deadline(&self) -> Option<SimTime> {
         self.processes
             .values()
-            .flat_map(|it| [it.deadline(), it.alarm.map(|it| it.0)])
+            .flat_map(|process| [process.deadline(), process.alarm.map(|(at, _)| at)])
             .flatten()
             .min()
     }
 
     /// Sends `SIGTERM` to every process.
     pub(in crate::linux) fn terminate(&mut self) {
-        self.processes.values_mut().for_each(|process| process.signal(libc::SIGTERM, INIT));
+        for process in self.processes.values_mut() {
+            process.signal(libc::SIGTERM, INIT);
+        }
         self.wake_all();
     }
 
     pub(super) fn wake_all(&mut self) {
-        self.processes.values_mut().for_each(|it| it.is_woken = true);
+        for process in self.processes.values_mut() {
+            process.is_woken = true;
+        }
     }
 
     /// Translates a process ID that the kernel has reported. Values that stand for no process, and IDs
@@ -178,8 +182,8 @@ impl System {
         Process {
             tracee,
             id,
-            parent: parent.map_or(INIT, |it| it.id),
-            group: parent.map_or(id, |it| it.group),
+            parent: parent.map_or(INIT, |parent| parent.id),
+            group: parent.map_or(id, |parent| parent.group),
             name: parent.and_then(|parent| parent.name.clone()),
             session: parent.map_or(id, |parent| parent.session),
             niceness: parent.map_or(0, |parent| parent.niceness),
@@ -190,11 +194,11 @@ impl System {
             is_woken: false,
             alarm: None,
             loader: 0..0,
-            clock_table: parent.and_then(|it| it.clock_table),
+            clock_table: parent.and_then(|parent| parent.clock_table),
             suspends_parent: false,
-            id_address: parent.and_then(|it| it.id_address),
+            id_address: parent.and_then(|parent| parent.id_address),
             flushed_mapping: 0..0,
-            processor: parent.and_then(|it| it.processor),
+            processor: parent.and_then(|parent| parent.processor),
         }
     }
 

@@ -34,7 +34,8 @@ impl Call<'_> {
 
     /// Describes an idle machine with 4 GiB of free memory.
     pub(super) fn sysinfo(&mut self) -> Answer {
-        let (uptime, memory) = (self.system.now.time.0 / NANOS_PER_SEC, 4 << 30);
+        let uptime = self.system.now.time.0 / NANOS_PER_SEC;
+        let memory = 4 << 30;
         self.write(
             self.arguments[0],
             &to_bytes(&[uptime, 0, 0, 0, memory, memory, 0, 0, 0, 0, 1, 0, 0, 1]),
@@ -42,7 +43,7 @@ impl Call<'_> {
     }
 
     pub(super) fn alarm(&mut self) -> Answer {
-        let left = self.time_until(self.process.alarm.map(|it| it.0));
+        let left = self.time_until(self.process.alarm.map(|(at, _)| at));
         self.set_alarm(u64::from(self.arguments[0] as u32) * NANOS_PER_SEC, 0);
         Ok(Outcome::Return(left.div_ceil(NANOS_PER_SEC) as i64))
     }
@@ -58,7 +59,11 @@ impl Call<'_> {
         }
         self.write(
             old,
-            &to_bytes(&[interval.map_or(0, |it| it.0), self.time_until(at)].map(timeval).concat()),
+            &to_bytes(
+                &[interval.map_or(0, |interval| interval.0), self.time_until(at)]
+                    .map(timeval)
+                    .concat(),
+            ),
         )
     }
 
@@ -135,7 +140,7 @@ impl Call<'_> {
 
     pub(super) fn select(&mut self, format: Timeout) -> Answer {
         let [count, read, write, except, timeout, _] = self.arguments;
-        let sets = [read, write, except].into_iter().filter(|&it| it != 0);
+        let sets = [read, write, except].into_iter().filter(|&set| set != 0);
         let save =
             |address| Ok((address, self.read(address, u64::from(count as u32).div_ceil(8))?));
         let saved: Vec<_> = sets.map(save).collect::<Answer<_>>()?;
@@ -161,7 +166,7 @@ impl Call<'_> {
     pub(super) fn read_timeout(&self, value: u64, format: Timeout) -> Answer<Option<u64>> {
         let unit = match format {
             Timeout::Millis => {
-                return Ok(u64::try_from(value as i32).ok().map(|it| it * 1_000_000));
+                return Ok(u64::try_from(value as i32).ok().map(|millis| millis * 1_000_000));
             }
             _ if value == 0 => return Ok(None),
             Timeout::Timespec => 1,
@@ -191,6 +196,6 @@ impl Call<'_> {
     }
 
     fn time_until(&self, at: Option<SimTime>) -> u64 {
-        at.map_or(0, |it| it.0.saturating_sub(self.system.now.time.0))
+        at.map_or(0, |at| at.0.saturating_sub(self.system.now.time.0))
     }
 }

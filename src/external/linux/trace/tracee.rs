@@ -140,11 +140,12 @@ impl Tracee {
     /// a negated error number on failure. The call must not block.
     pub(super) fn execute(&mut self, number: c_long, arguments: &[u64]) -> io::Result<i64> {
         let [rdi, rsi, rdx, r10, r8, r9] =
-            std::array::from_fn(|it| *arguments.get(it).unwrap_or(&0));
+            std::array::from_fn(|index| *arguments.get(index).unwrap_or(&0));
         let registers = user_regs_struct { rdi, rsi, rdx, r10, r8, r9, ..self.registers };
-        let (registers, mut boundaries) = match self.is_entering {
-            true => (user_regs_struct { orig_rax: number as u64, ..registers }, 1),
-            false => (before_call(registers, number as u64), 2),
+        let (registers, mut boundaries) = if self.is_entering {
+            (user_regs_struct { orig_rax: number as u64, ..registers }, 1)
+        } else {
+            (before_call(registers, number as u64), 2)
         };
         self.set_registers(registers)?;
         while boundaries > 0 {
@@ -244,7 +245,8 @@ impl Tracee {
     /// Returns the number in the line `name` of one of the process's files in `/proc`.
     pub(super) fn proc_field(&self, file: &str, name: &str, radix: u32) -> Option<u64> {
         let text = std::fs::read_to_string(format!("/proc/{}/{file}", self.pid)).ok()?;
-        u64::from_str_radix(text.lines().find_map(|it| it.strip_prefix(name))?.trim(), radix).ok()
+        u64::from_str_radix(text.lines().find_map(|line| line.strip_prefix(name))?.trim(), radix)
+            .ok()
     }
 
     /// Returns whether `signal` is in one of the sets of `/proc/PID/status`, such as `SigBlk:`.
@@ -260,7 +262,7 @@ impl Tracee {
         let copy = unsafe { own(libc::syscall(libc::SYS_pidfd_getfd, handle, descriptor, 0))? };
         poll(&mut [PollFd::new(copy.as_fd(), PollFlags::POLLIN)], PollTimeout::ZERO)
             .ok()
-            .map(|it| it > 0)
+            .map(|count| count > 0)
     }
 
     pub(super) fn next_instruction(&self) -> u64 {
@@ -281,7 +283,7 @@ impl Tracee {
     pub(super) fn read_string(&self, address: u64) -> Vec<u8> {
         let mut bytes = [0; libc::PATH_MAX as usize];
         _ = self.memory.read_at(&mut bytes, address);
-        bytes.into_iter().take_while(|&it| it != 0).collect()
+        bytes.into_iter().take_while(|&byte| byte != 0).collect()
     }
 
     /// Writes to the process's memory, even if it is read-only.
@@ -292,7 +294,8 @@ impl Tracee {
     fn open_image(&mut self) -> io::Result<()> {
         self.memory =
             File::options().read(true).write(true).open(format!("/proc/{}/mem", self.pid))?;
-        self.current_registers().map(|it| self.registers = it)
+        self.registers = self.current_registers()?;
+        Ok(())
     }
 
     fn wait(&mut self) -> io::Result<Stop> {
@@ -350,9 +353,10 @@ impl Tracee {
         // SAFETY: The caller vouches for `data`.
         let has_failed =
             self.status.is_none() && unsafe { libc::ptrace(request, self.pid, 0usize, data) } < 0;
-        match has_failed && nix::Error::last() != nix::Error::ESRCH {
-            true => Err(io::Error::last_os_error()),
-            false => Ok(()),
+        if has_failed && nix::Error::last() != nix::Error::ESRCH {
+            Err(io::Error::last_os_error())
+        } else {
+            Ok(())
         }
     }
 }

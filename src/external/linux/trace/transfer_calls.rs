@@ -33,9 +33,10 @@ impl Call<'_> {
 
     /// Handles a call that writes to a socket of the kernel.
     pub(super) fn write_to_socket(&mut self, buffers: &[Buffer]) -> Answer {
-        match self.may_block(self.message_flags()) {
-            true => self.transfer_all(buffers, Call::try_socket),
-            false => Ok(Outcome::PassOn),
+        if self.may_block(self.message_flags()) {
+            self.transfer_all(buffers, Call::try_socket)
+        } else {
+            Ok(Outcome::PassOn)
         }
     }
 

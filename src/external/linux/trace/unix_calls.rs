@@ -42,9 +42,10 @@ impl Call<'_> {
             return Ok(Outcome::PassOn);
         }
         let result = self.execute_without_blocking(self.number, self.arguments)?;
-        match result == i64::from(-libc::EAGAIN) {
-            true => self.wait_for_peer(0),
-            false => Ok(Outcome::Return(result)),
+        if result == i64::from(-libc::EAGAIN) {
+            self.wait_for_peer(0)
+        } else {
+            Ok(Outcome::Return(result))
         }
     }
 

@@ -69,9 +69,10 @@ pub(super) fn patch(tracee: &Tracee, base: u64) -> io::Result<u64> {
         return Err(unknown());
     }
     for (index, (name, code)) in (0..).zip(STUBS) {
-        let symbol =
-            symbols.iter().find(|it| names.get(it.st_name as usize).is_ok_and(|it| it == name));
-        let Some(entry) = symbol.map(|it| base + it.st_value) else { continue };
+        let symbol = symbols
+            .iter()
+            .find(|symbol| names.get(symbol.st_name as usize).is_ok_and(|found| found == name));
+        let Some(entry) = symbol.map(|symbol| base + symbol.st_value) else { continue };
         let stub = table + TABLE_BYTES + index * STUB_BYTES;
         let load_table = relative(b"\x48\x8d\x05", stub, table); // lea rax, [table]
         tracee.write(stub, &[load_table, code.concat()].concat())?;
