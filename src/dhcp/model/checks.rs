@@ -103,7 +103,8 @@ pub(super) fn diagnose(error: &ConfigError, scope: Span, keys: &ScopeKeys<'_>) -
 
 /// Validates the finished plan, emitting errors and warnings.
 fn check(builder: &mut PlanBuilder<'_>) {
-    let (servers, targets) = (by_host::<ServerFact>(&builder.plan), relay_targets(&builder.plan));
+    let servers = by_host::<ServerFact>(&builder.plan);
+    let targets = relay_targets(&builder.plan);
     let mut diagnostics = static_address_conflicts(builder, &servers);
     diagnostics.extend(relays_to_non_servers(&builder.plan, &servers, &targets));
     diagnostics.extend(cluster_mismatches(&builder.plan));
@@ -115,8 +116,12 @@ fn check(builder: &mut PlanBuilder<'_>) {
     }
     warnings.extend(relay_port_conflicts(&builder.plan));
     warnings.extend(ineffective_settings(&builder.plan, &targets));
-    diagnostics.into_iter().for_each(|diagnostic| builder.out.add(diagnostic));
-    warnings.into_iter().for_each(|warning| builder.out.warn(warning));
+    for diagnostic in diagnostics {
+        builder.out.add(diagnostic);
+    }
+    for warning in warnings {
+        builder.out.warn(warning);
+    }
 }
 
 /// The first fact of one type on each host that has one.
@@ -125,7 +130,9 @@ type ByHost<'a, T> = SortedMap<HostId, &'a T>;
 fn by_host<T: Any>(plan: &Plan) -> ByHost<'_, T> {
     let mut all = ByHost::new();
     for (hosts, fact) in facts(plan) {
-        hosts.iter().for_each(|&host| _ = all.entry(host).or_insert(fact));
+        for &host in hosts {
+            all.entry(host).or_insert(fact);
+        }
     }
     all
 }
@@ -137,8 +144,9 @@ fn relay_targets(plan: &Plan) -> RelayTargets {
     let addresses = facts::<RelayFact>(plan).flat_map(|(_, relay)| &relay.servers);
     let mut targets = RelayTargets::from_iter(addresses.map(|&address| (address, None)));
     for (host, own) in plan.host_refs().zip(&plan.hosts) {
-        let addresses = own.interfaces.iter().map(|it| it.address).chain([own.address]);
-        for address in addresses.filter(|it| !it.is_unspecified()) {
+        let addresses =
+            own.interfaces.iter().map(|interface| interface.address).chain([own.address]);
+        for address in addresses.filter(|address| !address.is_unspecified()) {
             targets.entry(address).and_modify(|first| *first = first.or(Some(host)));
         }
     }
@@ -150,7 +158,8 @@ fn static_address_conflicts(
     builder: &PlanBuilder<'_>,
     servers: &ByHost<'_, ServerFact>,
 ) -> Vec<Diagnostic> {
-    let (mut found, clients) = (Vec::new(), by_host::<ClientFact>(&builder.plan));
+    let mut found = Vec::new();
+    let clients = by_host::<ClientFact>(&builder.plan);
     for (host, table) in builder.first_hosts() {
         let Some(ClientFact(span)) = clients.get(&host) else { continue };
         let address = table.get(HostKeys::ADDRESS);
@@ -264,12 +273,13 @@ fn relays_to_non_servers(
 /// leases, so both can give out the same address.
 fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
     // Two hosts from each entry suffice to detect an overlap within the entry.
-    let each = ServerFact::of(plan).flat_map(|(all, it)| all.iter().take(2).map(move |&h| (h, it)));
+    let each = ServerFact::of(plan)
+        .flat_map(|(hosts, fact)| hosts.iter().take(2).map(move |&host| (host, fact)));
     let mut servers: Vec<_> = each.collect();
     // The nodes of a cluster are one server.
     let mut seen = SortedSet::new();
     servers.retain(|(host, server)| {
-        let cluster = server.clustered.map(|_| plan.failover_set_of(*host).map(|it| &it.name));
+        let cluster = server.clustered.map(|_| plan.failover_set_of(*host).map(|set| &set.name));
         cluster.is_none_or(|cluster| seen.insert(cluster))
     });
     let mut found = Vec::new();
@@ -298,7 +308,8 @@ fn shared_address(one: &ScopeConfig, two: &ScopeConfig) -> Option<Ipv4Addr> {
     if !one.is_active || !two.is_active {
         return None;
     }
-    let (first, last) = (one.range.first.max(two.range.first), one.range.last.min(two.range.last));
+    let first = one.range.first.max(two.range.first);
+    let last = one.range.last.min(two.range.last);
     let exclusions = || one.exclusions.iter().chain(&two.exclusions);
     // The lowest candidate is either the first common address or the first address after an
     // exclusion.
@@ -349,7 +360,8 @@ fn unserved_subnets(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
         }
     }
     let forwarding = plan.routers.iter().filter(|router| router.config.forward_broadcasts);
-    let forwarded = SortedSet::from_iter(forwarding.flat_map(|it| &it.attached).map(|it| it.0));
+    let attached = forwarding.flat_map(|router| &router.attached);
+    let forwarded = SortedSet::from_iter(attached.map(|&(subnet, _)| subnet));
     let mut seen = SortedSet::new();
     let mut found = Vec::new();
     for (hosts, ClientFact(span)) in facts::<ClientFact>(plan) {
@@ -438,12 +450,12 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
             conditions: &[],
         },
         on(
-            |it| matches!(it, HostProfile::Later(_)),
+            |profile| matches!(profile, HostProfile::Later(_)),
             "DHCP modeled as Server 2003",
             &["dhcp.requests_", "dhcp.conflicts"],
         ),
         on(
-            |it| !matches!(it, HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. }),
+            |profile| !matches!(profile, HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. }),
             "offer lifetime assumed",
             &["dhcp.requests_without_free_address"],
         ),

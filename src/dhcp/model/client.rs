@@ -138,9 +138,10 @@ impl ClientService {
                 ClientOutput::Private { address } => {
                     // The options of an earlier lease no longer apply.
                     cx.notify(NetworkSettings::default());
-                    match cx.set_address(Some(*address)) {
-                        true => cx.emit_event(ClientProtocolEvent::Private(*address)),
-                        false => found.push(ClientInput::AddressInUse { address: *address }),
+                    if cx.set_address(Some(*address)) {
+                        cx.emit_event(ClientProtocolEvent::Private(*address))
+                    } else {
+                        found.push(ClientInput::AddressInUse { address: *address })
                     }
                 }
                 ClientOutput::Lost { address, reason: why } => {
@@ -173,7 +174,9 @@ impl ClientService {
             }
         }
         cx.shared::<SpareOutbox<_>>().put_back(out);
-        found.into_iter().for_each(|input| self.handle_input(input, cx));
+        for input in found {
+            self.handle_input(input, cx);
+        }
     }
 
     fn listen(&self, how: Subscription, cx: &mut HostContext<'_>) {

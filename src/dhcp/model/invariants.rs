@@ -107,7 +107,8 @@ impl History for ExpiryLedger {
             if !machine.is_running() || !lease.is_on_subnet {
                 continue;
             }
-            let (name, address) = (run.name_of(host), lease.address);
+            let name = run.name_of(host);
+            let address = lease.address;
             let expired = machine.clock().sim_time(lease.timer_ends).min(due);
             let text =
                 format!("{name} still uses {address}, although its lease expired at {expired:#}");

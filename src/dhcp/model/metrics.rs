@@ -39,7 +39,8 @@ pub(super) fn add(history: &DhcpHistory, end: SimTime, plan: &Plan, out: &mut Re
     if !history.has_events {
         return;
     }
-    let (clients, servers) = (&history.clients, &history.servers.counts);
+    let clients = &history.clients;
+    let servers = &history.servers.counts;
     out.steps("addresses", "hosts with a leased address", "hosts", clients.served_series.clone());
 
     let providers = providers(plan);

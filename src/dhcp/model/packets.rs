@@ -24,7 +24,8 @@ const KINDS: &[&str] = &[
 fn packet(plan: &Plan, header: &PacketHeader, bytes: &[u8]) -> Option<PacketDescription> {
     let message = header.has_port(SERVER_PORT).then(|| DhcpMessage::decode(bytes).ok())??;
     let label = format!("DHCP{:?}", message.kind).to_uppercase();
-    let address = [message.yours, message.client].into_iter().find(|it| !it.is_unspecified());
+    let address =
+        [message.yours, message.client].into_iter().find(|address| !address.is_unspecified());
     let address = address.or(message.requested()).map(|address| address.to_string());
     let mut description = format!("a {label}");
     description.extend(address.iter().map(|address| format!(" for {address}")));
@@ -38,7 +39,8 @@ fn packet(plan: &Plan, header: &PacketHeader, bytes: &[u8]) -> Option<PacketDesc
         description +=
             if header.destination.ip().is_broadcast() { " (rebinding)" } else { " (renewing)" };
     }
-    let (about, transaction) = (Vec::from_iter(address), Some(message.xid.into()));
+    let about = Vec::from_iter(address);
+    let transaction = Some(message.xid.into());
     Some(PacketDescription { about, transaction, ..PacketDescription::new(label, description) })
 }
 
@@ -58,7 +60,7 @@ fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
         .field("Client hardware address (chaddr)", message.hardware)
         .heading(1, "Options")
         .field("DHCP message type (53)", format!("DHCP{:?}", message.kind).to_uppercase());
-    let options = message.options.iter().filter(|it| it.0 != OptionCode::MessageType);
+    let options = message.options.iter().filter(|&(code, _)| code != OptionCode::MessageType);
     out.list(options, |out, (code, bytes)| {
         let (name, value) = describe_option(&message.options, code, bytes);
         out.field(&format!("{name} ({})", u8::from(code)), value)
@@ -67,7 +69,7 @@ fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
 
 /// Returns the name and the readable value of the option `code`, whose raw value is `bytes`.
 fn describe_option(options: &Options, code: OptionCode, bytes: &[u8]) -> (&'static str, String) {
-    let addresses = || join(options.addresses(code).map(|it| it.to_string()), ", ");
+    let addresses = || join(options.addresses(code).map(|address| address.to_string()), ", ");
     let hex = || join(bytes.iter().map(|byte| format!("{byte:02x}")), " ");
     let text = || options.text(code).unwrap_or_default().escape_ascii().to_string();
     let time = || match options.number(code) {
@@ -84,7 +86,7 @@ fn describe_option(options: &Options, code: OptionCode, bytes: &[u8]) -> (&'stat
         43 => ("Vendor-specific", hex()),
         44 => ("NetBIOS name servers", addresses()),
         46 => {
-            let node = options.byte(code).and_then(|it| NodeType::from_number(it.into()));
+            let node = options.byte(code).and_then(|number| NodeType::from_number(number.into()));
             ("NetBIOS node type", node.map_or_else(hex, |node| format!("{node:?}-node")))
         }
         47 => ("NetBIOS scope", text()),

@@ -46,7 +46,9 @@ struct Relay {
 impl Relay {
     fn listen(&self, how: Subscription, cx: &mut HostContext<'_>) {
         let all: Vec<_> = cx.adapters().map(|(_, on, _)| on).collect();
-        all.into_iter().for_each(|on| cx.listen(on, SERVER_PORT, SERVERS, how));
+        for on in all {
+            cx.listen(on, SERVER_PORT, SERVERS, how);
+        }
     }
 }
 
@@ -60,10 +62,8 @@ impl Service for Relay {
         received: &Received<'_>,
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
-        let interface = match received.broadcast {
-            false => *received.to.ip(),
-            true => cx.receiving_adapter(received)?.2,
-        };
+        let interface =
+            if received.broadcast { cx.receiving_adapter(received)?.2 } else { *received.to.ip() };
         let now = cx.now();
         let agent = self.agent.as_mut()?;
         let mut out = cx.shared::<SpareOutbox<_>>().take();

@@ -48,7 +48,8 @@ pub(super) fn install_server(
         open_ports(world);
         let name = format!("host/{}/dhcp-server", plan.hosts[host.index()].name);
         world.add_hardware(host, plan.group_of(host).hardware(), &name, sched);
-        let (config, writes) = (config.clone(), VecDeque::new());
+        let config = config.clone();
+        let writes = VecDeque::new();
         let service = ServerService {
             config,
             is_clustered,
@@ -120,14 +121,20 @@ impl ServerService {
             return self.server.as_mut().is_none_or(|server| server.configure(config).is_ok());
         }
         self.config.change_options(options, scope);
-        self.server.iter_mut().for_each(|server| server.change_options(options, scope));
+        if let Some(server) = &mut self.server {
+            server.change_options(options, scope);
+        }
         true
     }
 
     /// Returns the configuration, including options that were changed on any cluster node.
     fn current_config(&self, cx: &HostContext<'_>) -> DhcpConfig {
-        let (mut config, mut changed) = (self.config.clone(), Options::default());
-        let key = cx.registry().filter(|_| self.is_clustered).and_then(|r| r.key(&options_key()));
+        let mut config = self.config.clone();
+        let mut changed = Options::default();
+        let key = match cx.registry() {
+            Some(registry) if self.is_clustered => registry.key(&options_key()),
+            _ => None,
+        };
         for (name, value) in key.iter().flat_map(|key| key.values()) {
             if let Ok(code) = name.parse::<u8>() {
                 changed.set(code.into(), &value.data());
@@ -163,7 +170,9 @@ impl ServerService {
         let server = DhcpServer::new(self.current_config(cx), LeaseFile::open(&bytes), cx.now());
         self.server = server.ok();
         // A clustered server that finds leases has moved here, so its timers follow the failover.
-        if let Some(server) = self.server.as_mut().filter(|_| bytes.is_empty()) {
+        if let Some(server) = self.server.as_mut()
+            && bytes.is_empty()
+        {
             server.set_timer_phase(timer_phase);
         }
         (self.broken, self.writes) = (false, VecDeque::new());
@@ -195,27 +204,32 @@ impl ServerService {
     }
 
     fn outputs(&mut self, out: Box<Outbox<ServerOutput>>, cx: &mut HostContext<'_>) {
-        let (mut answered, mut failed) = (Vec::new(), Vec::new());
+        let mut answered = Vec::new();
+        let mut failed = Vec::new();
         for item in &out.items {
             match *item {
                 ServerOutput::Send { interface, to, bytes } => {
                     send(interface, to, out.bytes(bytes), cx);
                 }
                 ServerOutput::Probe { address, .. } => {
-                    answered.extend(cx.is_arp_answered(address).then_some(address));
+                    if cx.is_arp_answered(address) {
+                        answered.push(address);
+                    }
                 }
                 ServerOutput::Write { bytes, ticket } => {
-                    match !self.broken && self.append(out.bytes(bytes), cx).is_ok() {
-                        true => self.writes.push_back((self.submit(cx), ticket)),
-                        false => failed.push(ticket),
+                    if !self.broken && self.append(out.bytes(bytes), cx).is_ok() {
+                        self.writes.push_back((self.submit(cx), ticket))
+                    } else {
+                        failed.push(ticket)
                     }
                 }
                 ServerOutput::Replace { bytes, ticket } => {
                     self.broken =
                         self.drive(cx).and_then(|drive| drive.replace(out.bytes(bytes))).is_err();
-                    match self.broken {
-                        false => self.writes.push_back((self.submit(cx), ticket)),
-                        true => failed.push(ticket),
+                    if self.broken {
+                        failed.push(ticket)
+                    } else {
+                        self.writes.push_back((self.submit(cx), ticket))
                     }
                 }
                 ServerOutput::Observe(event) => {
@@ -303,13 +317,16 @@ impl Service for ServerService {
 
     fn on_served(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
         let all = self.adapters(cx);
-        let asked = match received.broadcast {
-            true if all.len() > 1 => cx.receiving_adapter(received),
-            true => cx.reaches_host(received).then_some(all[0]),
-            false => all.iter().find(|at| at.2 == *received.to.ip()).or(all.first()).copied(),
+        let asked = if !received.broadcast {
+            all.iter().find(|(.., address)| address == received.to.ip()).or(all.first()).copied()
+        } else if all.len() > 1 {
+            cx.receiving_adapter(received)
+        } else {
+            cx.reaches_host(received).then_some(all[0])
         };
         let Some((.., interface)) = asked else { return };
-        let (broadcast, bytes) = (received.broadcast, received.bytes);
+        let broadcast = received.broadcast;
+        let bytes = received.bytes;
         self.handle_input(ServerInput::Datagram { interface, broadcast, bytes }, cx);
     }
 

@@ -16,11 +16,14 @@ const HELD: StateTableHeader = ("leases held", &["address", "from", "renews", "e
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     for (address, lease) in server_of(view.host()).iter().flat_map(|server| server.leases()) {
-        let client = lease.holder.as_ref().and_then(|it| owner_of(it.client.as_bytes(), view.plan));
+        let client =
+            lease.holder.as_ref().and_then(|holder| owner_of(holder.client.as_bytes(), view.plan));
         let client = client.unwrap_or("a bad address".into());
         out.row(GIVEN, &[&address, &client, &view.describe_wall_time(lease.until)]);
     }
-    if let Some(lease) = lease_of(view.host()).filter(|_| view.host().is_up()) {
+    if let Some(lease) = lease_of(view.host())
+        && view.host().is_up()
+    {
         let [renews, expires] = [lease.renewal_secs, lease.duration_secs].map(|seconds| {
             view.describe_wall_time(match seconds {
                 Lease::INFINITE => WallTime::NEVER,

@@ -74,7 +74,9 @@ impl GrantedLeases {
         let Some(service) = run.world.host(host).service::<ServerService>() else { return };
         let ledger = self.0.entry(ledger_key(host, run.plan, run.world)).or_default();
         // A clustered server keeps its leases on a shared disk.
-        if let Some(since) = kind.disk_lost_since().filter(|_| !service.is_clustered) {
+        if let Some(since) = kind.disk_lost_since()
+            && !service.is_clustered
+        {
             ledger.grants.retain(|_, grant| grant.at < since);
         }
         let Some(server) = server_of(run.world.host(host)) else { return };

@@ -29,14 +29,41 @@ const ATTEMPT: SimDuration = SimDuration::from_secs(70);
 /// The maximum number of addresses that a suggested range adds.
 const SUGGESTED_MAX: usize = 1000;
 
+/// A relay agent and the addresses to which it forwards requests.
+struct Relay {
+    agent: HostId,
+    servers: Vec<Ipv4Addr>,
+}
+
+/// The way of a request from a relay agent to one server.
+#[derive(Copy, Clone)]
+struct Hop {
+    agent: HostId,
+    to: Ipv4Addr,
+}
+
+/// The leases of a scope, without those of reserved addresses.
+#[derive(Default)]
+struct LeaseUsage {
+    /// The clients that use their leased addresses.
+    users: Vec<HostId>,
+    /// The number of leases of hosts that are off or have left.
+    absent: usize,
+    /// The number of addresses that were found to be in use by other hosts.
+    bad: usize,
+}
+
 impl Case<'_, '_> {
     /// Explains why a client had no address during `wait`.
     pub(super) fn explain_wait(&mut self, wait: &Wait) {
-        let (client, who) = (wait.client, self.inquiry.name(wait.client));
+        let client = wait.client;
+        let who = self.inquiry.name(wait.client);
         let subnet = &self.plan.subnets[wait.subnet.index()];
-        let (host, is_over) = (self.world.host(client), wait.until.is_some());
-        if let Some(lease) =
-            lease_of(host).filter(|it| !is_over && !subnet.prefix.contains(it.address))
+        let host = self.world.host(client);
+        let is_over = wait.until.is_some();
+        if let Some(lease) = lease_of(host)
+            && !is_over
+            && !subnet.prefix.contains(lease.address)
         {
             let summary = format!(
                 "{who} moved to {} but keeps its lease of {} from another subnet, because {} \
@@ -54,7 +81,8 @@ impl Case<'_, '_> {
             );
         }
         // A lost address explains the wait until the client has tried in vain to get another.
-        match wait.loss.filter(|_| wait.gave_up.is_none()) {
+        match wait.loss {
+            _ if wait.gave_up.is_some() => {}
             Some((address, LossReason::InUse))
                 if self.history.servers.conflicts.contains_key(&address) =>
             {
@@ -72,8 +100,11 @@ impl Case<'_, '_> {
             return self.no_scope(wait);
         }
         // Each server of a split scope has failed for a reason of its own.
-        let found = scopes.into_iter().filter(|&scope| self.stopped_before(scope, wait)).count();
-        if found > 0 || is_over {
+        let mut is_explained = false;
+        for scope in scopes {
+            is_explained |= self.stopped_before(scope, wait);
+        }
+        if is_explained || is_over {
             return;
         }
         let (code, summary) = match wait.gave_up {
@@ -129,11 +160,17 @@ impl Case<'_, '_> {
         Some(())
     }
 
-    /// Returns the relay agents on `subnet`, each with its servers.
-    fn relays(&self, subnet: SubnetId) -> Vec<(HostId, Vec<Ipv4Addr>)> {
-        let all = facts::<RelayFact>(self.plan)
-            .flat_map(|(hosts, it)| hosts.iter().map(|&host| (host, it.servers.clone())));
-        all.filter(|(host, _)| self.is_on(*host, subnet)).collect()
+    /// Returns the relay agents on `subnet`.
+    fn relays(&self, subnet: SubnetId) -> Vec<Relay> {
+        let mut relays = Vec::new();
+        for (hosts, fact) in facts::<RelayFact>(self.plan) {
+            for &agent in hosts {
+                if self.is_on(agent, subnet) {
+                    relays.push(Relay { agent, servers: fact.servers.clone() });
+                }
+            }
+        }
+        relays
     }
 
     fn is_on(&self, host: HostId, subnet: SubnetId) -> bool {
@@ -142,34 +179,36 @@ impl Case<'_, '_> {
 
     /// Returns the addresses at which `server` may receive requests, the most likely one first.
     fn addresses_of(&self, server: HostId) -> Vec<Ipv4Addr> {
-        match self.plan.failover_set_of(server).filter(|_| self.service(server).is_clustered) {
-            Some(cluster) => cluster.addresses.iter().rev().copied().collect(),
-            None => self.plan.hosts[server.index()].adapters().map(|it| it.1).collect(),
+        match self.plan.failover_set_of(server) {
+            Some(cluster) if self.service(server).is_clustered => {
+                cluster.addresses.iter().rev().copied().collect()
+            }
+            _ => self.plan.hosts[server.index()].adapters().map(|(_, address)| address).collect(),
         }
     }
 
     /// Returns the free addresses of `subnet` that directly follow `after`, as first and last.
     fn free_range(&self, subnet: SubnetId, after: Ipv4Addr) -> Option<(Ipv4Addr, Ipv4Addr)> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
-        let is_free = |it: &Ipv4Addr| {
-            self.world.net.is_free(*it) && !self.plan.hosts.iter().any(|host| host.has_address(*it))
+        let is_free = |address: &Ipv4Addr| {
+            self.world.net.is_free(*address)
+                && !self.plan.hosts.iter().any(|host| host.has_address(*address))
         };
         let above = (after..prefix.broadcast()).skip(1).take(SUGGESTED_MAX);
-        let mut free = above.skip_while(|it| !is_free(it)).take_while(is_free);
+        let mut free = above.skip_while(|address| !is_free(address)).take_while(is_free);
         let first = free.next()?;
         Some((first, free.last().unwrap_or(first)))
     }
 
     fn no_scope(&mut self, wait: &Wait) {
-        let (who, subnet, servers) = (
-            self.inquiry.name(wait.client),
-            &self.plan.subnets[wait.subnet.index()],
-            self.servers(),
-        );
-        let relayed = Vec::from_iter(self.relays(wait.subnet).into_iter().flat_map(|it| it.1));
-        let is_asked = |it: &&HostId| {
-            self.is_on(**it, wait.subnet)
-                || self.addresses_of(**it).iter().any(|it| relayed.contains(it))
+        let who = self.inquiry.name(wait.client);
+        let subnet = &self.plan.subnets[wait.subnet.index()];
+        let servers = self.servers();
+        let relayed =
+            Vec::from_iter(self.relays(wait.subnet).into_iter().flat_map(|relay| relay.servers));
+        let is_asked = |&&server: &&HostId| {
+            self.is_on(server, wait.subnet)
+                || self.addresses_of(server).iter().any(|address| relayed.contains(address))
         };
         let Some(&server) = servers.iter().find(is_asked).or(servers.first()) else {
             // Whether an external program serves DHCP, and what it knows, cannot be seen from here.
@@ -205,24 +244,27 @@ impl Case<'_, '_> {
 
     /// Reports why the client got no lease from `scope`. Returns `false` if there is no reason.
     fn stopped_before(&mut self, scope: Scope<'_>, wait: &Wait) -> bool {
-        let (client, server) = (wait.client, scope.server);
-        let (who, whom, subnet) = (
-            self.inquiry.name(client),
-            self.inquiry.name(server),
-            &self.plan.subnets[wait.subnet.index()].name,
-        );
-        let (relays, addresses) = (self.relays(wait.subnet), self.addresses_of(server));
+        let client = wait.client;
+        let server = scope.server;
+        let who = self.inquiry.name(client);
+        let whom = self.inquiry.name(server);
+        let subnet = &self.plan.subnets[wait.subnet.index()].name;
+        let relays = self.relays(wait.subnet);
+        let addresses = self.addresses_of(server);
         let routers = || {
             self.plan
                 .routers
                 .iter()
-                .filter(|it| it.attached.iter().any(|(on, _)| *on == wait.subnet))
+                .filter(|router| router.attached.iter().any(|(on, _)| *on == wait.subnet))
         };
-        let is_direct =
-            self.is_on(server, wait.subnet) || routers().any(|it| it.config.forward_broadcasts);
-        let relay = relays.iter().find_map(|(relay, all)| {
-            Some((*relay, *all.iter().find(|it| addresses.contains(it))?))
+        let is_direct = self.is_on(server, wait.subnet)
+            || routers().any(|router| router.config.forward_broadcasts);
+        let hop = relays.iter().find_map(|relay| {
+            let &to = relay.servers.iter().find(|address| addresses.contains(address))?;
+            Some(Hop { agent: relay.agent, to })
         });
+        let is_cut_off = !is_direct && hop.is_none();
+        let exhaustion = self.history.servers.exhausted.get(&(server, scope.config.subnet));
         let target = quoted(&if self.service(server).is_clustered {
             addresses[0].to_string()
         } else {
@@ -258,10 +300,9 @@ impl Case<'_, '_> {
                 self.path(server, RELAY_KEY),
                 None,
             );
-        } else if let Some((agent, all)) = relays.first().filter(|_| !is_direct && relay.is_none())
-        {
+        } else if is_cut_off && let Some(Relay { agent, servers }) = relays.first() {
             let all =
-                abbreviate_list(all.iter().map(|&it| host_name_at(self.plan, self.world, it)));
+                abbreviate_list(servers.iter().map(|&to| host_name_at(self.plan, self.world, to)));
             let summary = format!(
                 "{} relays the requests from {subnet} to {all} but not to {whom}, which has the \
                  scope for that subnet.",
@@ -270,36 +311,27 @@ impl Case<'_, '_> {
             let path = self.path(*agent, RELAY_KEY);
             let wanted = self.appended(&path, target);
             self.inquiry.blame(*agent, "dhcp.relay-to-other-server", summary, path, Some(wanted));
-        } else if let Some(router) = routers().next().filter(|_| !is_direct && relay.is_none()) {
+        } else if is_cut_off && let Some(router) = routers().next() {
             let summary = format!(
                 "The subnet {subnet} has no DHCP relay agent, so the broadcasts of {who} end at \
                  the router and never reach {whom}."
             );
             let path = format!("router.{}.{RELAY_KEY}", quoted_key(&router.name));
             self.inquiry.blame(client, "dhcp.no-relay", summary, path, Some(format!("[{target}]")));
-        } else if self
-            .history
-            .servers
-            .exhausted
-            .get(&(server, scope.config.subnet))
-            .is_some_and(is_recent)
-        {
+        } else if exhaustion.is_some_and(is_recent) {
             self.exhausted(server, scope.config.subnet);
         } else {
-            return self.unanswered(scope, wait, relay.filter(|_| !is_direct));
+            return self.unanswered(scope, wait, if is_direct { None } else { hop });
         }
         true
     }
 
-    /// Reports a failure of the server, of the relay agent or of the network between them. `relay`
-    /// is the agent and the address to which it forwards, if the request needs one.
-    fn unanswered(
-        &mut self,
-        scope: Scope<'_>,
-        wait: &Wait,
-        relay: Option<(HostId, Ipv4Addr)>,
-    ) -> bool {
-        let (client, server, who) = (wait.client, scope.server, self.inquiry.name(wait.client));
+    /// Reports a failure of the server, of the relay agent or of the network between them. `hop`
+    /// is `None` if the request needs no relay agent.
+    fn unanswered(&mut self, scope: Scope<'_>, wait: &Wait, hop: Option<Hop>) -> bool {
+        let client = wait.client;
+        let server = scope.server;
+        let who = self.inquiry.name(wait.client);
         let has_expired = matches!(wait.loss, Some((_, LossReason::Expired)));
         let (since, until) = match wait.gave_up {
             Some(at) => (SimTime(at.0.saturating_sub(ATTEMPT.0)), at),
@@ -310,30 +342,34 @@ impl Case<'_, '_> {
             }
             None => (wait.since, wait.until.unwrap_or(self.inquiry.at)),
         };
-        let context = match has_expired {
-            true => format!(
+        let context = if has_expired {
+            format!(
                 "The lease of {who} expired at {}, and no DHCP server renewed it.",
                 clock(wait.since)
-            ),
-            false => format!("{who} got no response from a DHCP server."),
+            )
+        } else {
+            format!("{who} got no response from a DHCP server.")
         };
         let own = self.plan.hosts[server.index()].address;
-        let (from, to) = relay.unwrap_or((server, own));
+        let (from, to) = hop.map_or((server, own), |hop| (hop.agent, hop.to));
         let packets =
             |from, to| Unreachable { from, to, port: Port::Udp(SERVER_PORT), since, until };
-        let (unicast, broadcast) = (packets(from, to), packets(client, Ipv4Addr::BROADCAST));
-        let (is_waiting, unavailable) = (wait.until.is_none(), HostUnavailable(server));
-        let crashes = [(server, SERVICE), (from, relay::SERVICE)];
-        let [service, agent] =
-            crashes.map(|(host, name)| CrashedService::new(host, name, (since, until)));
-        let questions: [&dyn std::any::Any; 5] =
-            [&unicast, &broadcast, &service, &agent, &unavailable];
+        let unicast = packets(from, to);
+        let broadcast = packets(client, Ipv4Addr::BROADCAST);
+        let is_waiting = wait.until.is_none();
+        let unavailable = HostUnavailable(server);
+        let service = CrashedService::new(server, SERVICE, (since, until));
+        let agent = CrashedService::new(from, relay::SERVICE, (since, until));
+        let mut questions: Vec<&dyn std::any::Any> = vec![&unicast, &broadcast, &service, &agent];
+        if is_waiting {
+            questions.push(&unavailable);
+        }
         let lease = has_expired.then(|| self.lease_time(scope));
-        let fix = lease
-            .as_ref()
-            .map(|it| vec![format!("{}={}", it.path, (self.plan.duration * 2).to_exact_string())]);
-        for question in &questions[..4 + usize::from(is_waiting)] {
-            if let Some(cause) = self.inquiry.ask(*question) {
+        let fix = lease.as_ref().map(|lease| {
+            vec![format!("{}={}", lease.path, (self.plan.duration * 2).to_exact_string())]
+        });
+        for question in questions {
+            if let Some(cause) = self.inquiry.ask(question) {
                 cause.summary = format!("{context} {}", cause.summary);
                 cause.settings.extend(lease);
                 cause.candidates.extend(fix);
@@ -363,22 +399,13 @@ impl Case<'_, '_> {
     /// Reports that a scope of `server` ran out of addresses, and what uses them.
     pub(super) fn exhausted(&mut self, server: HostId, subnet: ScopeSubnet) {
         let scope = self.scope(server, subnet.address).expect("the server has reported this scope");
-        let (config, host) = (scope.config, self.world.host(server));
-        let is_reserved = |address| config.reservations.iter().any(|it| it.address == address);
-        let (mut users, mut absent, mut bad) = (Vec::new(), 0, 0);
-        for (address, lease) in server_of(host).iter().flat_map(|it| it.leases()) {
-            match lease.holder.as_ref().and_then(|it| host_of(it.client.as_bytes())) {
-                _ if !subnet.contains(address) || is_reserved(address) => {}
-                None => bad += 1,
-                Some(holder) if self.world.host(holder).address() == address => {
-                    users.push(self.inquiry.name(holder))
-                }
-                Some(_) => absent += 1,
-            }
-        }
-        let excluded = config.exclusions.iter().map(|it| it.len() as usize).sum();
-        let leased = format!("leased to {}", abbreviate_list(&users));
-        let offers = server_of(host).map_or(0, |it| it.offered_in(subnet.address));
+        let config = scope.config;
+        let host = self.world.host(server);
+        let LeaseUsage { users, absent, bad } = self.lease_usage(scope, server, subnet);
+        let excluded = config.exclusions.iter().map(|range| range.len() as usize).sum();
+        let names = users.iter().map(|&user| self.inquiry.name(user));
+        let leased = format!("leased to {}", abbreviate_list(names));
+        let offers = server_of(host).map_or(0, |running| running.offered_in(subnet.address));
         let hold = self.config(server).profile.offer_hold;
         let offered = format!("held for {hold} by offers that no client has accepted");
         let uses = [
@@ -389,57 +416,94 @@ impl Case<'_, '_> {
             (config.reservations.len(), "reserved"),
             (bad, "found to be in use by other hosts"),
         ];
-        let uses = Vec::from_iter(
-            uses.iter().filter(|it| it.0 > 0).map(|(count, how)| format!("; {count} {how}")),
-        );
-        let summary = format!(
-            "The scope {subnet} on {} ran out of addresses: its range has {}{}.",
+        let mut summary = format!(
+            "The scope {subnet} on {} ran out of addresses: its range has {}",
             self.inquiry.name(server),
-            pluralize(config.range.len().into(), "address"),
-            uses.concat()
+            pluralize(config.range.len().into(), "address")
         );
+        for (count, how) in uses {
+            if count > 0 {
+                summary += &format!("; {count} {how}");
+            }
+        }
+        summary.push('.');
+
         let free = self
             .world
             .net
             .subnet_of(subnet.address)
-            .and_then(|it| self.free_range(it, config.range.last));
+            .and_then(|id| self.free_range(id, config.range.last));
         let [range, exclude] =
             [ScopeKeys::RANGE, ScopeKeys::EXCLUDE].map(|key| self.path(server, &scope.key(key)));
-        // Shorten the largest exclusion by one address for each client that is waiting.
-        let waiting =
-            self.history.clients.waiting.values().filter(|it| {
-                subnet.contains(self.plan.subnets[it.subnet.index()].prefix.network())
-            });
-        let needed = waiting.count().max(1) as u32;
-        let largest = config.exclusions.iter().max_by_key(|it| it.len());
-        let narrowed = config.exclusions.iter().filter_map(|it| {
-            let cut = if Some(it) == largest { needed } else { 0 };
-            (it.len() > cut)
-                .then(|| format!("{}..{}", it.first, Ipv4Addr::from(u32::from(it.last) - cut)))
-        });
-        let fixes = [
-            (excluded > 0).then(|| format!("{exclude}={}", quoted_list(narrowed))),
-            free.map(|(_, last)| format!("{range}={}..{last}", config.range.first)),
-            (excluded > 0).then(|| format!("{exclude}=[]")),
-        ];
+        let mut fixes = Vec::new();
+        if excluded > 0 {
+            let narrowed = quoted_list(self.narrowed_exclusions(scope, subnet));
+            fixes.push(vec![format!("{exclude}={narrowed}")]);
+        }
+        if let Some((_, last)) = free {
+            fixes.push(vec![format!("{range}={}..{last}", config.range.first)]);
+        }
         let mut settings = vec![self.inquiry.setting_in_file(range)];
-        settings.extend((excluded > 0).then(|| self.inquiry.setting_in_file(exclude)));
-        settings.extend((absent > 0).then(|| self.lease_time(scope)));
+        if excluded > 0 {
+            fixes.push(vec![format!("{exclude}=[]")]);
+            settings.push(self.inquiry.setting_in_file(exclude));
+        }
+        if absent > 0 {
+            settings.push(self.lease_time(scope));
+        }
         let cause =
             self.inquiry.stopped(server, CauseKind::Setting, "dhcp.scope-exhausted", summary);
         cause.settings = settings;
-        cause.candidates.extend(fixes.into_iter().flatten().map(|fix| vec![fix]));
+        cause.candidates.extend(fixes);
+    }
+
+    fn lease_usage(&self, scope: Scope<'_>, server: HostId, subnet: ScopeSubnet) -> LeaseUsage {
+        let mut usage = LeaseUsage::default();
+        let Some(running) = server_of(self.world.host(server)) else { return usage };
+        let reservations = &scope.config.reservations;
+        for (address, lease) in running.leases() {
+            let is_reserved = reservations.iter().any(|reservation| reservation.address == address);
+            if !subnet.contains(address) || is_reserved {
+                continue;
+            }
+            match lease.holder.as_ref().and_then(|holder| host_of(holder.client.as_bytes())) {
+                Some(host) if self.world.host(host).address() == address => usage.users.push(host),
+                Some(_) => usage.absent += 1,
+                None => usage.bad += 1,
+            }
+        }
+        usage
+    }
+
+    /// Returns the exclusions of `scope`, with the largest one shortened by one address for each
+    /// client that is waiting.
+    fn narrowed_exclusions(&self, scope: Scope<'_>, subnet: ScopeSubnet) -> Vec<String> {
+        let is_in_scope =
+            |wait: &&Wait| subnet.contains(self.plan.subnets[wait.subnet.index()].prefix.network());
+        let waiting = self.history.clients.waiting.values().filter(is_in_scope);
+        let needed = waiting.count().max(1) as u32;
+        let exclusions = &scope.config.exclusions;
+        let largest = exclusions.iter().max_by_key(|range| range.len());
+        let mut narrowed = Vec::new();
+        for range in exclusions {
+            let cut = if Some(range) == largest { needed } else { 0 };
+            if range.len() > cut {
+                let last = Ipv4Addr::from(u32::from(range.last) - cut);
+                narrowed.push(format!("{}..{last}", range.first));
+            }
+        }
+        narrowed
     }
 
     pub(super) fn conflict(&mut self, &Conflict { server, address, user, lessor }: &Conflict) {
         let scope = self.scope(server, address).expect("the server has offered the address");
-        let (whom, user) =
-            (self.inquiry.name(server), user.map_or("a router", |it| self.inquiry.name(it)));
+        let whom = self.inquiry.name(server);
+        let user = user.map_or("a router", |host| self.inquiry.name(host));
         let path = self.path(server, &scope.key(ScopeKeys::EXCLUDE));
         let other = lessor.and_then(|lessor| {
             self.scopes(address)
                 .into_iter()
-                .find(|it| self.addresses_of(it.server).contains(&lessor))
+                .find(|other| self.addresses_of(other.server).contains(&lessor))
         });
         match other {
             Some(other) if other.server != server => self.overlap(scope, other, address),
@@ -462,16 +526,17 @@ impl Case<'_, '_> {
                      ({}) and not excluded.",
                     scope.config.range
                 );
-                let is_static = |it: &Ipv4Addr| {
+                let is_static = |address: &Ipv4Addr| {
                     let is_excluded =
-                        scope.config.exclusions.iter().any(|range| range.contains(*it));
-                    scope.config.range.contains(*it) && !is_excluded
+                        scope.config.exclusions.iter().any(|range| range.contains(*address));
+                    scope.config.range.contains(*address) && !is_excluded
                 };
-                let hosts = self.plan.hosts.iter().flat_map(|it| it.adapters().map(|it| it.1));
-                let all = SortedSet::from_iter(hosts.chain([address]).filter(is_static));
+                let adapters = self.plan.hosts.iter().flat_map(|host| host.adapters());
+                let in_use = adapters.map(|(_, own)| own).chain([address]);
+                let all = SortedSet::from_iter(in_use.filter(is_static));
                 let wanted = self.appended(
                     &path,
-                    Vec::from_iter(all.iter().map(|it| format!("\"{it}\""))).join(", "),
+                    Vec::from_iter(all.iter().map(|address| format!("\"{address}\""))).join(", "),
                 );
                 self.inquiry.blame(
                     server,
@@ -496,7 +561,7 @@ impl Case<'_, '_> {
         );
         let subnet = self.world.net.subnet_of(address);
         let free = subnet
-            .and_then(|it| self.free_range(it, one.config.range.last.max(other.config.range.last)));
+            .and_then(|id| self.free_range(id, one.config.range.last.max(other.config.range.last)));
         let wanted = free.map(|(first, last)| format!("{first}..{last}"));
         self.inquiry.blame(
             one.server,
@@ -518,7 +583,7 @@ impl Case<'_, '_> {
         let other = self
             .scopes(address)
             .into_iter()
-            .find(|it| it.server != server && it.config.range.contains(address));
+            .find(|scope| scope.server != server && scope.config.range.contains(address));
         let (code, why) = match (reason, own, other) {
             (Refusal::NotGivenOut, Some(own), _) if !own.config.is_active => {
                 let summary = format!("{refusal}, because its scope is not active.");
@@ -555,7 +620,7 @@ impl Case<'_, '_> {
             }
             (Refusal::Taken, ..) => {
                 let user = host_at(address, self.world)
-                    .map_or("another client", |it| self.inquiry.name(it));
+                    .map_or("another client", |host| self.inquiry.name(host));
                 (
                     "dhcp.refused-address-taken",
                     format!("the address is leased to or reserved for {user}"),

@@ -43,25 +43,24 @@ impl<'a> Case<'_, 'a> {
     /// Returns the configuration in effect on a server.
     pub(super) fn config(&self, server: HostId) -> &'a DhcpConfig {
         let running = server_of(self.world.host(server));
-        running.map_or(&self.service(server).config, |it| it.config())
+        running.map_or(&self.service(server).config, |running| running.config())
     }
 
     /// Returns the DHCP servers. A clustered server is represented by the node on which it runs, or
     /// else by its first node.
     pub(super) fn servers(&self) -> Vec<HostId> {
-        let mut all = Vec::from_iter(ServerFact::of(self.plan).flat_map(|it| it.0.iter().copied()));
-        all.retain(|&host| {
-            let cluster =
-                self.plan.failover_set_of(host).filter(|_| self.service(host).is_clustered);
-            cluster.is_none_or(|it| {
-                host == *it
-                    .hosts
-                    .iter()
-                    .find(|&&node| self.is_running(node))
-                    .unwrap_or(&it.hosts[0])
-            })
-        });
-        all
+        let all = ServerFact::of(self.plan).flat_map(|(hosts, _)| hosts.iter().copied());
+        all.filter(|&host| self.representative(host) == host).collect()
+    }
+
+    fn representative(&self, server: HostId) -> HostId {
+        match self.plan.failover_set_of(server) {
+            Some(cluster) if self.service(server).is_clustered => {
+                let running = cluster.hosts.iter().copied().find(|&node| self.is_running(node));
+                running.unwrap_or(cluster.hosts[0])
+            }
+            _ => server,
+        }
     }
 
     pub(super) fn is_running(&self, server: HostId) -> bool {
@@ -100,14 +99,14 @@ impl<'a> Case<'_, 'a> {
         let is_set = self.inquiry.is_set(&own);
         let path =
             if is_set { own } else { self.path(scope.server, &server_key(ServerKeys::LEASE)) };
-        let value = scope.config.lease.map(|it| format!("\"{}\"", it.to_exact_string()));
+        let value = scope.config.lease.map(|lease| format!("\"{}\"", lease.to_exact_string()));
         let profile = self.plan.group_of(scope.server).profile.to_string();
         self.inquiry.setting(path, value, Origin::Profile { profile })
     }
 
     /// Returns the array at `path`, in scenario syntax, with `item` appended.
     pub(super) fn appended(&self, path: &str, item: String) -> String {
-        let items = self.plan.source.get(path).into_iter().flat_map(|it| it.items());
+        let items = self.plan.source.get(path).into_iter().flat_map(|list| list.items());
         format!("[{}]", Vec::from_iter(items.map(write_value).chain([item])).join(", "))
     }
 }

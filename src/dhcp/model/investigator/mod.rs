@@ -11,7 +11,8 @@ use std::any::Any;
 use winstorm_scenario::{FailedMetric, Inquiry, MissingAddress};
 
 pub(super) fn answer(history: &DhcpHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-    let (plan, world) = (inquiry.view.plan, inquiry.view.world);
+    let plan = inquiry.view.plan;
+    let world = inquiry.view.world;
     let mut case = Case { inquiry, plan, world, history };
     if let Some(MissingAddress(host)) = question.downcast_ref() {
         if let Some(wait) = history.clients.waiting.get(host) {

@@ -35,13 +35,15 @@ impl Case<'_, '_> {
         };
         let scopes = self.scopes(lease.address);
         let lessor = host_at(lease.server, self.world);
-        let is_lessor = |it: &&Scope<'_>| {
-            let cluster = self.plan.failover_set_of(it.server);
-            Some(it.server) == lessor
-                || self.plan.hosts[it.server.index()].has_address(lease.server)
-                || cluster.is_some_and(|it| it.addresses.contains(&lease.server))
+        let is_lessor = |scope: &&Scope<'_>| {
+            let cluster = self.plan.failover_set_of(scope.server);
+            Some(scope.server) == lessor
+                || self.plan.hosts[scope.server.index()].has_address(lease.server)
+                || cluster.is_some_and(|cluster| cluster.addresses.contains(&lease.server))
         };
-        let Some((_, key, meaning)) = OPTIONS.into_iter().find(|it| it.0 == option) else { return };
+        let Some((_, key, meaning)) = OPTIONS.into_iter().find(|&(code, ..)| code == option) else {
+            return;
+        };
         let what = format!("option {option} ({meaning})");
         let Some(&scope) = scopes.iter().find(is_lessor) else {
             // The scopes of an external program are not known, but the lease shows what it has sent.
@@ -52,7 +54,8 @@ impl Case<'_, '_> {
                 Some(value) => ("dhcp.option-value", format!("{value} as {what}")),
                 None => ("dhcp.option-missing", format!("no {what}")),
             };
-            let (who, whom) = (self.inquiry.name(host), self.inquiry.name(server));
+            let who = self.inquiry.name(host);
+            let whom = self.inquiry.name(server);
             let summary = format!("{who} took its lease from {whom}, which sent {sent}.");
             let path = self.path(server, &server_key(key));
             let has_keys = self.inquiry.is_set(&self.path(server, SERVER_KEY));
@@ -64,9 +67,11 @@ impl Case<'_, '_> {
                 .extend(fixes);
             return;
         };
-        let (server, who, whom) =
-            (scope.server, self.inquiry.name(host), self.inquiry.name(scope.server));
-        let (held, offered) = (self.leased_value(lease, option), self.offered_value(scope, option));
+        let server = scope.server;
+        let who = self.inquiry.name(host);
+        let whom = self.inquiry.name(scope.server);
+        let held = self.leased_value(lease, option);
+        let offered = self.offered_value(scope, option);
         let describe = |value: &Option<String>| value.clone().unwrap_or("empty".into());
         if let Some(changed) = self.changed_at(scope, option) {
             if held != offered {
@@ -82,7 +87,7 @@ impl Case<'_, '_> {
                 Some(value) => format!("set {what} on {whom} to {value}"),
                 None => format!("removed {what} from {whom}"),
             };
-            let steps = self.plan.steps.iter().filter(|it| it.at == changed);
+            let steps = self.plan.steps.iter().filter(|step| step.at == changed);
             let step = match Vec::from_iter(steps)[..] {
                 [step] => format!("The step `{}`", step.label),
                 _ => "A step".into(),
@@ -111,10 +116,10 @@ impl Case<'_, '_> {
             [scope.key(key), server_key(key)].map(|key| self.path(server, &key));
         let is_set = |path: &str| self.inquiry.is_set(path);
         let overrides = is_set(&in_scope) && is_set(&in_server);
-        let rival = scopes.iter().filter(|it| it.server != server && it.config.is_active);
+        let rival = scopes.iter().filter(|other| other.server != server && other.config.is_active);
         let rival = rival
-            .filter_map(|&it| Some((it.server, self.offered_value(it, option)?)))
-            .find(|it| Some(&it.1) != held.as_ref());
+            .filter_map(|&other| Some((other.server, self.offered_value(other, option)?)))
+            .find(|(_, value)| Some(value) != held.as_ref());
         let (code, summary) = match (&held, &rival) {
             (_, Some((other, value))) => (
                 "dhcp.other-server",
@@ -146,8 +151,8 @@ impl Case<'_, '_> {
         };
         // An option that other scopes set for themselves is missing from this scope.
         let mut siblings = self.config(server).scopes.iter();
-        let is_per_scope =
-            !is_set(&in_server) && siblings.any(|it| it.options.get(option.into()).is_some());
+        let is_per_scope = !is_set(&in_server)
+            && siblings.any(|sibling| sibling.options.get(option.into()).is_some());
         let mut setting = self.inquiry.setting_in_file(if is_set(&in_scope) || is_per_scope {
             in_scope
         } else {
@@ -186,7 +191,9 @@ impl Case<'_, '_> {
         } else if renewal <= self.inquiry.at {
             let summary =
                 format!("{state}: its renewal has gone unanswered since {}.", clock(renewal));
-            let (to, port, until) = (lease.server, Port::Udp(SERVER_PORT), self.inquiry.at);
+            let to = lease.server;
+            let port = Port::Udp(SERVER_PORT);
+            let until = self.inquiry.at;
             match self.inquiry.ask(&Unreachable { from: host, to, port, since: renewal, until }) {
                 Some(cause) => cause.summary = format!("{summary} {}", cause.summary),
                 None => {
@@ -216,14 +223,15 @@ impl Case<'_, '_> {
         let steps = self.plan.facts::<OptionChange>().filter(|(at, step)| {
             *at <= self.inquiry.at
                 && step.servers.contains(&scope.server)
-                && step.scope.is_none_or(|it| it == scope.config.subnet)
+                && step.scope.is_none_or(|subnet| subnet == scope.config.subnet)
                 && step.options.get(option.into()).is_some()
         });
         steps.map(|(at, _)| at).max()
     }
 
     fn describe_servers(&self, addresses: impl Iterator<Item = Ipv4Addr>) -> String {
-        Vec::from_iter(addresses.map(|it| host_name_at(self.plan, self.world, it))).join(" and ")
+        Vec::from_iter(addresses.map(|address| host_name_at(self.plan, self.world, address)))
+            .join(" and ")
     }
 
     /// Describes the value of `option` in `lease`, if it has one.
@@ -241,14 +249,14 @@ impl Case<'_, '_> {
             OptionCode::NetBiosScope => String::from_utf8_lossy(options.scope.as_bytes()).into(),
             _ => options.netbios_off.then_some("off")?.into(),
         };
-        Some(text).filter(|it| !it.is_empty())
+        if text.is_empty() { None } else { Some(text) }
     }
 
     /// Describes the value of `option` that `scope` gives to new leases, if it has one.
     fn offered_value(&self, scope: Scope<'_>, option: u8) -> Option<String> {
         let code = option.into();
         let levels = [&scope.config.options, &self.config(scope.server).options];
-        let options: &Options = levels.into_iter().find(|it| it.get(code).is_some())?;
+        let options: &Options = levels.into_iter().find(|level| level.get(code).is_some())?;
         Some(match code {
             OptionCode::DomainNameServer | OptionCode::NetBiosNameServers => {
                 self.describe_servers(options.addresses(code))
