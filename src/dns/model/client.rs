@@ -56,7 +56,7 @@ pub(super) fn open_ports(world: &mut World) {
     for port in [LLMNR_PORT, MDNS_PORT] {
         world.open_port(port, |bytes| {
             DnsMessage::decode(bytes)
-                .map_or(Addressees::NoHosts, |it| Addressees::All(topic_of(&it.name)))
+                .map_or(Addressees::NoHosts, |query| Addressees::All(topic_of(&query.name)))
         });
     }
 }
@@ -124,7 +124,7 @@ impl ResolverService {
         is_online: bool,
         cx: &mut HostContext<'_>,
     ) {
-        let known = self.virtual_addresses.iter().find(|it| it.0 == number);
+        let known = self.virtual_addresses.iter().find(|&&(own, _)| own == number);
         let Some(&(_, address)) = known else { return };
         let input = match name {
             Some(name) if is_online => ResolverInput::VirtualNameOnline { name, address },
@@ -147,8 +147,12 @@ impl ResolverService {
         let before = std::mem::replace(&mut self.subnets, subnets);
         for (port, name) in self.machine.names_on_link() {
             let topic = topic_of(&name);
-            before.iter().for_each(|&on| cx.listen(on, port, topic, Subscription::Unsubscribed));
-            self.subnets.iter().for_each(|&on| cx.listen(on, port, topic, Subscription::Exclusive));
+            for &on in &before {
+                cx.listen(on, port, topic, Subscription::Unsubscribed);
+            }
+            for &on in &self.subnets {
+                cx.listen(on, port, topic, Subscription::Exclusive);
+            }
         }
     }
 }
@@ -224,7 +228,7 @@ impl Service for ResolverService {
             self.virtual_addresses.push((number, cx.adapter_of(interface).2));
         } else if let Some(&HostNotice::AddressDown { number, .. }) = notice.downcast_ref() {
             self.set_virtual_name(number, None, false, cx);
-            self.virtual_addresses.retain(|it| it.0 != number);
+            self.virtual_addresses.retain(|&(own, _)| own != number);
         }
     }
 }

@@ -102,11 +102,13 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
         OpCode::Update => ["Zone", "Prerequisite", "Update", "Additional"],
         _ => ["Question", "Answer", "Authority", "Additional"],
     };
-    out.heading(1, question).list(&message.queries, |out, it| {
-        out.field("Name", it.name.to_ascii()).field("Type", it.query_type)
+    out.heading(1, question).list(&message.queries, |out, query| {
+        out.field("Name", query.name.to_ascii()).field("Type", query.query_type)
     });
     let records = [&message.answers, &message.authorities, &message.additionals];
-    for (section, records) in sections.iter().zip(records).filter(|it| !it.1.is_empty()) {
+    for (section, records) in
+        sections.iter().zip(records).filter(|(_, records)| !records.is_empty())
+    {
         out.heading(1, section).list(records, |out, record| {
             out.heading(2, record.name.to_ascii())
                 .field("Type", record.record_type())
@@ -115,8 +117,10 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
             match &record.data {
                 RData::A(address) => out.field("Address", address),
                 RData::CNAME(name) => out.field("Canonical name", name.to_ascii()),
-                RData::SRV(it) => out.field("Port", it.port).field("Target", it.target.to_ascii()),
-                RData::SOA(it) => out.field("Minimum TTL", format!("{} s", it.minimum)),
+                RData::SRV(srv) => {
+                    out.field("Port", srv.port).field("Target", srv.target.to_ascii())
+                }
+                RData::SOA(soa) => out.field("Minimum TTL", format!("{} s", soa.minimum)),
                 _ => out,
             }
         });

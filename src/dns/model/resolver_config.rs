@@ -98,7 +98,9 @@ pub(super) fn read_resolver(
         builder.warn_no_effect(keys.library.entry, "the key applies only to Samba hosts");
     }
     let mut profile = profile_of(version, Some(keys.library.value));
-    if let Some(nbt) = builder.plan.nbt_of(host).filter(|_| version == HostProfile::Samba) {
+    if let Some(nbt) = builder.plan.nbt_of(host)
+        && version == HostProfile::Samba
+    {
         // Samba has one setting for the answers of all sources.
         profile.smb_cache_life = nbt.profile.cache_life;
     }
@@ -166,11 +168,12 @@ fn hosts_file(builder: &mut PlanBuilder<'_>, lines: &[Item]) -> SortedMap<DnsNam
 
 /// Returns the computer names in `nbt.lmhosts`. The first line that matches a name counts.
 fn lmhosts(builder: &PlanBuilder<'_>, host: HostId) -> SortedMap<NetbiosName, Ipv4Addr> {
-    let nbt = builder.plan.nbt_of(host).filter(|it| it.profile.uses_lmhosts);
+    let nbt = builder.plan.nbt_of(host).filter(|nbt| nbt.profile.uses_lmhosts);
     let mut names = SortedMap::new();
-    for line in nbt.iter().flat_map(|it| &it.lmhosts).flat_map(|file| file.mappings()) {
-        let both = [Suffix::WORKSTATION, Suffix::SERVER].map(|it| line.name.with_suffix(it));
-        for name in both.into_iter().filter(|&it| !line.exact || it == line.name) {
+    for line in nbt.iter().flat_map(|nbt| &nbt.lmhosts).flat_map(|file| file.mappings()) {
+        let both =
+            [Suffix::WORKSTATION, Suffix::SERVER].map(|suffix| line.name.with_suffix(suffix));
+        for name in both.into_iter().filter(|&name| !line.exact || name == line.name) {
             names.entry(name).or_insert(line.address);
         }
     }

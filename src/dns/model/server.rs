@@ -71,8 +71,8 @@ fn apply_outputs(
             DnsServerOutput::Send(to, bytes) => {
                 let (interface, _, own) = cx.adapter_toward(*to.ip());
                 let from = asked
-                    .filter(|it| it.from == to)
-                    .map_or(SocketAddrV4::new(own, PORT), |it| it.to);
+                    .filter(|request| request.from == to)
+                    .map_or(SocketAddrV4::new(own, PORT), |request| request.to);
                 cx.send(interface, &PacketHeader::udp(from, to), out.bytes(bytes));
             }
             DnsServerOutput::Observe(ref name, event) => {
@@ -112,7 +112,7 @@ impl Service for DnsService {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        self.machine.next_deadline().filter(|_| self.runs)
+        if self.runs { self.machine.next_deadline() } else { None }
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {

@@ -73,13 +73,18 @@ impl Setup for DnsSetup {
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
-        let (describer, mut servers, mut resolvers) = (Describer { plan }, Vec::new(), Vec::new());
+        let describer = Describer { plan };
+        let mut servers = Vec::new();
+        let mut resolvers = Vec::new();
         for (host, _) in plan.by_group() {
             let who = &plan.group_of(host).name;
             let row = |description| vec![who.clone(), description];
-            servers.extend(plan.dns_server_of(host).map(|it| row(describe_server(&describer, it))));
-            resolvers
-                .extend(plan.resolver_of(host).map(|it| row(describe_resolver(&describer, it))));
+            if let Some(server) = plan.dns_server_of(host) {
+                servers.push(row(describe_server(&describer, server)));
+            }
+            if let Some(resolver) = plan.resolver_of(host) {
+                resolvers.push(row(describe_resolver(&describer, resolver)));
+            }
         }
         text.after_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
     }
@@ -107,7 +112,9 @@ type WritableZones<'a> = SortedMap<&'a DnsName, Vec<(HostId, Ipv4Addr)>>;
 fn writable_zones(plan: &WorldPlan) -> WritableZones<'_> {
     let mut all = WritableZones::new();
     for (host, config) in plan.dns_servers() {
-        for zone in config.zones.iter().filter(|it| it.dynamic_update && it.forwarders.is_empty()) {
+        for zone in
+            config.zones.iter().filter(|zone| zone.dynamic_update && zone.forwarders.is_empty())
+        {
             all.entry(&zone.name).or_default().push((host, plan.hosts[host.index()].address));
         }
     }
@@ -124,7 +131,8 @@ fn with_replicas(
     let mut config = config.clone();
     for zone in config.zones.iter_mut() {
         let servers = writable.get(&zone.name).into_iter().flatten();
-        zone.replicas = servers.filter(|it| it.0 != host).map(|it| it.1).collect();
+        let others = servers.filter(|&&(server, _)| server != host);
+        zone.replicas = others.map(|&(_, address)| address).collect();
     }
     config
 }
@@ -133,7 +141,8 @@ fn with_replicas(
 /// records, hosts files, and hosts without NetBIOS. The history of lookups uses these names to judge
 /// whether a lookup returned the right address.
 fn declare_dns_names(plan: &mut WorldPlan) {
-    let (mut names, targets) = (Vec::new(), AliasTargets::new(plan));
+    let mut names = Vec::new();
+    let targets = AliasTargets::new(plan);
     for (first, hosts) in plan.by_group() {
         if let Some(config) = plan.dns_server_of(first) {
             let all = config.zones.iter().map(|zone| &zone.records).chain([&config.global_names]);

@@ -35,7 +35,8 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     }
     if let Some(resolver) = host.service::<ResolverService>() {
         let state = &resolver.machine.state;
-        let servers = abbreviate_list(state.servers().iter().map(|&it| view.describe_address(it)));
+        let servers =
+            abbreviate_list(state.servers().iter().map(|&server| view.describe_address(server)));
         out.row(SETTINGS, &[&servers, &abbreviate_list(state.suffixes().iter())]);
         cache_rows(view, CACHED, &state.cache, out);
         for (name, entry) in &state.smb_cache.0 {
@@ -132,9 +133,10 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
     }
     if let Some(&winstorm_sim::ServiceControlEvent { name: SERVICE, runs }) = what.protocol_event()
     {
-        let state = match runs {
-            true => (LaneTone::Serving, "serving DNS".into()),
-            false => (LaneTone::Troubled, "DNS server crashed".into()),
+        let state = if runs {
+            (LaneTone::Serving, "serving DNS".into())
+        } else {
+            (LaneTone::Troubled, "DNS server crashed".into())
         };
         out.set_host_state("dns", Some(state));
     }

@@ -155,7 +155,9 @@ fn needs_windows(
     feature: &str,
     span: Option<Span>,
 ) {
-    if let Some(span) = span.filter(|_| software != DnsSoftware::Windows) {
+    if let Some(span) = span
+        && software != DnsSoftware::Windows
+    {
         let message = format!(
             "{feature} has no effect: only the Windows DNS server supports it, and this server's \
              `software` is `{}`",
@@ -297,7 +299,7 @@ fn read_records(
         let node = &entry.node;
         let data = match node.text().filter(|text| text.parse::<Ipv4Addr>().is_err()) {
             None => ZoneData::Addresses(
-                node.items().iter().filter_map(|it| it.text()?.parse().ok()).collect(),
+                node.items().iter().filter_map(|item| item.text()?.parse().ok()).collect(),
             ),
             Some(text) => {
                 let Some(to) = dns_name(builder, text, node.span) else { continue };
@@ -494,7 +496,8 @@ impl<'a> AliasTargets<'a> {
 
     fn record(&self, name: &DnsName) -> Option<&'a ZoneData> {
         let all = self.records.get_or_init(|| {
-            let zones = Vec::from_iter(self.plan.dns_servers().flat_map(|it| it.1.zones.iter()));
+            let zones =
+                Vec::from_iter(self.plan.dns_servers().flat_map(|(_, config)| config.zones.iter()));
             zones.into_iter().rev().flat_map(|zone| &zone.records).collect()
         });
         all.get(name).copied()

@@ -26,23 +26,25 @@ const SLOW: SimDuration = SimDuration::from_secs(1);
 impl Case<'_, '_> {
     /// Reports that the client's cache has an answer for `name` that the servers no longer give.
     pub(super) fn cached_answer(&mut self, lookup: &Lookup<'_>, name: &DnsName, trail: &Trail) {
-        let (client, is_negative) = (lookup.client, lookup.failed.found.is_empty());
+        let client = lookup.client;
+        let is_negative = lookup.failed.found.is_empty();
         let entry = lookup.resolver.cache.entry(name, lookup.attempt.started);
         let until = entry.map_or(String::new(), |(until, _)| format!(" until {}", clock(*until)));
         let profile = &lookup.resolver.config.profile;
-        let (code, what, key, life) = match is_negative {
-            true => (
+        let (code, what, key, life) = if is_negative {
+            (
                 "dns.negative-cache",
                 "a negative response".into(),
                 resolver_key(ResolverProfile::NEGATIVE_CACHE_LIFE),
                 profile.negative_cache_life,
-            ),
-            false => (
+            )
+        } else {
+            (
                 "dns.cached-answer",
                 abbreviate_list(&lookup.failed.found),
                 resolver_key(ResolverProfile::CACHE_LIFE),
                 profile.cache_life,
-            ),
+            )
         };
         let summary = format!(
             "{} has cached {what} for {name}{until}, so it did not ask {} for the current record.",
@@ -182,12 +184,14 @@ impl Case<'_, '_> {
 
     /// Explains why the source that answered has a wrong address.
     fn wrong_source(&mut self, lookup: &Lookup<'_>) {
-        let (client, who, failed) =
-            (lookup.client, self.inquiry.name(lookup.client), lookup.failed);
-        let (name, found) = (failed.name.text(), abbreviate_list(&failed.found));
-        let is_cached = |it: &&Query| {
-            let entry = lookup.resolver.cache.entry(&it.name, lookup.attempt.started);
-            it.step == QueryStep::Cached
+        let client = lookup.client;
+        let who = self.inquiry.name(lookup.client);
+        let failed = lookup.failed;
+        let name = failed.name.text();
+        let found = abbreviate_list(&failed.found);
+        let is_cached = |query: &&Query| {
+            let entry = lookup.resolver.cache.entry(&query.name, lookup.attempt.started);
+            query.step == QueryStep::Cached
                 && entry.is_none_or(|(_, answer)| answer.addresses == failed.found)
         };
         match (failed.method, lookup.attempt.queries.last()) {
@@ -199,8 +203,8 @@ impl Case<'_, '_> {
                 let owner = lookup
                     .label
                     .as_ref()
-                    .and_then(|it| self.owner(it))
-                    .map_or(client, |it| it.host);
+                    .and_then(|label| self.owner(label))
+                    .map_or(client, |owner| owner.host);
                 self.blame(
                     owner,
                     "dns.numeric-name",
@@ -210,13 +214,16 @@ impl Case<'_, '_> {
             }
             (LookupOutcome::HostsFile, _) => {
                 let label = lookup.label.as_ref();
-                let right = label.and_then(|it| self.owner(it)).map(|it| it.address);
-                let line = |(it, &address): (&DnsName, &Ipv4Addr)| {
-                    format!("{} {it}", right.filter(|_| Some(it) == label).unwrap_or(address))
+                let right = label.and_then(|label| self.owner(label)).map(|owner| owner.address);
+                let line = |(entry, address): (&DnsName, &Ipv4Addr)| match right {
+                    Some(right) if Some(entry) == label => format!("{right} {entry}"),
+                    _ => format!("{address} {entry}"),
                 };
                 let lines = quoted_list(lookup.resolver.config.hosts_file.iter().map(line));
-                let instead = right.filter(|it| !failed.found.contains(it));
-                let instead = instead.map_or(String::new(), |it| format!(" instead of {it}"));
+                let instead = match right {
+                    Some(right) if !failed.found.contains(&right) => format!(" instead of {right}"),
+                    _ => String::new(),
+                };
                 let summary = format!(
                     "The hosts file of {who} maps {name} to {found}{instead}, and takes \
                      precedence over the servers."
@@ -238,8 +245,8 @@ impl Case<'_, '_> {
                      {who}.",
                     self.names_at(&failed.found)
                 );
-                if let Some(host) =
-                    self.host_at(failed.found[0]).filter(|_| failed.result == LookupResult::Wrong)
+                if let Some(host) = self.host_at(failed.found[0])
+                    && failed.result == LookupResult::Wrong
                 {
                     self.blame(host, "dns.duplicate-name", summary, Blame::key(HostKeys::COMPUTER));
                 }
@@ -259,10 +266,11 @@ impl Case<'_, '_> {
         if self.alternate_server(lookup, query, &trail) {
             return;
         }
-        let (client, found) = (lookup.client, &lookup.failed.found);
-        let right = self.owner(&trail.name).map(|it| it.address);
+        let client = lookup.client;
+        let found = &lookup.failed.found;
+        let right = self.owner(&trail.name).map(|owner| owner.address);
         let is_outdated = match &trail.end {
-            End::Record(now) => now != found && right.is_none_or(|it| now.contains(&it)),
+            End::Record(now) => now != found && right.is_none_or(|right| now.contains(&right)),
             _ => true,
         };
         let shadowed = self.own_name(&query.name).filter(|own| {
@@ -270,7 +278,9 @@ impl Case<'_, '_> {
         });
         if is_outdated && query.step == QueryStep::Cached {
             self.cached_answer(lookup, &query.name, &trail);
-        } else if let Some((server, until)) = trail.cached.filter(|_| is_outdated) {
+        } else if let Some((server, until)) = trail.cached
+            && is_outdated
+        {
             let (from, key) = match trail.end {
                 End::Wins => ("WINS", ZoneKeys::WINS_CACHE),
                 _ => (self.inquiry.name(trail.server), ZoneKeys::TTL),
@@ -286,7 +296,7 @@ impl Case<'_, '_> {
                 .zone_of(trail.server, &trail.name)
                 .map(|index| self.set(trail.server, &zone_key(index, key), "0s"));
             let cause = self.inquiry.stopped(server, CauseKind::Timer, "dns.server-cache", summary);
-            cause.candidates.extend(fix.map(|it| vec![it]));
+            cause.candidates.extend(fix.map(|fix| vec![fix]));
         } else if let End::Record(now) = &trail.end {
             self.wrong_record(&trail, now);
             if let Some(own) = shadowed {
@@ -312,15 +322,22 @@ impl Case<'_, '_> {
 
     /// Explains why a lookup that found the right address took long.
     pub(super) fn slow(&mut self, lookup: &Lookup<'_>) {
-        let is_slow = |it: &&Query| lookup.period(it).1.since(it.started) >= SLOW;
+        let is_slow = |query: &&Query| {
+            let (_, ended) = lookup.period(query);
+            ended.since(query.started) >= SLOW
+        };
         let by_dns = lookup.failed.method == LookupOutcome::Dns;
         if let Some(query) = lookup.attempt.queries.iter().find(is_slow) {
             let preferred = query.preferred.map(|preferred| preferred.address);
             let first = preferred.or(lookup.resolver.servers().first().copied());
             let first = first.and_then(|address| self.server_at(address));
-            let by_first = self.responder(lookup, query).is_some_and(|it| Some(it.0) == first);
-            let trail = self.walk(lookup, query).filter(|_| by_first);
-            if !trail.is_some_and(|it| self.delayed_upstream(&it, lookup.period(query))) {
+            let by_first =
+                self.responder(lookup, query).is_some_and(|(server, _)| Some(server) == first);
+            // The walk also reports the hops of the query, whichever server has responded.
+            let trail = self.walk(lookup, query);
+            let is_explained = by_first
+                && trail.is_some_and(|trail| self.delayed_upstream(&trail, lookup.period(query)));
+            if !is_explained {
                 self.silent_servers(lookup, query);
             }
         } else if lookup.attempt.ended.since(lookup.attempt.started) >= SLOW

@@ -83,13 +83,15 @@ pub(super) fn zone_key(index: usize, key: &str) -> String {
 
 impl<'a> Case<'_, 'a> {
     pub(super) fn names_at(&self, addresses: &[Ipv4Addr]) -> String {
-        abbreviate_list(addresses.iter().map(|&it| host_name_at(self.plan, self.world, it)))
+        abbreviate_list(
+            addresses.iter().map(|&address| host_name_at(self.plan, self.world, address)),
+        )
     }
 
     /// Returns the host that has `address` now, or else by the scenario.
     pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostId> {
         winstorm_scenario::host_at(address, self.world).or_else(|| {
-            self.plan.host_refs().find(|it| self.plan.hosts[it.index()].has_address(address))
+            self.plan.host_refs().find(|host| self.plan.hosts[host.index()].has_address(address))
         })
     }
 
@@ -147,7 +149,8 @@ impl<'a> Case<'_, 'a> {
 
     /// Returns a list, in scenario syntax, of the server that is best suited to answer for `name`.
     pub(super) fn server_for(&self, name: &DnsName) -> Option<String> {
-        let has_zone = || self.servers().into_iter().find(|&it| self.zone_of(it, name).is_some());
+        let has_zone =
+            || self.servers().into_iter().find(|&server| self.zone_of(server, name).is_some());
         let server = self.find_record(name).map(|(server, _)| server).or_else(has_zone)?;
         Some(quoted_list([self.inquiry.name(server)]))
     }
@@ -161,7 +164,7 @@ impl<'a> Case<'_, 'a> {
     pub(super) fn owner(&self, name: &DnsName) -> Option<Owner> {
         let name = self.netbios_name(name)?;
         let computer = name.text_in(self.plan.code_page);
-        let has_name = |it: &HostId| self.plan.hosts[it.index()].computer == computer;
+        let has_name = |host: &HostId| self.plan.hosts[host.index()].computer == computer;
         if let Some(host) = self.plan.host_refs().find(has_name) {
             return Some(Owner { host, address: self.world.host(host).address() });
         }
@@ -182,7 +185,10 @@ impl<'a> Case<'_, 'a> {
         matches: impl Fn(&ZoneChange) -> bool,
     ) -> Option<SimTime> {
         let steps = self.plan.facts::<ZoneChange>().filter(|(at, _)| *at <= self.inquiry.at);
-        steps.filter(|(_, it)| it.servers.contains(&server) && matches(it)).map(|it| it.0).max()
+        steps
+            .filter(|(_, step)| step.servers.contains(&server) && matches(step))
+            .map(|(at, _)| at)
+            .max()
     }
 
     /// Returns the key of the record of `name` on `server`, whether or not the record exists.
@@ -193,8 +199,8 @@ impl<'a> Case<'_, 'a> {
         let suffix = format!(".{}", self.server(server).config.zones[index].name);
         let short = name.as_str().strip_suffix(&suffix).unwrap_or(name.as_str());
         // A record can be written with or without the name of its zone, in either case.
-        let spellings =
-            [short.into(), short.to_uppercase(), name.to_string()].map(|it: String| key(&it));
+        let spellings = [short.into(), short.to_uppercase(), name.to_string()]
+            .map(|spelling: String| key(&spelling));
         Some(spellings.into_iter().find(|key| self.is_set(server, key)).unwrap_or(key(short)))
     }
 
@@ -229,12 +235,13 @@ impl<'a> Case<'_, 'a> {
         let Blame { key, default, wanted, alternatives } = blame;
         let options = [(ResolverKeys::SERVERS, 6), (ResolverKeys::DOMAIN, 15)];
         let option = options.into_iter().find(|(name, _)| resolver_key(name) == key);
-        if let Some((_, option)) = option.filter(|_| !self.is_set(host, &key))
+        if let Some((_, option)) = option
+            && !self.is_set(host, &key)
             && let question = (LeaseOption { host, option, wanted: Vec::from_iter(wanted.clone()) })
             && let Some(cause) = self.inquiry.ask(&question)
         {
             cause.summary = format!("{summary} {}", cause.summary);
-            return cause.candidates.extend(alternatives.into_iter().map(|it| vec![it]));
+            return cause.candidates.extend(alternatives.into_iter().map(|fix| vec![fix]));
         }
         let is_leased = self.resolver(host).is_some_and(|resolver| match option {
             Some((ResolverKeys::SERVERS, _)) => !resolver.leased_servers.is_empty(),
@@ -242,7 +249,8 @@ impl<'a> Case<'_, 'a> {
             None => false,
         });
         let overrides = if is_leased { " Its static setting overrides its lease." } else { "" };
-        let (summary, path) = (summary + overrides, self.inquiry.key_of(host, &key));
+        let summary = summary + overrides;
+        let path = self.inquiry.key_of(host, &key);
         let profile = self.plan.group_of(host).profile.to_string();
         let otherwise =
             if default.is_some() { Origin::Profile { profile } } else { Origin::Default };

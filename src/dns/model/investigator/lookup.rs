@@ -71,8 +71,9 @@ impl Lookup<'_> {
     }
 
     pub(super) fn uses_netbios(&self) -> bool {
-        let is_netbios =
-            |it: &_| matches!(it, NameSource::Netbios | NameSource::Wins | NameSource::Broadcast);
+        let is_netbios = |source: &_| {
+            matches!(source, NameSource::Netbios | NameSource::Wins | NameSource::Broadcast)
+        };
         self.sources.iter().any(is_netbios)
     }
 
@@ -109,7 +110,9 @@ impl Case<'_, '_> {
         let label: Option<DnsName> = failed.name.text_in(self.plan.code_page).parse().ok();
         let Some(resolver) = self.resolver(client) else {
             if failed.found.is_empty() {
-                label.iter().for_each(|label| self.no_resolver(client, label));
+                if let Some(label) = &label {
+                    self.no_resolver(client, label);
+                }
                 if self.plan.wins_servers().next().is_none() {
                     self.inquiry.ask(&UnresolvedName { client, name: failed.name });
                 }
@@ -150,13 +153,14 @@ impl Case<'_, '_> {
 
     fn no_resolver(&mut self, client: HostId, label: &DnsName) {
         let Some((server, name)) = self.find_label(label) else { return };
-        let (who, holder) = (self.inquiry.name(client), self.inquiry.name(server));
+        let who = self.inquiry.name(client);
+        let holder = self.inquiry.name(server);
         let summary = format!(
             "{who} has no `dns` settings and uses only NetBIOS; {holder} has the record of {name}."
         );
-        let wanted = name
-            .parent()
-            .map(|it| format!("{{ servers = {}, domain = \"{it}\" }}", quoted_list([holder])));
+        let wanted = name.parent().map(|domain| {
+            format!("{{ servers = {}, domain = \"{domain}\" }}", quoted_list([holder]))
+        });
         self.blame(client, "dns.no-resolver", summary, Blame::key(DnsHostKeys::DNS).wanted(wanted));
     }
 
@@ -168,9 +172,10 @@ impl Case<'_, '_> {
     /// on contributes a cause, beginning with the method that used to work, or else with the
     /// one on whose path a server has the name.
     fn not_found(&mut self, lookup: &Lookup<'_>) {
-        let (client, name) = (lookup.client, lookup.failed.name);
+        let client = lookup.client;
+        let name = lookup.failed.name;
         let is_computer = !name.suffix().is_domain_suffix();
-        let label = lookup.label.as_ref().filter(|_| is_computer);
+        let label = if is_computer { lookup.label.as_ref() } else { None };
         let owner = label.and_then(|label| self.owner(label));
         let is_clustered = self.plan.virtual_server_named(&name).is_some();
         if is_clustered && self.inquiry.ask(&MissingName(name)).is_some()
@@ -179,32 +184,30 @@ impl Case<'_, '_> {
             return;
         }
         let subnet = |host: HostId| self.world.host(host).subnet();
-        let neighbor = owner.map(|it| it.host).filter(|&it| subnet(it) == subnet(client));
+        let neighbor = owner.map(|owner| owner.host).filter(|&host| subnet(host) == subnet(client));
         let has_zones = !self.servers().is_empty();
         let has_servers = !lookup.resolver.servers().is_empty();
         let uses_dns = lookup.sources.contains(&NameSource::Dns);
-        let is_in_dns = label
-            .is_some_and(|it| self.find_label(it).is_some() || self.find_global(it).is_some())
-            || lookup.attempt.queries.iter().any(|it| self.find_record(&it.name).is_some());
+        let has_label =
+            |label| self.find_label(label).is_some() || self.find_global(label).is_some();
+        let has_record = |query: &Query| self.find_record(&query.name).is_some();
+        let is_in_dns =
+            label.is_some_and(has_label) || lookup.attempt.queries.iter().any(has_record);
         let registers = owner
-            .and_then(|it| self.resolver(it.host))
-            .is_some_and(|it| it.config.profile.register);
-        let asks_wins = lookup
-            .attempt
-            .queries
-            .iter()
-            .any(|it| self.trail(lookup, it).is_some_and(|it| it.end == End::Wins));
+            .and_then(|owner| self.resolver(owner.host))
+            .is_some_and(|resolver| resolver.config.profile.register);
+        let asks_wins = self.query_ending(lookup, End::Wins).is_some();
         let nbt = self.plan.nbt_of(client);
         let has_wins = nbt.is_some() && self.plan.wins_servers().next().is_some();
         let could_use_netbios = has_wins
-            || nbt.is_some_and(|it| it.lmhosts.is_some() || neighbor.is_some())
+            || nbt.is_some_and(|nbt| nbt.lmhosts.is_some() || neighbor.is_some())
             || !has_zones && !has_servers;
         let is_dns_first =
             !could_use_netbios || uses_dns && (is_in_dns || asks_wins || registers && has_servers);
-        let on_link =
-            owner.filter(|_| !has_servers && !is_in_dns && (neighbor.is_some() || !has_wins));
+        let could_use_link = !has_servers && !is_in_dns && (neighbor.is_some() || !has_wins);
+        let on_link = if could_use_link { owner } else { None };
         let relies_on_wins =
-            self.world.host(client).nbt().is_some_and(|it| it.current_server().is_some());
+            self.world.host(client).nbt().is_some_and(|nbt| nbt.current_server().is_some());
 
         let mut methods = Vec::new();
         if is_dns_first {
@@ -274,7 +277,8 @@ impl Case<'_, '_> {
         );
         let is_llmnr = success.method == LookupOutcome::Llmnr;
         let port = Port::Udp(if is_llmnr { LLMNR_PORT } else { MDNS_PORT });
-        let (since, until) = (lookup.attempt.started, lookup.attempt.ended);
+        let since = lookup.attempt.started;
+        let until = lookup.attempt.ended;
         let question = Unreachable { from: client, to: owner.address, port, since, until };
         for host in [client, owner.host] {
             let is_on = |config: &ResolverConfig| config.profile.llmnr;
@@ -302,11 +306,14 @@ impl Case<'_, '_> {
 
     /// Explains why neither LLMNR nor mDNS found `owner`, if the client can use them.
     fn link_failure(&mut self, lookup: &Lookup<'_>, owner: HostId, is_neighbor: bool) {
-        let (client, who, whom) =
-            (lookup.client, self.inquiry.name(lookup.client), self.inquiry.name(owner));
-        let asks =
-            lookup.sources.iter().any(|it| matches!(it, NameSource::Llmnr | NameSource::Mdns));
-        let answers = self.resolver(owner).is_some_and(|it| it.config.profile.llmnr);
+        let client = lookup.client;
+        let who = self.inquiry.name(lookup.client);
+        let whom = self.inquiry.name(owner);
+        let asks = lookup
+            .sources
+            .iter()
+            .any(|source| matches!(source, NameSource::Llmnr | NameSource::Mdns));
+        let answers = self.resolver(owner).is_some_and(|resolver| resolver.config.profile.llmnr);
         let enable = || {
             Blame::resolver(ResolverProfile::LLMNR).by_default("false").wanted("true".to_string())
         };
@@ -361,58 +368,74 @@ impl Case<'_, '_> {
         );
         self.inquiry.passed(lookup.client, "dns.server-asked", hop);
         let trail = self.trail(lookup, query)?;
-        trail
-            .hops
-            .iter()
-            .for_each(|(host, code, hop)| self.inquiry.passed(*host, code, hop.clone()));
+        for (host, code, hop) in &trail.hops {
+            self.inquiry.passed(*host, code, hop.clone());
+        }
         Some(trail)
     }
 
     /// Explains why DNS did not find the name.
     pub(super) fn dns_failure(&mut self, lookup: &Lookup<'_>) {
-        let queries = &lookup.attempt.queries;
-        let label = lookup.label.as_ref().filter(|_| lookup.attempt.caller != CallerKind::Locator);
-        let own = label.and_then(|label| self.own_name(label));
-        let is_failed = |it: &&Query| {
-            matches!(it.step, QueryStep::Sent | QueryStep::Answered(_, DnsStatus::Failed))
-        };
-        let ends = |end: End| {
-            queries.iter().find(|it| self.trail(lookup, it).is_some_and(|it| it.end == end))
-        };
-        let is_global = label.is_some_and(|label| self.find_global(label).is_some());
-        let intended = queries
-            .iter()
-            .find(|it| self.find_record(&it.name).is_some() || own.as_ref() == Some(&it.name))
-            .or_else(|| queries.iter().find(is_failed))
-            .or_else(|| {
-                queries
-                    .iter()
-                    .find(|it| self.trail(lookup, it).is_some_and(|it| it.alias.is_some()))
-            })
-            .or_else(|| ends(End::Wins))
-            .or_else(|| ends(End::Missing).filter(|_| is_global));
-        let elsewhere =
-            label.and_then(|label| self.find_label(label)).filter(|_| intended.is_none());
-        match intended.or_else(|| ends(End::Missing)).or(queries.first()) {
+        let is_locator = lookup.attempt.caller == CallerKind::Locator;
+        let label = if is_locator { None } else { lookup.label.as_ref() };
+        if let Some(query) = self.intended_query(lookup, label) {
+            return self.failed_query(lookup, query);
+        }
+        let elsewhere = label.and_then(|label| self.find_label(label));
+        match self.query_ending(lookup, End::Missing).or(lookup.attempt.queries.first()) {
             Some(query) if elsewhere.is_none() => self.failed_query(lookup, query),
             _ => self.not_queried(lookup, elsewhere),
         }
     }
 
+    /// Returns the query that was most likely meant to find the name.
+    fn intended_query<'q>(
+        &self,
+        lookup: &'q Lookup<'_>,
+        label: Option<&DnsName>,
+    ) -> Option<&'q Query> {
+        let queries = &lookup.attempt.queries;
+        let own = label.and_then(|label| self.own_name(label));
+        let is_global = label.is_some_and(|label| self.find_global(label).is_some());
+        let has_right_name = |query: &&Query| {
+            self.find_record(&query.name).is_some() || own.as_ref() == Some(&query.name)
+        };
+        let has_failed = |query: &&Query| {
+            matches!(query.step, QueryStep::Sent | QueryStep::Answered(_, DnsStatus::Failed))
+        };
+        let follows_alias =
+            |query: &&Query| self.trail(lookup, query).is_some_and(|trail| trail.alias.is_some());
+        queries
+            .iter()
+            .find(has_right_name)
+            .or_else(|| queries.iter().find(has_failed))
+            .or_else(|| queries.iter().find(follows_alias))
+            .or_else(|| self.query_ending(lookup, End::Wins))
+            .or_else(|| if is_global { self.query_ending(lookup, End::Missing) } else { None })
+    }
+
+    /// Returns the first query whose trail through the servers ends with `end`.
+    fn query_ending<'q>(&self, lookup: &'q Lookup<'_>, end: End) -> Option<&'q Query> {
+        let mut queries = lookup.attempt.queries.iter();
+        queries.find(|query| self.trail(lookup, query).is_some_and(|trail| trail.end == end))
+    }
+
     /// Explains why the client did not ask DNS for the name that a server has, or for any name.
     fn not_queried(&mut self, lookup: &Lookup<'_>, record: Option<(HostId, &DnsName)>) {
-        let (client, who, resolver) =
-            (lookup.client, self.inquiry.name(lookup.client), lookup.resolver);
+        let client = lookup.client;
+        let who = self.inquiry.name(lookup.client);
+        let resolver = lookup.resolver;
         let has = record
             .map_or(String::new(), |(at, name)| format!("; {} has {name}", self.inquiry.name(at)));
         let any_zone = || {
-            self.servers()
-                .into_iter()
-                .find_map(|it| Some((it, self.server(it).config.zones.first()?.name.clone())))
+            self.servers().into_iter().find_map(|server| {
+                Some((server, self.server(server).config.zones.first()?.name.clone()))
+            })
         };
         let (server, domain) =
             record.and_then(|(at, name)| Some((at, name.parent()?))).or_else(any_zone).unzip();
-        let (version, caller) = (self.plan.group_of(client).profile, lookup.attempt.caller);
+        let version = self.plan.group_of(client).profile;
+        let caller = lookup.attempt.caller;
         let suffixes = resolver.suffixes();
         let (code, why, blame) = if caller == CallerKind::Netbios || lookup.label.is_none() {
             let summary = format!(
@@ -459,7 +482,7 @@ impl Case<'_, '_> {
                 .domain
                 .as_ref()
                 .zip(domain.as_ref())
-                .is_some_and(|(own, it)| own.is_in(it));
+                .is_some_and(|(own, domain)| own.is_in(domain));
             let other = self.set(client, &resolver_key(ResolverKeys::SEARCH), &search);
             if !resolver.config.search.is_empty() {
                 let why = format!("tries only the suffixes in its search list ({tried})");
@@ -493,7 +516,9 @@ impl Case<'_, '_> {
     }
 
     fn failed_query(&mut self, lookup: &Lookup<'_>, query: &Query) {
-        let (client, name, period) = (lookup.client, &query.name, lookup.period(query));
+        let client = lookup.client;
+        let name = &query.name;
+        let period = lookup.period(query);
         let Some((trail, (first, _))) = self.walk(lookup, query).zip(self.responder(lookup, query))
         else {
             return self.silent_servers(lookup, query);
@@ -531,11 +556,14 @@ impl Case<'_, '_> {
         let first = query.preferred.map_or(first, |preferred| preferred.address);
         self.silent_server(lookup.client, first, &query.name, lookup.period(query));
         let is_up = |host: HostId| self.world.host(host).is_up();
-        let can_answer = |&it: &HostId| is_up(it) && self.zone_of(it, &query.name).is_some();
-        if let Some(down) = self.server_at(first).filter(|&it| others.is_empty() && !is_up(it))
+        let can_answer =
+            |&server: &HostId| is_up(server) && self.zone_of(server, &query.name).is_some();
+        if let Some(down) =
+            self.server_at(first).filter(|&server| others.is_empty() && !is_up(server))
             && let Some(spare) = self.servers().into_iter().find(can_answer)
         {
-            let [who, down, spare] = [lookup.client, down, spare].map(|it| self.inquiry.name(it));
+            let [who, down, spare] =
+                [lookup.client, down, spare].map(|host| self.inquiry.name(host));
             let summary = format!(
                 "{who} has no second DNS server, although {spare} also has the zone of {}.",
                 query.name

@@ -18,7 +18,8 @@ use winstorm_scenario::{FailedMetric, Inquiry};
 
 /// Answers `question` if it is about a lookup or a metric of DNS.
 pub(super) fn answer(history: &DnsHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-    let (plan, world) = (inquiry.view.plan, inquiry.view.world);
+    let plan = inquiry.view.plan;
+    let world = inquiry.view.world;
     let mut case = Case { inquiry, plan, world, history };
     if let Some(lookup) = question.downcast_ref() {
         case.explain_lookup(lookup);

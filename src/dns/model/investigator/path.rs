@@ -59,12 +59,16 @@ impl Case<'_, '_> {
     /// Follows a query for `name` that reached `server` at `since`.
     pub(super) fn follow(&self, server: HostId, name: &DnsName, mut since: SimTime) -> Trail {
         let (alias, cached, skipped, hops) = Default::default();
-        let (name, end) = (name.clone(), End::Loop);
+        let name = name.clone();
+        let end = End::Loop;
         let mut trail = Trail { server, name, end, alias, cached, skipped, hops };
-        let (mut previous, mut is_target) = (None, false);
+        let mut previous = None;
+        let mut is_target = false;
         while trail.hops.len() < HOPS_MAX {
-            let (server, name) = (trail.server, trail.name.clone());
-            let (machine, who) = (self.server(server), self.inquiry.name(server));
+            let server = trail.server;
+            let name = trail.name.clone();
+            let machine = self.server(server);
+            let who = self.inquiry.name(server);
             if let Some((until, answer)) = machine.cache.entry(&name, self.inquiry.at)
                 && until.since(since).secs() < answer.ttl.into()
             {
@@ -86,8 +90,9 @@ impl Case<'_, '_> {
                     continue;
                 }
                 Source::Forwarders(all) => {
-                    let is_eligible =
-                        |it: &Ipv4Addr| previous.is_none() || self.host_at(*it) != previous;
+                    let is_eligible = |address: &Ipv4Addr| {
+                        previous.is_none() || self.host_at(*address) != previous
+                    };
                     let all = Vec::from_iter(all.iter().copied().filter(is_eligible));
                     match (all.first(), self.responding_forwarder(&all, &name, since)) {
                         (None, _) => End::NoZone,
@@ -123,7 +128,7 @@ impl Case<'_, '_> {
             let &(at, status) = self.history.answers.get(&(host, name.clone()))?;
             (at >= since).then_some((host, status))
         });
-        answers.min_by_key(|it| it.1 == DnsStatus::Failed).map(|it| it.0)
+        answers.min_by_key(|&(_, status)| status == DnsStatus::Failed).map(|(host, _)| host)
     }
 
     /// Explains why the DNS server at `to`, which `from` has in its setting `key`, could not be
@@ -135,7 +140,8 @@ impl Case<'_, '_> {
         name: &DnsName,
         (since, until): (SimTime, SimTime),
     ) -> bool {
-        let (who, server) = (self.inquiry.name(from), self.names_at(&[to]));
+        let who = self.inquiry.name(from);
+        let server = self.names_at(&[to]);
         let Some(host) = self.server_at(to) else {
             let why = match self.host_at(to) {
                 Some(_) => "which is not a DNS server",
@@ -154,7 +160,7 @@ impl Case<'_, '_> {
         }
         let machine = self.world.host(host);
         let is_running = machine.is_up()
-            && machine.service::<DnsService>().is_some_and(|it| it.listens_on(PORT));
+            && machine.service::<DnsService>().is_some_and(|service| service.listens_on(PORT));
         if !is_running {
             self.event(
                 host,
@@ -180,7 +186,8 @@ impl Case<'_, '_> {
         let server = self.server_at(to).expect("an address without a server is a cause");
         let trail = self.follow(server, name, period.0);
         if !self.delayed_upstream(&trail, period) {
-            let (who, whom) = (self.inquiry.name(client), self.inquiry.name(server));
+            let who = self.inquiry.name(client);
+            let whom = self.inquiry.name(server);
             let summary = format!("{who} got no response in time from its DNS server {whom}.");
             self.event(server, "dns.no-response", summary);
         }
@@ -225,7 +232,8 @@ impl Case<'_, '_> {
     ) {
         if !self.unreachable_server((server, &self.forwarders_key(server, name)), to, name, period)
         {
-            let (who, whom) = (self.inquiry.name(server), self.names_at(&[to]));
+            let who = self.inquiry.name(server);
+            let whom = self.names_at(&[to]);
             let summary =
                 format!("{who} forwards {name} to {whom}, which did not respond in time.");
             self.event(server, "dns.forwarder-silent", summary);
@@ -236,8 +244,8 @@ impl Case<'_, '_> {
     pub(super) fn forwarders_key(&self, server: HostId, name: &DnsName) -> String {
         let zones = self.server(server).config.zones.iter().enumerate();
         let zone = zones
-            .filter(|(_, it)| name.is_in(&it.name))
-            .max_by_key(|(_, it)| it.name.as_str().len());
+            .filter(|(_, zone)| name.is_in(&zone.name))
+            .max_by_key(|(_, zone)| zone.name.as_str().len());
         match zone {
             Some((index, _)) => zone_key(index, ZoneKeys::FORWARDERS),
             None => server_key(ServerKeys::FORWARDERS),
@@ -247,9 +255,11 @@ impl Case<'_, '_> {
     /// Explains a trail from `first`, a server of `client`, that ends with [`End::NoZone`].
     pub(super) fn no_zone(&mut self, client: HostId, first: HostId, trail: &Trail) {
         let &Trail { server, ref name, .. } = trail;
-        let (who, domain) = (self.inquiry.name(server), name.parent().unwrap_or(name.clone()));
+        let who = self.inquiry.name(server);
+        let domain = name.parent().unwrap_or(name.clone());
         let holder = self.find_record(name).map(|(holder, _)| self.inquiry.name(holder));
-        let holder = holder.map_or(String::new(), |it| format!("; {it} has the record of {name}"));
+        let holder =
+            holder.map_or(String::new(), |holder| format!("; {holder} has the record of {name}"));
         let wanted = self.server_for(name);
         if server != first {
             let summary = format!(
@@ -278,7 +288,7 @@ impl Case<'_, '_> {
                 Blame::server(ServerKeys::ZONES).or(search),
             );
         }
-        let has_more = self.resolver(client).is_some_and(|it| it.servers().len() > 1);
+        let has_more = self.resolver(client).is_some_and(|resolver| resolver.servers().len() > 1);
         let more = if has_more {
             " A negative response is final, so no other server is asked."
         } else {
@@ -297,8 +307,8 @@ impl Case<'_, '_> {
     /// Returns the index of the zone of `name`, and a sentence that says that it asks WINS.
     fn describe_wins_lookup(&self, server: HostId, name: &DnsName) -> (usize, String) {
         let index = self.zone_of(server, name).expect("only a zone asks WINS");
-        let (zone, who) =
-            (&self.server(server).config.zones[index].name, self.inquiry.name(server));
+        let zone = &self.server(server).config.zones[index].name;
+        let who = self.inquiry.name(server);
         let was_found = self.history.found_in_wins.contains(&(server, name.clone()));
         let asks = if was_found { "got it from WINS earlier" } else { "asks WINS for it" };
         let label = name.first_label().as_str().to_uppercase();
@@ -324,34 +334,34 @@ impl Case<'_, '_> {
             self.plan.wins_of(*host).is_some() || self.plan.failover_set_of(*host).is_some()
         };
         let hosts = Vec::from_iter(
-            lookup.servers.iter().filter_map(|&it| self.host_at(it)).filter(is_wins),
+            lookup.servers.iter().filter_map(|&address| self.host_at(address)).filter(is_wins),
         );
-        let running = hosts.iter().find(|it| self.world.host(**it).wins().is_some());
-        let (whom, record) = (self.names_at(&lookup.servers), self.add_record(server, name));
+        let running = hosts.iter().find(|host| self.world.host(**host).wins().is_some());
+        let whom = self.names_at(&lookup.servers);
+        let record = self.add_record(server, name);
         let Some(&wins) = running.or(hosts.first()) else {
             let summary = format!("{context} It asks {whom}, which is not a WINS server.");
-            let wanted = quoted_list(self.plan.wins_servers().map(|it| self.inquiry.name(it)));
+            let wanted = quoted_list(self.plan.wins_servers().map(|host| self.inquiry.name(host)));
             let blame = Blame::key(zone_key(index, ContentKeys::WINS)).wanted(wanted).or(record);
             return self.blame(server, "dns.not-a-wins-server", summary, blame);
         };
         let latest = self.history.wins.get(&(server, name.clone())).copied();
         let (until, event) = latest.unwrap_or((self.inquiry.at, DnsServerEvent::WinsSilent));
         let waited = lookup.timeout * lookup.servers.len() as u64;
-        let (since, port) =
-            (SimTime(until.0.saturating_sub(waited.0)), Port::Udp(name_service::PORT));
+        let since = SimTime(until.0.saturating_sub(waited.0));
+        let port = Port::Udp(name_service::PORT);
         let unreachable = Unreachable { from: server, to, port, since, until };
-        let cause =
-            match event == DnsServerEvent::WinsSilent && self.ask_after(&context, &unreachable) {
-                true => return,
-                false => self.inquiry.ask(&MissingRecord { server: wins, name: netbios }),
-            };
+        if event == DnsServerEvent::WinsSilent && self.ask_after(&context, &unreachable) {
+            return;
+        }
+        let cause = self.inquiry.ask(&MissingRecord { server: wins, name: netbios });
         if let Some(cause) = cause {
             cause.summary = format!("{context} {}", cause.summary);
-            return cause.candidates.extend(record.map(|it| vec![it]));
+            return cause.candidates.extend(record.map(|fix| vec![fix]));
         }
         let (code, why, blame) = match event {
             DnsServerEvent::WinsAnswered(found) => {
-                let found = found.map_or("no address".into(), |it| it.to_string());
+                let found = found.map_or("no address".into(), |address| address.to_string());
                 (
                     "dns.wins-answer",
                     format!("{whom} returned {found}"),

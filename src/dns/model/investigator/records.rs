@@ -41,10 +41,8 @@ impl Case<'_, '_> {
             return;
         }
         let &Trail { server, ref name, .. } = trail;
-        let (index, who) = (
-            self.zone_of(server, name).expect("the trail ends in a zone"),
-            self.inquiry.name(server),
-        );
+        let index = self.zone_of(server, name).expect("the trail ends in a zone");
+        let who = self.inquiry.name(server);
         let zone = &self.server(server).config.zones[index];
         let is_service = name.as_str().starts_with(CONTROLLERS);
         let label = if is_service {
@@ -55,17 +53,20 @@ impl Case<'_, '_> {
         let lacks = format!("The zone {} on {who} has no record of {label}", zone.name);
         let key = self.record_key(server, name).expect("the trail ends in a zone");
         let has_global = self.server(server).config.global_names.contains_key(&name.first_label());
-        let is_zone = |it: &Option<DnsName>| it.as_ref().is_none_or(|it| *it == zone.name);
-        let is_name = |it: &DnsName| it == name || *it == name.first_label();
+        let is_zone = |changed: &Option<DnsName>| {
+            changed.as_ref().is_none_or(|changed| *changed == zone.name)
+        };
+        let is_name = |changed: &DnsName| changed == name || *changed == name.first_label();
         if let Some(at) =
-            self.changed_at(server, |it| is_zone(&it.zone) && it.names.iter().any(is_name))
+            self.changed_at(server, |step| is_zone(&step.zone) && step.names.iter().any(is_name))
         {
             self.event(
                 server,
                 "dns.record-deleted",
                 format!("{lacks}: a step deleted it at {}.", clock(at)),
             );
-        } else if let Some(at) = self.changed_at(server, |it| is_zone(&it.zone) && it.sets_wins)
+        } else if let Some(at) =
+            self.changed_at(server, |step| is_zone(&step.zone) && step.sets_wins)
             && self.history.found_in_wins.contains(&(server, name.clone()))
         {
             let summary = format!(
@@ -93,8 +94,9 @@ impl Case<'_, '_> {
             );
         } else if let Some((other, _)) = self.find_record(name) {
             self.not_replicated(other, server, name, &lacks);
-        } else if let Some((other, data)) =
-            self.find_global(name).filter(|_| trail.alias.is_none() && !has_global)
+        } else if let Some((other, data)) = self.find_global(name)
+            && trail.alias.is_none()
+            && !has_global
         {
             let summary = format!(
                 "{lacks}, and the name is in GlobalNames on {} but not on {who}.",
@@ -109,8 +111,8 @@ impl Case<'_, '_> {
         } else if is_service {
             let summary = format!("{lacks}, the service record that lists the domain controllers.");
             let controller =
-                self.plan.host_refs().find(|it| self.world.host(*it).is_primary_controller());
-            let wanted = controller.map(|it| quoted(&self.plan.hosts[it.index()].computer));
+                self.plan.host_refs().find(|host| self.world.host(*host).is_primary_controller());
+            let wanted = controller.map(|host| quoted(&self.plan.hosts[host.index()].computer));
             self.blame(server, "dns.no-controller-record", summary, Blame::key(key).wanted(wanted));
         } else if !self.wrong_alias(trail) {
             match self.owner(name) {
@@ -130,8 +132,9 @@ impl Case<'_, '_> {
     pub(super) fn rejected_zone(&mut self, trail: &Trail) -> bool {
         let server = trail.server;
         let zone =
-            self.zone_of(server, &trail.name).map(|it| &self.server(server).config.zones[it]);
-        let Some((zone, name)) = zone.and_then(|it| Some((&it.name, it.rejected_name.as_ref()?)))
+            self.zone_of(server, &trail.name).map(|index| &self.server(server).config.zones[index]);
+        let Some((zone, name)) =
+            zone.and_then(|zone| Some((&zone.name, zone.rejected_name.as_ref()?)))
         else {
             return false;
         };
@@ -163,7 +166,7 @@ impl Case<'_, '_> {
             let key =
                 self.record_key(*server, alias).filter(|_| !is_global).unwrap_or(global_key(alias));
             let own = self.own_name(alias).or(self.own_name(target)).filter(|own| own != alias);
-            let wanted = own.map(|it| quoted(it.as_str())).or(self.right_address(alias));
+            let wanted = own.map(|own| quoted(own.as_str())).or(self.right_address(alias));
             let summary = format!(
                 "{} has {alias} as an alias of {target}, which is not the name of the intended \
                  host.",
@@ -182,13 +185,13 @@ impl Case<'_, '_> {
         }
         let index = self.zone_of(server, name).expect("the trail ends in a zone");
         let record = self.server(server).config.zones[index].records.get(name);
-        let (who, owner) = (self.inquiry.name(server), self.owner(name));
+        let who = self.inquiry.name(server);
+        let owner = self.owner(name);
         let has = format!("{who} has {name} at {}", abbreviate_list(addresses));
         let is_registered =
             matches!(record, Some(ZoneData::Registered(all, _)) if all == addresses);
         let is_static = matches!(record, Some(ZoneData::Addresses(all)) if all == addresses);
-        let is_down = owner.is_none_or(|it| !self.world.host(it.host).is_up());
-        let Some(owner) = owner.filter(|_| !is_down) else {
+        let Some(owner) = owner.filter(|owner| self.world.host(owner.host).is_up()) else {
             let summary = format!(
                 "{has} although its owner is down, because DNS keeps a record when its host stops."
             );
@@ -203,7 +206,7 @@ impl Case<'_, '_> {
         }
         let update = self.history.updates.get(name).copied();
         let has = format!("{has}, but the name is at {}", owner.address);
-        let is_current = |it: &ZoneData| match it {
+        let is_current = |data: &ZoneData| match data {
             ZoneData::Registered(all, _) => all.contains(&owner.address),
             ZoneData::Addresses(_) | ZoneData::Alias(_) => false,
         };
@@ -212,12 +215,15 @@ impl Case<'_, '_> {
             let mut records = zones.filter_map(|zone| zone.records.get(name));
             update.refusal.is_none() && update.server != server && records.any(is_current)
         });
-        if let Some(update) = update.filter(|_| has_update && (is_registered || is_static)) {
+        if let Some(update) = update
+            && has_update
+            && (is_registered || is_static)
+        {
             return self.not_replicated(update.server, server, name, &has);
         } else if is_registered {
             return self.not_registered(owner, server, name, &has);
-        } else if let Some(at) = self.changed_at(server, |it| {
-            it.names.iter().any(|it| it == name || *it == name.first_label())
+        } else if let Some(at) = self.changed_at(server, |step| {
+            step.names.iter().any(|changed| changed == name || *changed == name.first_label())
         }) {
             return self.event(
                 server,
@@ -225,13 +231,15 @@ impl Case<'_, '_> {
                 format!("{has}. A step set that record at {}.", clock(at)),
             );
         }
-        let (key, kind) = match self.record_key(server, name).filter(|_| is_static) {
-            Some(key) => (key, "static"),
-            None => (global_key(name), "in GlobalNames"),
+        let (key, kind) = match self.record_key(server, name) {
+            Some(key) if is_static => (key, "static"),
+            _ => (global_key(name), "in GlobalNames"),
         };
         let blame = Blame::key(key).wanted(self.right_address(name));
         self.blame(server, "dns.static-record", format!("{has}. The record is {kind}."), blame);
-        if let Some(Update { server, refusal: Some(why), .. }) = update.filter(|_| is_static) {
+        if let Some(Update { server, refusal: Some(why), .. }) = update
+            && is_static
+        {
             self.refused_update(server, name, why);
         }
     }
@@ -240,14 +248,16 @@ impl Case<'_, '_> {
     /// clause that says what `to` has instead.
     fn not_replicated(&mut self, from: HostId, to: HostId, name: &DnsName, state: &str) {
         let index = self.zone_of(to, name).expect("the server has the zone");
-        let (source, zone) = (self.inquiry.name(from), &self.server(to).config.zones[index]);
+        let source = self.inquiry.name(from);
+        let zone = &self.server(to).config.zones[index];
         let since = self.history.updates.get(name).map_or(SimTime::ZERO, |update| update.at);
-        let (address, until) = (self.plan.hosts[to.index()].address, self.inquiry.at);
+        let address = self.plan.hosts[to.index()].address;
+        let until = self.inquiry.at;
         let context =
             format!("{state}; {source} has not passed on the update of {}.", clock(since));
         if self
             .zone_of(from, name)
-            .is_some_and(|it| self.server(from).config.zones[it].name != zone.name)
+            .is_some_and(|index| self.server(from).config.zones[index].name != zone.name)
         {
             let summary = format!(
                 "{state}. The record is in a subdomain on {source}, for which {} has no \
@@ -308,14 +318,15 @@ impl Case<'_, '_> {
         name: &DnsName,
         state: &str,
     ) {
-        let (host, who) = (owner.host, self.inquiry.name(owner.host));
+        let host = owner.host;
+        let who = self.inquiry.name(owner.host);
         let version = self.plan.group_of(host).profile;
-        let (record, servers) =
-            (self.add_record(server, name), quoted_list([self.inquiry.name(server)]));
-        let domain = name.parent().map(|it| quoted(it.as_str()));
+        let record = self.add_record(server, name);
+        let servers = quoted_list([self.inquiry.name(server)]);
+        let domain = name.parent().map(|domain| quoted(domain.as_str()));
         let resolver = self.resolver(host);
         let is_capable = profile_of(version, None).register;
-        if !is_capable && resolver.is_none_or(|it| !it.config.profile.register) {
+        if !is_capable && resolver.is_none_or(|resolver| !resolver.config.profile.register) {
             let summary =
                 format!("{state}, and {who} runs {version}, which does not register in DNS.");
             let blame = Blame::key(self.record_key(server, name).expect("the server has the zone"));
