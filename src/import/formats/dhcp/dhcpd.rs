@@ -57,12 +57,39 @@ struct Block {
     /// The data expression that selects the subclasses of a class.
     selector: Option<String>,
     /// The subclasses of a class, each with its condition and the block that holds its options.
-    subclasses: SortedSet<(ConditionId, usize)>,
-    /// The `allow` (`true`) and `deny` statements of a pool, without their first word.
-    permits: Vec<(bool, Vec<String>)>,
+    subclasses: SortedSet<GuardedBlock>,
+    permits: Vec<Permit>,
     has_fixed_address: bool,
     /// The name of the failover relationship that covers the block's ranges.
     failover: Option<String>,
+}
+
+/// A block that applies to the clients that meet a condition.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct GuardedBlock {
+    when: ConditionId,
+    block: usize,
+}
+
+impl GuardedBlock {
+    fn always(block: usize) -> Self {
+        GuardedBlock { when: ALWAYS, block }
+    }
+}
+
+/// An `allow` or `deny` statement of a pool.
+struct Permit {
+    allows: bool,
+    /// The words after `allow` or `deny`.
+    whom: Vec<String>,
+}
+
+/// A `range` statement, whose addresses are not parsed yet.
+struct Range<'a> {
+    line: ExportLine<'a>,
+    first: String,
+    last: String,
+    block: usize,
 }
 
 /// The position of a statement.
@@ -90,7 +117,7 @@ struct DhcpdConf<'a, 'e> {
     names: SortedMap<String, Ipv4Addr>,
     /// The address ranges with their blocks, resolved at the end because a pool may precede its
     /// subnet.
-    ranges: Vec<(ExportLine<'a>, String, String, usize)>,
+    ranges: Vec<Range<'a>>,
     /// The block of each of the server's scopes.
     subnets: Vec<usize>,
     /// The block of each of the server's reservations.
@@ -118,9 +145,9 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     if all.iter().any(leases::begins_lease) {
         return leases::read(&all, export);
     }
-    let texts = || all.iter().map(|it| it.text.trim());
+    let texts = || all.iter().map(|statement| statement.text.trim());
     if texts().any(is_of_ipv6)
-        && !texts().any(|it| it.starts_with("subnet ") || it.contains("netbios"))
+        && !texts().any(|text| text.starts_with("subnet ") || text.contains("netbios"))
     {
         export.format = "dhcpd6.conf";
         return export.warn_on_file(LineIssue::left_out("DHCPv6 does not assign WINS servers"));
@@ -151,7 +178,10 @@ pub(crate) fn read(text: &str, export: &mut Export) {
 
 /// Splits a file in the syntax of ISC DHCP into statements.
 pub(crate) fn statements(text: &str) -> Vec<Statement<'_>> {
-    let (mut all, mut open, mut first) = (Vec::new(), String::new(), None);
+    let mut all = Vec::new();
+    // The text and the first line of the statement that has not ended yet.
+    let mut open = String::new();
+    let mut first = None;
     // The type in the definition of an option may stand in braces.
     let mut is_definition = false;
     for line in lines(text) {
@@ -161,7 +191,8 @@ pub(crate) fn statements(text: &str) -> Vec<Statement<'_>> {
             escaped = letter == '\\' && !escaped;
             is_definition |= letter == '=' && open.starts_with("option");
             if !quoted && (letter == ';' || matches!(letter, '{' | '}') && !is_definition) {
-                let (line, text) = (first.take().unwrap_or(line), std::mem::take(&mut open));
+                let line = first.take().unwrap_or(line);
+                let text = std::mem::take(&mut open);
                 all.push(Statement { line, text, end: Some(letter) });
                 is_definition = false;
             } else if first.is_some() || !letter.is_whitespace() {
@@ -169,9 +200,13 @@ pub(crate) fn statements(text: &str) -> Vec<Statement<'_>> {
                 open.push(if letter == ',' && !quoted { ' ' } else { letter });
             }
         }
-        open.extend(first.map(|_| ' '));
+        if first.is_some() {
+            open.push(' ');
+        }
     }
-    all.extend(first.map(|line| Statement { line, text: open, end: None }));
+    if let Some(line) = first {
+        all.push(Statement { line, text: open, end: None });
+    }
     all
 }
 
@@ -217,10 +252,11 @@ impl<'a> DhcpdConf<'a, '_> {
         outer: Context,
         branches: &mut Option<ConditionId>,
     ) -> LineResult {
-        let kind = text.split(|it: char| !it.is_alphanumeric() && it != '-').next();
+        let kind = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-').next();
         let kind = kind.unwrap_or_default().to_lowercase();
         let mut inner = Context { block: self.blocks.len(), depth: outer.depth + 1, ..outer };
-        let (mut parent, scopes) = (outer.block, self.server.scopes.len());
+        let mut parent = outer.block;
+        let first_scope = self.server.scopes.len();
         let name = head.get(if kind == "failover" { 2 } else { 1 }).unwrap_or(&"").to_string();
         let declared = match (kind.as_str(), head) {
             _ if inner.depth > NESTING_MAX => Err("blocks are nested too deeply".into()),
@@ -232,7 +268,7 @@ impl<'a> DhcpdConf<'a, '_> {
             ("subnet", [_, network, _, mask]) => {
                 let subnet = address(network).and_then(|network| fields::subnet(network, mask));
                 let at = self.export.cite(line);
-                let added = subnet.and_then(|it| self.server.add_scope(at, it).map(drop));
+                let added = subnet.and_then(|subnet| self.server.add_scope(at, subnet).map(drop));
                 added.map(|()| self.subnets.push(inner.block))
             }
             ("failover", [_, "peer", _]) => Ok(()),
@@ -254,14 +290,18 @@ impl<'a> DhcpdConf<'a, '_> {
             return self.skip(why);
         }
         if inner.block == self.blocks.len() {
-            let (parent, kind, name) = (Some(parent), kind.clone(), name.clone());
-            self.blocks.push(Block { parent, kind, name, ..Block::default() });
+            self.blocks.push(Block {
+                parent: Some(parent),
+                kind: kind.clone(),
+                name: name.clone(),
+                ..Block::default()
+            });
         }
         if self.fill(inner).is_none() {
             let why = "the block is not closed; the file may be truncated";
             self.export.warn(line, LineIssue::warning(why));
         }
-        match (kind.as_str(), &mut self.server.scopes[scopes..]) {
+        match (kind.as_str(), &mut self.server.scopes[first_scope..]) {
             ("shared-network", [only]) => only.name = Some(name),
             ("shared-network", [_, _, ..]) => return Err(code::SHARED_NETWORK_SPLIT),
             _ => {}
@@ -279,26 +319,29 @@ impl<'a> DhcpdConf<'a, '_> {
         earlier: &mut Option<ConditionId>,
     ) -> ConditionId {
         let rest = text.get(kind.len()..).unwrap_or_default().trim();
-        let rest = rest.strip_prefix("if").filter(|_| kind == "else").unwrap_or(rest);
+        let rest = if kind == "else" { rest.strip_prefix("if").unwrap_or(rest) } else { rest };
         let own = match rest {
             "" => ALWAYS,
             test => self.policy.expression(test, &Classes::new()),
         };
-        let before = earlier.filter(|_| kind != "if");
+        let before = if kind == "if" { None } else { *earlier };
         *earlier = Some(self.policy.add(Condition::Any(before.into_iter().chain([own]).collect())));
-        let not_before = before.map_or(ALWAYS, |it| self.policy.add(Condition::Not(it)));
+        let not_before = before.map_or(ALWAYS, |before| self.policy.add(Condition::Not(before)));
         self.policy.add(Condition::All(vec![outer, not_before, own]))
     }
 
     /// Adds a subclass, which may have its own `block`. Returns the block of its class.
     fn subclass(&mut self, class: &str, value: &str, block: Option<usize>) -> LineResult<usize> {
         let index = *self.classes.get(class).ok_or("the class is not declared in this file")?;
-        let condition = match self.blocks[index].selector.as_ref().filter(|it| is_of_vendor(it)) {
+        let condition = match self.blocks[index].selector.as_ref().filter(|data| is_of_vendor(data))
+        {
             Some(data) => self.policy.expression(&format!("{data} = \"{value}\""), &Classes::new()),
             // Subclasses without options of their own are equivalent, and there may be thousands.
             None => self.policy.unknown(&format!("subclass {class} {block:?}")),
         };
-        self.blocks[index].subclasses.insert((condition, block.unwrap_or(index)));
+        self.blocks[index]
+            .subclasses
+            .insert(GuardedBlock { when: condition, block: block.unwrap_or(index) });
         Ok(index)
     }
 
@@ -309,12 +352,13 @@ impl<'a> DhcpdConf<'a, '_> {
         words: &[&str],
         context: Context,
     ) -> LineResult {
-        let (first, block) = (words[0].to_lowercase(), &mut self.blocks[context.block]);
+        let first = words[0].to_lowercase();
+        let block = &mut self.blocks[context.block];
         if block.kind == "failover" {
             let name = block.name.clone();
             return self.relationship(line, name).read_dhcpd_statement(words);
         }
-        let after = |word: &str| text.split_once(word).map_or("", |it| it.1);
+        let after = |word: &str| text.split_once(word).map_or("", |(_, rest)| rest);
         let mut setting = None;
         match (first.as_str(), &words[1..]) {
             ("option", ["space", ..]) => return Err(LineIssue::IRRELEVANT),
@@ -333,13 +377,19 @@ impl<'a> DhcpdConf<'a, '_> {
             ("default-lease-time", time) => setting = Some(Setting::option(code::LEASE, time)?),
             // The minimum overrides a shorter default.
             ("min-lease-time", [time]) => {
-                self.server
-                    .other_leases
-                    .extend(Some(fields::duration(time)?).filter(|time| !time.is_zero()));
+                let minimum = fields::duration(time)?;
+                if !minimum.is_zero() {
+                    self.server.other_leases.push(minimum);
+                }
             }
             ("range", ["dynamic-bootp", ends @ ..] | ends) => match ends {
                 [first, last] | [first @ last] => {
-                    self.ranges.push((line, first.to_string(), last.to_string(), context.block));
+                    self.ranges.push(Range {
+                        line,
+                        first: first.to_string(),
+                        last: last.to_string(),
+                        block: context.block,
+                    });
                 }
                 _ => return Err("a range must have one or two addresses".into()),
             },
@@ -360,13 +410,14 @@ impl<'a> DhcpdConf<'a, '_> {
             ("match", _) => block.selector = Some(after(words[0]).to_string()),
             ("spawn", _) => {
                 block.selector = Some(after("with").to_string());
-                block.subclasses.insert((self.policy.unknown(text), context.block));
+                block
+                    .subclasses
+                    .insert(GuardedBlock { when: self.policy.unknown(text), block: context.block });
             }
             ("subclass", [class, value]) => _ = self.subclass(class, value, None)?,
             ("allow" | "deny", whom) if block.kind == "pool" => {
-                block
-                    .permits
-                    .push((first == "allow", whom.iter().map(|it| it.to_string()).collect()));
+                let whom = whom.iter().map(|word| word.to_string()).collect();
+                block.permits.push(Permit { allows: first == "allow", whom });
             }
             ("include", _) => return Err(LineIssue::INCLUDE),
             ("allow" | "deny" | "ignore", what) => {
@@ -379,8 +430,10 @@ impl<'a> DhcpdConf<'a, '_> {
         if let Some(Setting::Option(_, options)) = &setting {
             self.server.record(self.export.cite(line), &self.origin(context), options);
         }
-        let rule = setting.map(|it| self.policy.rule(line, context.when, it));
-        self.blocks[context.block].rules.extend(rule);
+        if let Some(setting) = setting {
+            let rule = self.policy.rule(line, context.when, setting);
+            self.blocks[context.block].rules.push(rule);
+        }
         Ok(())
     }
 
@@ -410,11 +463,11 @@ impl<'a> DhcpdConf<'a, '_> {
             (Some((space, _)), code::NETBIOS) => Setting::in_space(self.space(space), values),
             (Some(_), _) => Err(LineIssue::IRRELEVANT),
             // An expression that contains the client's own list can only add to that list.
-            (_, code::REQUEST_LIST) if values.iter().any(|it| it.contains(name)) => {
+            (_, code::REQUEST_LIST) if values.iter().any(|value| value.contains(name)) => {
                 Err(LineIssue::IRRELEVANT)
             }
             (_, code::REQUEST_LIST) => {
-                let codes = values.iter().map(|it| fields::number(it));
+                let codes = values.iter().map(|value| fields::number(value));
                 Ok(Setting::Requested(codes.collect::<LineResult<_>>()?))
             }
             (_, code::ROUTERS | code::DNS_SERVERS | code::WINS_SERVERS) => {
@@ -448,18 +501,24 @@ impl<'a> DhcpdConf<'a, '_> {
 
     /// Returns the blocks of all classes and subclasses with their conditions, strongest first, and
     /// the membership condition of each class.
-    fn class_conditions(&mut self) -> (Vec<(ConditionId, usize)>, Classes) {
-        let (mut blocks, mut classes) = (Vec::new(), Classes::new());
-        for (index, class) in self.blocks.iter().enumerate().filter(|it| it.1.kind == "class") {
-            let first = blocks.len();
-            match class.selector {
-                None => blocks.extend(class.test.map(|test| (test, index))),
-                Some(_) => blocks.extend(class.subclasses.iter().map(|&(own, block)| {
-                    let parts = vec![class.test.unwrap_or(ALWAYS), own];
-                    (self.policy.add(Condition::All(parts)), block)
-                })),
+    fn class_conditions(&mut self) -> (Vec<GuardedBlock>, Classes) {
+        let mut blocks = Vec::new();
+        let mut classes = Classes::new();
+        for (index, class) in self.blocks.iter().enumerate() {
+            if class.kind != "class" {
+                continue;
             }
-            let any = Condition::Any(blocks[first..].iter().map(|it| it.0).collect());
+            let first = blocks.len();
+            if class.selector.is_some() {
+                for subclass in &class.subclasses {
+                    let parts = vec![class.test.unwrap_or(ALWAYS), subclass.when];
+                    let when = self.policy.add(Condition::All(parts));
+                    blocks.push(GuardedBlock { when, block: subclass.block });
+                }
+            } else if let Some(when) = class.test {
+                blocks.push(GuardedBlock { when, block: index });
+            }
+            let any = Condition::Any(blocks[first..].iter().map(|guarded| guarded.when).collect());
             classes.insert(class.name.clone(), self.policy.add(any));
         }
         (blocks, classes)
@@ -468,7 +527,7 @@ impl<'a> DhcpdConf<'a, '_> {
     /// Returns the condition under which the `allow` and `deny` statements of a pool admit a client.
     fn admission(&mut self, pool: usize, classes: &Classes) -> ConditionId {
         let (mut allowed, mut denied) = (Vec::new(), Vec::new());
-        for (allows, whom) in &self.blocks[pool].permits {
+        for Permit { allows, whom } in &self.blocks[pool].permits {
             let condition = match &Vec::from_iter(whom.iter().map(String::as_str))[..] {
                 ["members", "of", class] => self.policy.member(class, classes),
                 ["known-clients"] | ["known", "clients"] => self.policy.known(),
@@ -479,7 +538,11 @@ impl<'a> DhcpdConf<'a, '_> {
                 ["dynamic" | "authenticated", ..] => self.policy.add(Condition::Not(ALWAYS)),
                 other => self.policy.unknown(&other.join(" ")),
             };
-            if *allows { &mut allowed } else { &mut denied }.push(condition);
+            if *allows {
+                allowed.push(condition);
+            } else {
+                denied.push(condition);
+            }
         }
         if !allowed.is_empty() {
             let any = self.policy.add(Condition::Any(allowed));
@@ -489,30 +552,35 @@ impl<'a> DhcpdConf<'a, '_> {
         self.policy.add(Condition::Not(refused))
     }
 
-    /// Sets the ranges and options of all scopes and reservations. Returns `None` if the
-    /// configuration is too complex to finish.
-    fn evaluate(&mut self) -> Option<()> {
-        let (mut conditional, classes) = self.class_conditions();
-        conditional.reverse();
+    /// Returns the blocks that give options to hosts without a fixed address.
+    fn dynamic_hosts(&mut self) -> Vec<GuardedBlock> {
         // A host without a fixed address may be in any subnet. Hosts that inherit all their options
         // from the same block are equivalent.
         let dynamic = self.blocks.iter().enumerate();
-        let dynamic = dynamic.filter(|(_, it)| it.kind == "host" && !it.has_fixed_address);
+        let dynamic = dynamic.filter(|(_, block)| block.kind == "host" && !block.has_fixed_address);
         let sources = dynamic.filter_map(|(host, _)| {
-            ancestors(&self.blocks, host).find(|&it| !self.blocks[it].rules.is_empty())
+            ancestors(&self.blocks, host).find(|&outer| !self.blocks[outer].rules.is_empty())
         });
-        for block in SortedSet::from_iter(sources).into_iter().filter(|&it| it > 0) {
-            conditional.push((self.policy.unknown_if_dynamic(&format!("host {block}")), block));
+        let mut guarded = Vec::new();
+        for block in SortedSet::from_iter(sources).into_iter().filter(|&block| block > 0) {
+            let when = self.policy.unknown_if_dynamic(&format!("host {block}"));
+            guarded.push(GuardedBlock { when, block });
         }
-        let (mut pools, mut admissions) = (vec![Vec::new(); self.subnets.len()], SortedMap::new());
-        for (line, first, last, block) in std::mem::take(&mut self.ranges) {
-            let admits =
-                *admissions.entry(block).or_insert_with(|| self.admission(block, &classes));
+        guarded
+    }
+
+    /// Adds each range to its scope. Returns for each scope the blocks that hold its ranges, with
+    /// their conditions of admission.
+    fn place_ranges(&mut self, classes: &Classes) -> Vec<Vec<GuardedBlock>> {
+        let mut pools = vec![Vec::new(); self.subnets.len()];
+        let mut admissions = SortedMap::new();
+        for Range { line, first, last, block } in std::mem::take(&mut self.ranges) {
+            let admits = *admissions.entry(block).or_insert_with(|| self.admission(block, classes));
             let outcome = address(&first).and_then(|within| {
                 let index = self.server.scope_index(within)?;
                 let scope = &mut self.server.scopes[index];
                 scope.ranges.push(scope.range(&first, &last)?);
-                pools[index].push((admits, block));
+                pools[index].push(GuardedBlock { when: admits, block });
                 let name = ancestors(&self.blocks, block)
                     .find_map(|outer| self.blocks[outer].failover.as_ref());
                 if let Some(relationship) = name.and_then(|name| self.failover.get_mut(name)) {
@@ -522,36 +590,52 @@ impl<'a> DhcpdConf<'a, '_> {
             });
             self.export.ok_or_warn(line, outcome);
         }
+        pools
+    }
+
+    /// Sets the ranges and options of all scopes and reservations. Returns `None` if the
+    /// configuration is too complex to finish.
+    fn evaluate(&mut self) -> Option<()> {
+        let (mut conditional, classes) = self.class_conditions();
+        // The earlier class wins, and later layers override earlier ones.
+        conditional.reverse();
+        conditional.extend(self.dynamic_hosts());
+        let pools = self.place_ranges(&classes);
         let blocks = &self.blocks;
-        let pool = |subnet: usize, (admits, pool): (ConditionId, usize), host: usize| {
+        let pool = |subnet: usize, pool: GuardedBlock, host: usize| {
             let base = Vec::from_iter(ancestors(blocks, subnet));
             let mut layers =
-                Vec::from_iter(base.iter().rev().map(|&it| (ALWAYS, &*blocks[it].rules)));
-            let all = [(ALWAYS, pool)].into_iter().chain(conditional.iter().copied());
-            for (when, block) in all.chain([(ALWAYS, host)]) {
+                Vec::from_iter(base.iter().rev().map(|&outer| (ALWAYS, &*blocks[outer].rules)));
+            let all =
+                [GuardedBlock::always(pool.block)].into_iter().chain(conditional.iter().copied());
+            for GuardedBlock { when, block } in all.chain([GuardedBlock::always(host)]) {
                 let first = layers.len();
-                let own = ancestors(blocks, block).take_while(|it| !base.contains(it));
-                layers.extend(own.map(|it| (when, &*blocks[it].rules)));
+                let own = ancestors(blocks, block).take_while(|outer| !base.contains(outer));
+                layers.extend(own.map(|outer| (when, &*blocks[outer].rules)));
                 layers[first..].reverse();
             }
-            Pool { admits, tags: Vec::new(), layers }
+            Pool { admits: pool.when, tags: Vec::new(), layers }
         };
         for ((scope, &subnet), mut own) in
             self.server.scopes.iter_mut().zip(&self.subnets).zip(pools)
         {
             own.dedup();
-            own.extend(own.is_empty().then_some((ALWAYS, subnet)));
-            let own = own.into_iter().map(|it| pool(subnet, it, subnet));
+            if own.is_empty() {
+                own.push(GuardedBlock::always(subnet));
+            }
+            let own = own.into_iter().map(|guarded| pool(subnet, guarded, subnet));
             scope.options = self.policy.options(own, self.export)?;
         }
         for (index, &host) in self.hosts.iter().enumerate() {
             let scope = self.server.scope_index(self.server.reservations[index].address).ok();
-            let subnet = scope.map_or(0, |it| self.subnets[it]);
-            let mut own = pool(subnet, (ALWAYS, subnet), host);
+            let subnet = scope.map_or(0, |scope| self.subnets[scope]);
+            let mut own = pool(subnet, GuardedBlock::always(subnet), host);
             // The subnet's options, which override the global ones, are in another file or belong
             // to an address that is not resolved yet.
-            own.layers.drain(..usize::from(scope.is_none()));
-            let scope = scope.map(|it| &self.server.scopes[it].options);
+            if scope.is_none() {
+                own.layers.remove(0);
+            }
+            let scope = scope.map(|scope| &self.server.scopes[scope].options);
             self.server.reservations[index].options =
                 self.policy.reserved_options(vec![own], scope, self.export)?;
         }
@@ -561,5 +645,5 @@ impl<'a> DhcpdConf<'a, '_> {
 
 /// Returns `block` and the blocks from which it inherits, innermost first.
 fn ancestors(blocks: &[Block], block: usize) -> impl Iterator<Item = usize> {
-    std::iter::successors(Some(block), |&it| blocks[it].parent)
+    std::iter::successors(Some(block), |&inner| blocks[inner].parent)
 }

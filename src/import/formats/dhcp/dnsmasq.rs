@@ -38,8 +38,38 @@ const HARMLESS: &str = "add-cpe-id add-mac add-subnet all-servers auth-peer auth
     strict-order strip-mac strip-subnet tftp-* trust-anchor *-ttl txt-record use-stale-cache \
     user";
 
-/// A tag's condition without and with the tag of the client's range.
-type TagConditions = [ConditionId; 2];
+/// The conditions under which a client has a tag, or matches a list of tags.
+#[derive(Copy, Clone)]
+struct TagConditions {
+    /// Disregards the tag that the client's range sets.
+    without_range: ConditionId,
+    with_range: ConditionId,
+}
+
+/// The rules for options by precedence, weakest first.
+#[derive(Default)]
+struct Levels {
+    untagged: Vec<Rule>,
+    /// The rules that may depend on the tag of the client's range.
+    with_range: Vec<Rule>,
+    /// The rules that also match without that tag.
+    without_range: Vec<Rule>,
+}
+
+/// A `domain` setting.
+struct Domain {
+    /// The addresses to which the domain is limited.
+    limit: Option<RangeInclusive<Ipv4Addr>>,
+    name: String,
+    rule: Rule,
+}
+
+/// A range, and the condition for receiving an address from it.
+#[derive(Copy, Clone)]
+struct GuardedRange<'r> {
+    range: &'r Range<'r>,
+    admits: ConditionId,
+}
 
 /// A `dhcp-range` setting.
 struct Range<'a> {
@@ -74,8 +104,8 @@ struct DnsmasqConf<'a> {
     tags: SortedMap<&'a str, TagConditions>,
     /// The tags that select exactly one scope, each with that scope.
     scope_tags: SortedMap<String, Origin>,
-    /// The DNS domains in file order, each with the addresses to which it is limited.
-    domains: Vec<(Option<RangeInclusive<Ipv4Addr>>, String, Rule)>,
+    /// The DNS domains in file order.
+    domains: Vec<Domain>,
     listen_addresses: Vec<(ExportLine<'a>, Ipv4Addr)>,
     interfaces: SortedSet<&'a str>,
     /// The interfaces without DHCP service.
@@ -91,7 +121,9 @@ pub(crate) fn is_typical(line: &str) -> bool {
 
 pub(crate) fn read(text: &str, export: &mut Export) {
     let server = DhcpServerFact::of_file(export, "dnsmasq");
-    let (mut conf, mut later) = (DnsmasqConf { server, ..Default::default() }, Vec::new());
+    let mut conf = DnsmasqConf { server, ..Default::default() };
+    // The settings that test tags, which a later line may set.
+    let mut later = Vec::new();
     export.each_line(text, &['#'], |line, export| {
         // A comment needs a space before it, because `#` also negates a tag in old versions.
         let comment = [" #", "\t#"].iter().filter_map(|start| line.text.find(start)).min();
@@ -108,25 +140,26 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     conf.assign_interfaces(export);
     conf.name_scopes();
     let own = conf.own_address(export);
-    // The rules of each level of precedence, weakest first.
-    let mut levels: [Vec<Rule>; 3] = Default::default();
+    let mut levels = Levels::default();
     if !conf.has_no_dns {
         let dns = OptionFacts { dns: Some(vec![own]), ..OptionFacts::default() };
         let dns = Setting::Option(code::DNS_SERVERS, dns);
-        levels[0].push(conf.policy.rule(ExportLine::default(), ALWAYS, dns));
+        levels.untagged.push(conf.policy.rule(ExportLine::default(), ALWAYS, dns));
     }
     let mut ignored = Vec::new();
-    for (line, key, parts) in winstorm_base::sorted_by_key(later, |it| it.1 != "tag-if") {
+    for (line, key, parts) in winstorm_base::sorted_by_key(later, |&(_, key, _)| key != "tag-if") {
         match key {
             "tag-if" => conf.tag_if(&parts),
-            "dhcp-ignore" => ignored.push(conf.all_tags(&parts)[0]),
+            "dhcp-ignore" => ignored.push(conf.all_tags(&parts).without_range),
             _ => _ = export.ok_or_warn(line, conf.option(line, &parts, own, &mut levels, export)),
         }
     }
     conf.evaluate(&levels, ignored, export);
-    let scopes = conf.server.scopes.iter().flat_map(|it| &it.options.dns).flatten();
-    let is_own = |it: &Ipv4Addr| *it == own || conf.listen_addresses.iter().any(|own| own.1 == *it);
-    let is_queried = !conf.has_no_dns && (conf.ranges.is_empty() || scopes.clone().any(is_own));
+    let mut dns_servers = conf.server.scopes.iter().flat_map(|scope| &scope.options.dns).flatten();
+    let is_own = |&server: &Ipv4Addr| {
+        server == own || conf.listen_addresses.iter().any(|&(_, address)| address == server)
+    };
+    let is_queried = !conf.has_no_dns && (conf.ranges.is_empty() || dns_servers.any(is_own));
     if is_queried {
         conf.name_hosts();
     }
@@ -143,6 +176,23 @@ fn tag(part: &str) -> &str {
 
 fn is_lease(part: &str) -> bool {
     part == "infinite" || fields::duration(part).is_ok()
+}
+
+/// Normalizes the values of the option `code`. `own` is the address of the host that runs dnsmasq.
+fn option_values(code: u16, given: &[&str], own: Ipv4Addr) -> LineResult<Vec<String>> {
+    if let [hex] = given
+        && hex.contains(':')
+        && code::DNSMASQ_NAMES.iter().any(|&(_, known)| known == code)
+    {
+        return code::values_of_hex(code, hex);
+    }
+    // A number may end in a letter that gives its width.
+    let values = given.iter().map(|&value| match value.strip_suffix(['i', 's', 'b']) {
+        Some(digits) if digits.parse::<u32>().is_ok() => digits.to_string(),
+        _ if value == THIS_MACHINE => own.to_string(),
+        _ => value.to_string(),
+    });
+    Ok(values.collect())
 }
 
 impl<'a> DnsmasqConf<'a> {
@@ -172,13 +222,19 @@ impl<'a> DnsmasqConf<'a> {
             }
             ("domain", [name, limits @ ..]) => self.domain(line, name, limits)?,
             ("listen-address", _) => {
-                let all = parts.iter().filter_map(|it| address(it).ok());
-                let own = all.filter(|it| !it.is_loopback() && !it.is_unspecified());
-                self.listen_addresses.extend(own.map(|it| (line, it)));
+                for own in parts.iter().filter_map(|part| address(part).ok()) {
+                    if !own.is_loopback() && !own.is_unspecified() {
+                        self.listen_addresses.push((line, own));
+                    }
+                }
             }
             ("interface", _) => self.interfaces.extend(parts),
             ("no-dhcp-interface" | "no-dhcpv4-interface" | "except-interface", _) => {
-                self.silent.extend(parts.iter().filter(|it| **it != "lo").map(|&it| (it, line)));
+                for &name in parts {
+                    if name != "lo" {
+                        self.silent.insert(name, line);
+                    }
+                }
             }
             ("port", [port]) => self.has_no_dns = *port != "53",
             ("address" | "host-record" | "cname", _) => self.names.setting(line, key, parts)?,
@@ -213,8 +269,8 @@ impl<'a> DnsmasqConf<'a> {
         let rule = self.policy.rule(line, ALWAYS, Setting::option(code::DOMAIN, &[name])?);
         let name = fields::dns_name(name)?;
         self.names.domains.insert(name.clone(), line);
-        self.domains.retain(|it| it.0 != limit);
-        self.domains.push((limit, name, rule));
+        self.domains.retain(|domain| domain.limit != limit);
+        self.domains.push(Domain { limit, name, rule });
         Ok(())
     }
 
@@ -227,8 +283,10 @@ impl<'a> DnsmasqConf<'a> {
         if *last == "proxy" {
             return Err(LineIssue::IRRELEVANT);
         }
-        let (low, mask) = (address(first)?, rest.first().filter(|mask| address(mask).is_ok()));
-        let high = if *last == "static" { low } else { address(last)? };
+        let is_static = *last == "static";
+        let low = address(first)?;
+        let mask = rest.first().filter(|mask| address(mask).is_ok());
+        let high = if is_static { low } else { address(last)? };
         let bits = (u32::from(low) ^ u32::from(high)).leading_zeros().min(24).to_string();
         let subnet = fields::subnet(low, mask.copied().unwrap_or(&bits))?;
         let lease = rest.last().filter(|part| address(part).is_err()).unwrap_or(&"1h");
@@ -236,7 +294,7 @@ impl<'a> DnsmasqConf<'a> {
         // Overlapping ranges belong to two subnets. Keep them as separate scopes, so that merging
         // reports them.
         let is_apart =
-            |range: &(Ipv4Addr, Ipv4Addr)| *last == "static" || range.1 < low || high < range.0;
+            |&(start, end): &(Ipv4Addr, Ipv4Addr)| is_static || end < low || high < start;
         let mut scopes = self.server.scopes.iter();
         let known =
             scopes.position(|scope| scope.subnet == subnet && scope.ranges.iter().all(is_apart));
@@ -245,7 +303,7 @@ impl<'a> DnsmasqConf<'a> {
             self.server.add_scope(export.cite(line), subnet)?;
         }
         let scope = &mut self.server.scopes[place];
-        let leased = (*last != "static").then(|| scope.range(first, last)).transpose()?;
+        let leased = if is_static { None } else { Some(scope.range(first, last)?) };
         scope.ranges.extend(leased);
         let mut range = Range {
             scope: place,
@@ -267,7 +325,10 @@ impl<'a> DnsmasqConf<'a> {
             }
         }
         self.ranges.push(range);
-        mask.map(drop).ok_or(LineIssue::guessed(
+        if mask.is_some() {
+            return Ok(());
+        }
+        Err(LineIssue::guessed(
             "no subnet mask is given; assumed /24, or a shorter prefix if the range needs it",
         ))
     }
@@ -276,7 +337,7 @@ impl<'a> DnsmasqConf<'a> {
     /// in any order.
     fn host(&mut self, line: ExportLine<'a>, parts: &[&'a str], export: &Export) -> LineResult {
         let sets = parts.iter().filter(|part| starts_with_any(part, &["set:", "net:"]));
-        let tags = Vec::from_iter(sets.map(|it| tag(it)));
+        let tags = Vec::from_iter(sets.map(|part| tag(part)));
         let reserved = parts.iter().find_map(|part| address(part).ok());
         for &name in &tags {
             let setters = self.setters.entry(name).or_default();
@@ -285,14 +346,14 @@ impl<'a> DnsmasqConf<'a> {
             }
         }
         let lease = parts.iter().find(|part| is_lease(part));
-        let lease = lease.map(|it| Setting::option(code::LEASE, &[it])).transpose()?;
+        let lease = lease.map(|time| Setting::option(code::LEASE, &[time])).transpose()?;
         if let Some(Setting::Option(_, options)) = &lease {
             self.server.other_leases.extend(options.lease);
         }
         let Some(reserved) = reserved.filter(|_| !parts.contains(&"ignore")) else {
             return Err(LineIssue::left_out("the host has no fixed address"));
         };
-        let lease = lease.map(|it| self.policy.rule(line, ALWAYS, it));
+        let lease = lease.map(|setting| self.policy.rule(line, ALWAYS, setting));
         let name = parts.iter().rfind(|p| !p.contains(':') && address(p).is_err() && !is_lease(p));
         self.server.reserve(export.cite(line), reserved, name.unwrap_or(&""));
         self.hosts.push(Host { line, name: name.copied(), tags, lease });
@@ -302,25 +363,35 @@ impl<'a> DnsmasqConf<'a> {
     /// Determines the interface of each range where the file shows it, and deactivates the scopes
     /// on interfaces without DHCP. The name of the interface is a tag of its clients.
     fn assign_interfaces(&mut self, export: &mut Export) {
-        let is_interface = |it: &&str| self.interfaces.contains(it) || self.silent.contains_key(it);
+        let is_interface =
+            |name: &&str| self.interfaces.contains(name) || self.silent.contains_key(name);
         let serving = Vec::from_iter(
-            self.interfaces.iter().filter(|it| **it != "lo" && !self.silent.contains_key(*it)),
+            self.interfaces
+                .iter()
+                .filter(|name| **name != "lo" && !self.silent.contains_key(*name)),
         );
-        let only = serving.first().filter(|it| serving.len() == 1 && !it.ends_with('*'));
+        let only = match serving[..] {
+            [&name] if !name.ends_with('*') => Some(name),
+            _ => None,
+        };
         let mut of_scope = SortedMap::new();
         for range in &self.ranges {
-            let needed = range.needs.iter().map(|it| tag(it)).find(is_interface);
-            of_scope.extend(range.interface.or(needed).map(|it| (range.scope, it)));
+            let needed = range.needs.iter().map(|part| tag(part)).find(is_interface);
+            if let Some(interface) = range.interface.or(needed) {
+                of_scope.insert(range.scope, interface);
+            }
         }
         for range in &mut self.ranges {
-            range.interface = of_scope.get(&range.scope).copied().or(only.map(|it| **it));
-            let is_silent = range.interface.is_some_and(|it| self.silent.contains_key(it));
+            range.interface = of_scope.get(&range.scope).copied().or(only);
+            let is_silent = range.interface.is_some_and(|name| self.silent.contains_key(name));
             self.server.scopes[range.scope].active = !is_silent;
         }
-        let known = SortedSet::from_iter(self.ranges.iter().filter_map(|it| it.interface));
-        known.iter().for_each(|name| _ = self.setters.entry(name).or_default());
-        if self.ranges.iter().any(|it| it.interface.is_none()) {
-            for (_, &line) in self.silent.iter().filter(|it| !known.contains(it.0)) {
+        let known = SortedSet::from_iter(self.ranges.iter().filter_map(|range| range.interface));
+        for name in &known {
+            self.setters.entry(name).or_default();
+        }
+        if self.ranges.iter().any(|range| range.interface.is_none()) {
+            for (_, &line) in self.silent.iter().filter(|&(name, _)| !known.contains(name)) {
                 let why = "the subnet of this interface is unknown; all ranges are assumed to be on \
                            other interfaces";
                 export.warn(line, LineIssue::guessed(why));
@@ -368,7 +439,7 @@ impl<'a> DnsmasqConf<'a> {
         };
         self.server.server = Some(MachineRef::Address(first));
         if self.listen_addresses.len() > 1 {
-            let addresses = self.listen_addresses.iter().map(|it| (it.1, None)).collect();
+            let addresses = self.listen_addresses.iter().map(|&(_, own)| (own, None)).collect();
             export
                 .clients
                 .push(ClientFact { addresses, ..ClientFact::new(export.cite(line), first) });
@@ -391,31 +462,46 @@ impl<'a> DnsmasqConf<'a> {
         }
         let own = self.policy.add(Condition::Any(any));
         let of_range = self.policy.add(Condition::Tag(format!(" {name}")));
-        let both = [own, self.policy.add(Condition::Any(vec![of_range, own]))];
+        let with_range = self.policy.add(Condition::Any(vec![of_range, own]));
+        let both = TagConditions { without_range: own, with_range };
         self.tags.insert(name, both);
         both
     }
 
     /// Returns the conditions that a client matches all of `parts`, which may be negated.
     fn all_tags(&mut self, parts: &[&'a str]) -> TagConditions {
-        let each =
-            Vec::from_iter(parts.iter().map(|part| match tag(part).strip_prefix(['!', '#']) {
-                Some(name) => self.tag(name).map(|it| self.policy.add(Condition::Not(it))),
-                None => self.tag(tag(part)),
-            }));
-        [0, 1].map(|side| self.policy.add(Condition::All(each.iter().map(|it| it[side]).collect())))
+        let mut without_range = Vec::new();
+        let mut with_range = Vec::new();
+        for part in parts {
+            if let Some(name) = tag(part).strip_prefix(['!', '#']) {
+                let negated = self.tag(name);
+                without_range.push(self.policy.add(Condition::Not(negated.without_range)));
+                with_range.push(self.policy.add(Condition::Not(negated.with_range)));
+            } else {
+                let required = self.tag(tag(part));
+                without_range.push(required.without_range);
+                with_range.push(required.with_range);
+            }
+        }
+        TagConditions {
+            without_range: self.policy.add(Condition::All(without_range)),
+            with_range: self.policy.add(Condition::All(with_range)),
+        }
     }
 
     /// Parses a `tag-if` value: the tags to set and the tags to test, in any order.
     fn tag_if(&mut self, parts: &[&'a str]) {
         let (sets, needs): (Vec<&str>, Vec<_>) =
-            parts.iter().partition(|it| it.starts_with("set:"));
+            parts.iter().partition(|part| part.starts_with("set:"));
         let test = self.all_tags(&needs);
         for name in sets.into_iter().map(tag) {
             self.setters.entry(name).or_default();
             let old = self.tag(name);
-            let new =
-                [0, 1].map(|side| self.policy.add(Condition::Any(vec![old[side], test[side]])));
+            let mut either = |old, test| self.policy.add(Condition::Any(vec![old, test]));
+            let new = TagConditions {
+                without_range: either(old.without_range, test.without_range),
+                with_range: either(old.with_range, test.with_range),
+            };
             self.tags.insert(name, new);
         }
     }
@@ -426,7 +512,7 @@ impl<'a> DnsmasqConf<'a> {
         line: ExportLine<'a>,
         parts: &[&'a str],
         own: Ipv4Addr,
-        levels: &mut [Vec<Rule>; 3],
+        levels: &mut Levels,
         export: &Export,
     ) -> LineResult {
         let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
@@ -440,20 +526,7 @@ impl<'a> DnsmasqConf<'a> {
         let is_vendor = |part: &&str| starts_with_any(part, &["vendor:", "encap:", "vi-encap:"]);
         let (vendors, tags): (Vec<&str>, Vec<&str>) =
             parts[..place].iter().copied().partition(is_vendor);
-        let values =
-            match parts[place + 1..] {
-                [hex] if hex.contains(':') && code::DNSMASQ_NAMES.iter().any(|it| it.1 == code) => {
-                    code::values_of_hex(code, hex)?
-                }
-                // A number may end in a letter that gives its width.
-                ref given => Vec::from_iter(given.iter().map(|&value| {
-                    match value.strip_suffix(['i', 's', 'b']) {
-                        Some(digits) if digits.parse::<u32>().is_ok() => digits.to_string(),
-                        _ if value == THIS_MACHINE => own.to_string(),
-                        _ => value.to_string(),
-                    }
-                })),
-            };
+        let values = option_values(code, &parts[place + 1..], own)?;
         let mut parsed = OptionFacts::default();
         if !(values.is_empty()
             && vendors.is_empty()
@@ -465,116 +538,148 @@ impl<'a> DnsmasqConf<'a> {
         let is_forced = line.text.starts_with("dhcp-option-force");
         let syntax = if is_forced { OptionSyntax::Custom } else { OptionSyntax::Keyword };
         self.server.record_as(syntax, export.cite(line), &self.origin(&tags), &parsed);
-        let [without_range, mut when] = self.all_tags(&tags);
-        if let Some(class) = vendors.first().and_then(|it| it.strip_prefix("vendor:")) {
+        let TagConditions { without_range, with_range: mut when } = self.all_tags(&tags);
+        if let Some(class) = vendors.first().and_then(|part| part.strip_prefix("vendor:")) {
             let vendor = self.policy.add(Condition::VendorContains(class.into()));
             when = self.policy.add(Condition::All(vec![when, vendor]));
         }
         let mut rule = self.policy.rule(line, when, Setting::Option(code, parsed));
-        levels[usize::from(!tags.is_empty())].push(rule);
-        if !tags.is_empty() {
+        if tags.is_empty() {
+            levels.untagged.push(rule);
+        } else {
+            levels.with_range.push(rule);
             rule.when = self.policy.add(Condition::All(vec![when, without_range]));
-            levels[2].push(rule);
+            levels.without_range.push(rule);
         }
         Ok(())
     }
 
-    /// Returns the index of the `domain` setting for `address`.
-    fn domain_of(&self, address: Ipv4Addr) -> Option<usize> {
-        let all = || self.domains.iter().map(|it| &it.0);
-        let limited = all().rposition(|it| it.as_ref().is_some_and(|it| it.contains(&address)));
-        limited.or_else(|| all().position(Option::is_none))
+    /// Returns the last `domain` setting whose limit contains `address`, or else the unlimited one.
+    fn domain_of(&self, address: Ipv4Addr) -> Option<&Domain> {
+        let covers =
+            |domain: &&Domain| domain.limit.as_ref().is_some_and(|limit| limit.contains(&address));
+        let limited = self.domains.iter().rfind(covers);
+        limited.or_else(|| self.domains.iter().find(|domain| domain.limit.is_none()))
     }
 
     /// Sets the options of all scopes and reservations. `ignored` holds the conditions under which
     /// a client gets no answer. Returns `None` if the configuration is too complex to finish.
     fn evaluate(
         &mut self,
-        levels: &[Vec<Rule>; 3],
+        levels: &Levels,
         ignored: Vec<ConditionId>,
         export: &Export,
     ) -> Option<()> {
         let ignored = self.policy.add(Condition::Any(ignored));
         let is_answered = self.policy.add(Condition::Not(ignored));
-        let mut of_scope = vec![Vec::new(); self.server.scopes.len()];
+        let mut admissions = Vec::new();
         for index in 0..self.ranges.len() {
-            let [matches, _] = self.all_tags(&self.ranges[index].needs.clone());
-            let admits = self.policy.add(Condition::All(vec![is_answered, matches]));
-            of_scope[self.ranges[index].scope].push((admits, index));
+            let matches = self.all_tags(&self.ranges[index].needs.clone()).without_range;
+            admissions.push(self.policy.add(Condition::All(vec![is_answered, matches])));
+        }
+        let mut of_scope = vec![Vec::new(); self.server.scopes.len()];
+        for (range, admits) in self.ranges.iter().zip(admissions) {
+            of_scope[range.scope].push(GuardedRange { range, admits });
         }
         let mut policy = std::mem::take(&mut self.policy);
         let results = self.options_of_pools(&mut policy, levels, &of_scope, export);
         self.policy = policy;
-        let scopes = self.server.scopes.iter_mut().map(|it| &mut it.options);
-        let hosts = self.server.reservations.iter_mut().map(|it| &mut it.options);
-        scopes.chain(hosts).zip(results?).for_each(|(options, result)| *options = result);
+        let scopes = self.server.scopes.iter_mut().map(|scope| &mut scope.options);
+        let hosts = self.server.reservations.iter_mut().map(|host| &mut host.options);
+        for (options, result) in scopes.chain(hosts).zip(results?) {
+            *options = result;
+        }
         Some(())
     }
 
     /// Returns the options of all scopes, followed by those of all reservations. `of_scope` lists
-    /// the ranges of each scope, as their admission condition and index.
+    /// the ranges of each scope.
     fn options_of_pools(
         &self,
         policy: &mut Policy,
-        levels: &[Vec<Rule>; 3],
-        of_scope: &[Vec<(ConditionId, usize)>],
+        levels: &Levels,
+        of_scope: &[Vec<GuardedRange>],
         export: &Export,
     ) -> Option<Vec<OptionFacts>> {
-        let pool = |range: Option<(ConditionId, usize)>, address: Ipv4Addr| {
-            let mut pool = Pool::default();
-            if let Some((admits, range)) = range.map(|it| (it.0, &self.ranges[it.1])) {
-                pool.admits = admits;
-                pool.tags.extend(range.interface.into_iter().chain([range.sets.as_str()]));
-                pool.layers.push((ALWAYS, std::slice::from_ref(&range.lease)));
-            }
-            let domain =
-                self.domain_of(address).map(|it| std::slice::from_ref(&self.domains[it].2));
-            let lists = domain.into_iter().chain(levels.iter().map(Vec::as_slice));
-            pool.layers.extend(lists.map(|it| (ALWAYS, it)));
-            pool
-        };
-        let leased = |it: &(ConditionId, usize)| self.ranges[it.1].leased.as_ref();
         let mut all = Vec::new();
         for (scope, ranges) in self.server.scopes.iter().zip(of_scope) {
-            // dnsmasq prefers a range that requires tags.
-            let order =
-                |it: &&(_, usize)| (leased(it).is_none(), self.ranges[it.1].needs.is_empty());
-            let has_pool = ranges.iter().any(|it| leased(it).is_some());
-            let ranges = ranges.iter().filter(|it| !has_pool || leased(it).is_some());
-            let pools = winstorm_base::sorted_by_key(ranges, order).into_iter().map(|it| {
-                pool(Some(*it), leased(it).map_or(scope.subnet.network(), |it| *it.start()))
-            });
             // A scope has no range if its only range was invalid.
-            let pools = pools.chain(of_scope[all.len()].is_empty().then(Pool::default));
+            if ranges.is_empty() {
+                all.push(policy.options([Pool::default()], export)?);
+                continue;
+            }
+            let is_dynamic = |guarded: &GuardedRange| guarded.range.leased.is_some();
+            let mut ranges = ranges.clone();
+            if ranges.iter().any(is_dynamic) {
+                ranges.retain(is_dynamic);
+            }
+            // dnsmasq prefers a range that requires tags.
+            let ranges =
+                winstorm_base::sorted_by_key(ranges, |guarded| guarded.range.needs.is_empty());
+            let pools = ranges.into_iter().map(|guarded| {
+                let address = match &guarded.range.leased {
+                    Some(leased) => *leased.start(),
+                    None => scope.subnet.network(),
+                };
+                self.pool(Some(guarded), address, levels)
+            });
             all.push(policy.options(pools, export)?);
         }
         for (fact, host) in self.server.reservations.iter().zip(&self.hosts) {
             let scope = self.server.scope_index(fact.address).ok();
-            let ranges = scope.into_iter().flat_map(|it| &of_scope[it]);
+            let ranges = scope.into_iter().flat_map(|index| &of_scope[index]);
             // The host uses the range that contains its address, or a static one, or any other.
-            let order = |it: &(ConditionId, usize)| {
-                leased(it).map_or(1, |it| 2 * u8::from(!it.contains(&fact.address)))
+            let order = |guarded: &GuardedRange| match &guarded.range.leased {
+                Some(leased) if leased.contains(&fact.address) => 0,
+                None => 1,
+                Some(_) => 2,
             };
-            let ranges = winstorm_base::sorted_by_key(ranges.copied(), order);
-            let no_range = ranges.is_empty().then_some(None);
-            let own = ranges.into_iter().map(Some).chain(no_range).map(|range| {
-                let mut own = pool(range, fact.address);
-                own.tags.extend(&host.tags);
-                own.layers.push((ALWAYS, host.lease.as_slice()));
-                own
-            });
-            all.push(policy.reserved_options(own.collect(), scope.map(|it| &all[it]), export)?);
+            let mut pools = Vec::new();
+            for range in winstorm_base::sorted_by_key(ranges.copied(), order) {
+                pools.push(self.pool(Some(range), fact.address, levels));
+            }
+            if pools.is_empty() {
+                pools.push(self.pool(None, fact.address, levels));
+            }
+            for pool in &mut pools {
+                pool.tags.extend(&host.tags);
+                pool.layers.push((ALWAYS, host.lease.as_slice()));
+            }
+            all.push(policy.reserved_options(pools, scope.map(|index| &all[index]), export)?);
         }
         Some(all)
+    }
+
+    /// Returns the tags and rules of a client that receives `address` from `range`.
+    fn pool<'r>(
+        &'r self,
+        range: Option<GuardedRange<'r>>,
+        address: Ipv4Addr,
+        levels: &'r Levels,
+    ) -> Pool<'r> {
+        let mut pool = Pool::default();
+        if let Some(GuardedRange { range, admits }) = range {
+            pool.admits = admits;
+            pool.tags.extend(range.interface);
+            pool.tags.push(&range.sets);
+            pool.layers.push((ALWAYS, std::slice::from_ref(&range.lease)));
+        }
+        if let Some(domain) = self.domain_of(address) {
+            pool.layers.push((ALWAYS, std::slice::from_ref(&domain.rule)));
+        }
+        for rules in [&levels.untagged, &levels.with_range, &levels.without_range] {
+            pool.layers.push((ALWAYS, rules));
+        }
+        pool
     }
 
     /// Adds the names of the reserved hosts to DNS.
     fn name_hosts(&mut self) {
         for (fact, host) in self.server.reservations.iter().zip(&self.hosts) {
-            let domain = self.domain_of(fact.address).map(|it| &self.domains[it].1);
-            let label = host.name.and_then(|it| it.split('.').next());
-            let name = label.zip(domain).map(|(label, domain)| format!("{label}.{domain}"));
-            if let Some(name) = name.and_then(|it| fields::dns_name(&it).ok()) {
+            if let Some(domain) = self.domain_of(fact.address)
+                && let Some(label) = host.name.and_then(|name| name.split('.').next())
+                && let Ok(name) = fields::dns_name(&format!("{label}.{}", domain.name))
+            {
                 self.names.add_host(host.line, name, fact.address);
             }
         }

@@ -82,9 +82,10 @@ impl Policy<'_> {
     fn unknown_test(&mut self, tokens: &[&str]) -> ConditionId {
         let text = tokens.join(" ");
         let unknown = self.unknown(&text);
-        match text.to_uppercase().contains("MSFT") {
-            true => self.add(Condition::Not(unknown)),
-            false => unknown,
+        if text.to_uppercase().contains("MSFT") {
+            self.add(Condition::Not(unknown))
+        } else {
+            unknown
         }
     }
 }
@@ -119,21 +120,24 @@ fn vendor_part(tokens: &[&str]) -> Option<(usize, usize)> {
 
 /// Returns the contents of a quoted string without escapes.
 fn literal(token: &str) -> Option<&str> {
-    let inner = ['"', '\''].iter().find_map(|&it| token.strip_prefix(it)?.strip_suffix(it));
-    inner.filter(|it| !it.contains('\\'))
+    let inner =
+        ['"', '\''].iter().find_map(|&quote| token.strip_prefix(quote)?.strip_suffix(quote));
+    inner.filter(|text| !text.contains('\\'))
 }
 
 /// Splits an expression into words, quoted strings, operators and brackets. Commas are dropped.
 fn tokens(text: &str) -> Vec<&str> {
     let is_operator = |letter: char| "=!~".contains(letter);
     let is_gap = |letter: char| letter.is_whitespace() || letter == ',';
-    let (mut all, mut rest) = (Vec::new(), text.trim_start_matches(is_gap));
+    let mut all = Vec::new();
+    let mut rest = text.trim_start_matches(is_gap);
     while let Some(first) = rest.chars().next() {
         let end = match first {
             '"' | '\'' => rest[1..].find(first).map(|at| at + 2),
             '(' | ')' | '[' | ']' => Some(1),
-            _ if is_operator(first) => rest.find(|it| !is_operator(it)),
-            _ => rest.find(|it| is_gap(it) || is_operator(it) || "()[]\"'".contains(it)),
+            _ if is_operator(first) => rest.find(|letter| !is_operator(letter)),
+            _ => rest
+                .find(|letter| is_gap(letter) || is_operator(letter) || "()[]\"'".contains(letter)),
         };
         let (token, after) = rest.split_at(end.unwrap_or(rest.len()));
         all.push(token);
@@ -143,7 +147,9 @@ fn tokens(text: &str) -> Vec<&str> {
             _ => 0,
         };
         all.truncate(all.len() - replaced);
-        all.extend((replaced > 0).then_some(VENDOR));
+        if replaced > 0 {
+            all.push(VENDOR);
+        }
         rest = after.trim_start_matches(is_gap);
     }
     all

@@ -36,7 +36,28 @@ struct Subnet<'j> {
     /// The index of the subnet's shared network.
     network: usize,
     own: Level<'j>,
-    pools: Vec<((Ipv4Addr, Ipv4Addr), Level<'j>)>,
+    pools: Vec<AddressPool<'j>>,
+}
+
+/// An entry in the `pools` of a subnet.
+struct AddressPool<'j> {
+    first: Ipv4Addr,
+    last: Ipv4Addr,
+    level: Level<'j>,
+}
+
+/// A reservation with an address.
+struct Host<'j> {
+    rules: Vec<Rule>,
+    classes: Vec<&'j str>,
+}
+
+/// A reservation without an address.
+struct DynamicHost {
+    /// The index of the scope, or `None` for a global reservation.
+    scope: Option<usize>,
+    when: ConditionId,
+    rules: Vec<Rule>,
 }
 
 /// The phases in which a client joins classes, in order.
@@ -76,15 +97,15 @@ struct KeaConf<'j> {
     /// The settings of each of the server's scopes.
     subnets: Vec<Subnet<'j>>,
     /// The rules and classes of each of the server's reservations.
-    hosts: Vec<(Vec<Rule>, Vec<&'j str>)>,
-    /// The rules of the reservations without an address, each with its scope and condition.
-    dynamic: Vec<(Option<usize>, ConditionId, Vec<Rule>)>,
+    hosts: Vec<Host<'j>>,
+    dynamic: Vec<DynamicHost>,
 }
 
 pub(crate) fn is_typical(line: &str) -> bool {
     let keys = "dhcp4 subnet4 option-data pools pool valid-lifetime interfaces-config \
                 lease-database hw-address client-classes csv-format renew-timer";
-    line.contains(':') && line.split('"').skip(1).step_by(2).any(|it| fields::is_among(it, keys))
+    line.contains(':')
+        && line.split('"').skip(1).step_by(2).any(|quoted| fields::is_among(quoted, keys))
 }
 
 /// Returns `text` without its comments, if it is a JSON document with the key `Dhcp4`.
@@ -103,7 +124,7 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     kea_keys::report_unread(&root, "", export);
     // The reply to `config-get` wraps the configuration.
     let paths = ["/Dhcp4", "/arguments/Dhcp4", "/0/arguments/Dhcp4"];
-    let Some(root) = paths.iter().find_map(|it| root.pointer(it)) else {
+    let Some(root) = paths.iter().find_map(|path| root.pointer(path)) else {
         let why = "no `Dhcp4` object; if another file includes this one, run `config-get` instead";
         return export.warn_on_file(why.into());
     };
@@ -114,7 +135,8 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     conf.add_subnets(root, export);
     for network in list(root, "shared-networks") {
         let origin = Origin::named(OriginLevel::Parent, string(network, "name"));
-        let (first, level) = (conf.server.scopes.len(), conf.level(network, &origin, export));
+        let first = conf.server.scopes.len();
+        let level = conf.level(network, &origin, export);
         conf.networks.push(level);
         conf.add_subnets(network, export);
         match &mut conf.server.scopes[first..] {
@@ -125,9 +147,10 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     }
     read_high_availability(root, export);
     let levels = || [root].into_iter().chain(list(root, "shared-networks"));
-    let is_global =
-        |it: &Value| it["reservations-global"] == true || it["reservation-mode"] == "global";
-    if levels().chain(levels().flat_map(|it| list(it, "subnet4"))).any(is_global) {
+    let is_global = |level: &Value| {
+        level["reservations-global"] == true || level["reservation-mode"] == "global"
+    };
+    if levels().chain(levels().flat_map(|level| list(level, "subnet4"))).any(is_global) {
         conf.add_reservations(root, None, export);
     } else if let Some(first) = list(root, "reservations").first() {
         export.warn(line_of(first), LineIssue::left_out("global reservations are not enabled"));
@@ -141,27 +164,20 @@ pub(crate) fn read(text: &str, export: &mut Export) {
 /// object. A truncated file is closed after its last bracket.
 fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
     let bare = fields::without_comments(text).into_bytes();
-    let (mut json, mut closers, mut complete) = (Vec::new(), Vec::new(), 0);
-    let (mut at, mut number, mut previous, mut needs_comma) = (0, 1, b'[', false);
+    let mut json = Vec::new();
+    // The brackets that close the open objects and arrays, innermost last.
+    let mut closers = Vec::new();
+    // The length of `json` up to its last bracket.
+    let mut complete = 0;
+    let mut at = 0;
+    let mut number = 1;
+    // The first byte of the previous token.
+    let mut previous = b'[';
+    // Kea allows extra commas, so all commas are dropped and the necessary ones are put back.
+    let mut needs_comma = false;
     while let Some(&first) = bare.get(at) {
         let rest = &bare[at..];
-        let until = |is_end: fn(&u8) -> bool| rest.iter().position(is_end).unwrap_or(rest.len());
-        let mut escaped = true;
-        let mut length = match first {
-            b'"' => {
-                1 + rest
-                    .iter()
-                    .take_while(|&&it| {
-                        let is_end = it == b'"' && !escaped;
-                        escaped = it == b'\\' && !escaped;
-                        !is_end
-                    })
-                    .count()
-            }
-            b'<' => 1 + until(|it| *it == b'>'),
-            _ => until(|it| !it.is_ascii_alphanumeric() && !b"+-.".contains(it)).max(1),
-        }
-        .min(rest.len());
+        let mut length = token_length(rest);
         let normalized;
         let token = match &rest[..length] {
             _ if first.is_ascii_whitespace() || first == b',' => &[][..],
@@ -177,12 +193,14 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
             }
             _ => {
                 export.warn(line(number), "invalid JSON".into());
-                length = until(|it| *it == b'\n');
+                length = length_until(rest, |byte| *byte == b'\n');
                 &[]
             }
         };
         if let Some(&first) = token.first() {
-            json.extend((needs_comma && !b"}]:".contains(&first)).then_some(b','));
+            if needs_comma && !b"}]:".contains(&first) {
+                json.push(b',');
+            }
             let is_key = first == b'"' && previous != b':' && closers.last() == Some(&b'}');
             if is_key {
                 json.extend(format!("\"{LINE}").bytes());
@@ -190,7 +208,8 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
                 json.extend(format!(":{number},").bytes());
             }
             json.extend(token);
-            (previous, needs_comma) = (first, !b"[:".contains(&first));
+            previous = first;
+            needs_comma = !b"[:".contains(&first);
             match first {
                 b'{' => {
                     json.extend(format!("\"{LINE}\":{number}").bytes());
@@ -200,11 +219,14 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
                 b'}' | b']' => _ = closers.pop(),
                 _ => {}
             }
-            complete = if b"{}[]".contains(&first) { json.len() } else { complete };
+            if b"{}[]".contains(&first) {
+                complete = json.len();
+            }
         }
         let breaks = rest[..length].iter().filter(|byte| **byte == b'\n').count();
         json.extend(std::iter::repeat_n(b'\n', breaks));
-        (at, number) = (at + length, number + breaks as u64);
+        at += length;
+        number += breaks as u64;
     }
     if !closers.is_empty() {
         export
@@ -213,6 +235,33 @@ fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
         json.extend(closers.iter().rev());
     }
     json
+}
+
+/// Returns the length of the string, directive, word or single byte at the start of `text`.
+fn token_length(text: &[u8]) -> usize {
+    let ends_word = |byte: &u8| !byte.is_ascii_alphanumeric() && !b"+-.".contains(byte);
+    let length = match text.first() {
+        Some(b'"') => string_length(text),
+        Some(b'<') => 1 + length_until(text, |byte| *byte == b'>'),
+        _ => length_until(text, ends_word).max(1),
+    };
+    length.min(text.len())
+}
+
+/// Returns the length of the string at the start of `text`, including its quotes.
+fn string_length(text: &[u8]) -> usize {
+    let mut escaped = false;
+    for (index, &byte) in text.iter().enumerate().skip(1) {
+        if byte == b'"' && !escaped {
+            return index + 1;
+        }
+        escaped = byte == b'\\' && !escaped;
+    }
+    text.len()
+}
+
+fn length_until(text: &[u8], is_end: fn(&u8) -> bool) -> usize {
+    text.iter().position(is_end).unwrap_or(text.len())
 }
 
 /// Rewrites the numbers that Kea accepts and JSON does not, such as `.5`, `5.`, `+5` and `05`.
@@ -281,13 +330,15 @@ fn pool_ends(text: &str) -> LineResult<(Ipv4Addr, Ipv4Addr)> {
 impl<'j> KeaConf<'j> {
     fn add_classes(&mut self, root: &'j Value, export: &mut Export) {
         let all = list(root, "client-classes");
-        let definitions = all.iter().chain([root]).flat_map(|it| list(it, "option-def"));
+        let definitions = all.iter().chain([root]).flat_map(|level| list(level, "option-def"));
         self.defined_names = definitions.clone().map(|option| string(option, "name")).collect();
-        let netbios = definitions.filter(|it| it["code"] == 1 && it["space"] == VENDOR_SPACE);
-        self.netbios_names = netbios.map(|it| string(it, "name")).collect();
+        let netbios =
+            definitions.filter(|option| option["code"] == 1 && option["space"] == VENDOR_SPACE);
+        self.netbios_names = netbios.map(|option| string(option, "name")).collect();
         let mut late = SortedSet::from(["KNOWN", "UNKNOWN"]);
         for class in all {
-            let (name, text) = (string(class, "name"), string(class, "test"));
+            let name = string(class, "name");
+            let text = string(class, "test");
             let is_built_in = name.starts_with("VENDOR_CLASS_") || name == "ALL";
             let test = match text {
                 _ if is_built_in || late.contains(name) => self.policy.member(name, &self.members),
@@ -297,7 +348,7 @@ impl<'j> KeaConf<'j> {
             };
             let assigned = self.policy.add(Condition::Tag(name.into()));
             self.members.insert(name.into(), self.policy.add(Condition::Any(vec![assigned, test])));
-            if text.split('\'').any(|it| late.contains(it)) {
+            if text.split('\'').any(|quoted| late.contains(quoted)) {
                 late.insert(name);
             }
             if class["only-if-required"] != true && class["only-in-additional-list"] != true {
@@ -313,27 +364,33 @@ impl<'j> KeaConf<'j> {
     fn add_subnets(&mut self, parent: &'j Value, export: &mut Export) {
         for subnet in list(parent, "subnet4") {
             let (network, bits) = string(subnet, "subnet").split_once('/').unwrap_or_default();
-            let prefix = address(network).and_then(|it| fields::subnet(it, bits));
+            let prefix = address(network).and_then(|network| fields::subnet(network, bits));
             let at = export.cite(line_of(subnet));
-            let added = prefix.and_then(|it| self.server.add_scope(at, it).map(drop));
+            let added = prefix.and_then(|prefix| self.server.add_scope(at, prefix).map(drop));
             if export.ok_or_warn(line_of(subnet), added).is_none() {
                 continue;
             }
-            let (index, mut pools) = (self.subnets.len(), Vec::new());
+            let index = self.subnets.len();
+            let mut pools = Vec::new();
             let origin = Origin::scope(self.server.scopes[index].subnet);
             for pool in list(subnet, "pools") {
                 let range = pool_ends(string(pool, "pool")).and_then(|(first, last)| {
                     self.server.scopes[index].range(&first.to_string(), &last.to_string())
                 });
-                if let Some(range) = export.ok_or_warn(line_of(pool), range) {
-                    self.server.scopes[index].ranges.push(range);
+                if let Some((first, last)) = export.ok_or_warn(line_of(pool), range) {
+                    self.server.scopes[index].ranges.push((first, last));
                     let origin =
-                        Origin { address: Some(range.0), ..origin.nested(OriginLevel::Pool, "") };
-                    pools.push((range, self.level(pool, &origin, export)));
+                        Origin { address: Some(first), ..origin.nested(OriginLevel::Pool, "") };
+                    pools.push(AddressPool {
+                        first,
+                        last,
+                        level: self.level(pool, &origin, export),
+                    });
                 }
             }
-            let (network, own) = (self.networks.len() - 1, self.level(subnet, &origin, export));
-            let pools = winstorm_base::sorted_by_key(pools, |it| it.0);
+            let network = self.networks.len() - 1;
+            let own = self.level(subnet, &origin, export);
+            let pools = winstorm_base::sorted_by_key(pools, |pool| (pool.first, pool.last));
             self.subnets.push(Subnet { network, own, pools });
             self.add_reservations(subnet, Some(index), export);
         }
@@ -350,13 +407,14 @@ impl<'j> KeaConf<'j> {
             let Some(reserved) = host["ip-address"].as_str() else {
                 if !rules.is_empty() {
                     let when = self.policy.unknown_if_dynamic(&format!(" {}", self.dynamic.len()));
-                    self.dynamic.push((scope, when, rules));
+                    self.dynamic.push(DynamicHost { scope, when, rules });
                 }
                 continue;
             };
             if let Some(reserved) = export.ok_or_warn(line_of(host), address(reserved)) {
                 self.server.reserve(export.cite(line_of(host)), reserved, string(host, "hostname"));
-                self.hosts.push((rules, strings(host, "client-classes").collect()));
+                let classes = strings(host, "client-classes").collect();
+                self.hosts.push(Host { rules, classes });
             }
         }
     }
@@ -370,16 +428,18 @@ impl<'j> KeaConf<'j> {
     /// Returns the condition that a client is in one of the classes to which `object` is limited.
     fn guard(&mut self, object: &Value) -> ConditionId {
         let names = strings(object, "client-classes").chain([string(object, "client-class")]);
-        let names = names.filter(|it| !it.is_empty());
-        let any = Vec::from_iter(names.map(|it| self.policy.member(it, &self.members)));
+        let names = names.filter(|name| !name.is_empty());
+        let any = Vec::from_iter(names.map(|name| self.policy.member(name, &self.members)));
         if any.is_empty() { ALWAYS } else { self.policy.add(Condition::Any(any)) }
     }
 
     /// Parses the lease time and the `option-data` of `object`.
     fn rules(&mut self, object: &Value, origin: &Origin, export: &mut Export) -> Vec<Rule> {
         let lease = object["valid-lifetime"].as_u64();
-        let lease = lease.and_then(|it| Setting::option(code::LEASE, &[&it.to_string()]).ok());
-        let mut rules = Vec::from_iter(lease.map(|it| self.policy.rule(line(0), ALWAYS, it)));
+        let lease =
+            lease.and_then(|seconds| Setting::option(code::LEASE, &[&seconds.to_string()]).ok());
+        let mut rules =
+            Vec::from_iter(lease.map(|setting| self.policy.rule(line(0), ALWAYS, setting)));
         for option in list(object, "option-data") {
             if let Some(setting) = export.ok_or_warn(line_of(option), self.option(option)) {
                 if let Setting::Option(_, options) = &setting {
@@ -393,11 +453,12 @@ impl<'j> KeaConf<'j> {
     }
 
     fn option(&self, option: &Value) -> LineResult<Setting> {
-        let (name, data) = (string(option, "name"), string(option, "data"));
-        let number = option["code"].as_u64().and_then(|it| u16::try_from(it).ok());
+        let name = string(option, "name");
+        let data = string(option, "data");
+        let number = option["code"].as_u64().and_then(|code| u16::try_from(code).ok());
         let is_vendor = option["space"] == VENDOR_SPACE;
         let code = match string(option, "space") {
-            "" | "dhcp4" => number.filter(|it| *it > 0).or(code::by_name(name)),
+            "" | "dhcp4" => number.filter(|code| *code > 0).or(code::by_name(name)),
             _ if is_vendor && (number == Some(1) || self.netbios_names.contains(name)) => {
                 Some(code::NETBIOS)
             }
@@ -408,10 +469,13 @@ impl<'j> KeaConf<'j> {
                 && !self.defined_names.contains(name);
             return Err(if is_standard { code::other_option(name) } else { LineIssue::IRRELEVANT });
         };
-        let values = match option["csv-format"] == false || code == code::VENDOR_OPTIONS {
-            true if data.starts_with('\'') => vec![data.trim_matches('\'').to_string()],
-            true => code::values_of_hex(code, data).unwrap_or(vec![data.to_string()]),
-            false => data.split(',').map(|it| it.trim().to_string()).collect(),
+        let is_csv = option["csv-format"] != false && code != code::VENDOR_OPTIONS;
+        let values = if is_csv {
+            data.split(',').map(|value| value.trim().to_string()).collect()
+        } else if data.starts_with('\'') {
+            vec![data.trim_matches('\'').to_string()]
+        } else {
+            code::values_of_hex(code, data).unwrap_or(vec![data.to_string()])
         };
         let values = Vec::from_iter(values.iter().map(String::as_str));
         match code {
@@ -427,45 +491,58 @@ impl<'j> KeaConf<'j> {
     fn evaluate(&mut self, global: &[Rule], export: &Export) -> Option<()> {
         let none = Level::default();
         let pool = |policy: &mut Policy, scope: Option<usize>, pool, host: Option<usize>| {
-            let subnet = scope.map(|it| &self.subnets[it]);
-            let network = &self.networks[subnet.map_or(0, |it| it.network)];
-            let own = subnet.zip(pool).map(|(subnet, pool): (_, usize)| &subnet.pools[pool].1);
-            let levels = [network, subnet.map_or(&none, |it| &it.own), own.unwrap_or(&none)];
-            let host = host.map(|it| &self.hosts[it]);
-            let tags = host.map(|it| it.1.clone()).unwrap_or_default();
-            let is_shared = subnet.is_some_and(|it| it.network > 0);
+            let subnet = scope.map(|index| &self.subnets[index]);
+            let network = &self.networks[subnet.map_or(0, |subnet| subnet.network)];
+            let own = subnet.zip(pool).map(|(subnet, pool): (_, usize)| &subnet.pools[pool].level);
+            let levels =
+                [network, subnet.map_or(&none, |subnet| &subnet.own), own.unwrap_or(&none)];
+            let host = host.map(|index| &self.hosts[index]);
+            let tags = host.map(|host| host.classes.clone()).unwrap_or_default();
+            let is_shared = subnet.is_some_and(|subnet| subnet.network > 0);
             let assigned = if is_shared { Phase::AssignedLate } else { Phase::Assigned };
-            let required =
-                levels.iter().flat_map(|it| &it.required).map(|&it| (Phase::Required, it));
-            let joined = self.automatic.iter().copied().chain(required);
-            let joined = joined.chain(tags.iter().map(|&it| (assigned, it)));
-            let joined = winstorm_base::sorted_by_key(joined, |it| it.0).into_iter();
-            let mut layers = Vec::from_iter(joined.filter_map(|(phase, name)| {
-                let class = self.classes.get(name)?;
-                Some((if phase == assigned { ALWAYS } else { class.test }, &*class.rules))
-            }));
+            let mut joined = self.automatic.clone();
+            for level in levels {
+                joined.extend(level.required.iter().map(|&name| (Phase::Required, name)));
+            }
+            joined.extend(tags.iter().map(|&name| (assigned, name)));
+            let mut layers = Vec::new();
+            for (phase, name) in winstorm_base::sorted_by_key(joined, |&(phase, _)| phase) {
+                let Some(class) = self.classes.get(name) else { continue };
+                let when = if phase == assigned { ALWAYS } else { class.test };
+                layers.push((when, &*class.rules));
+            }
             layers.push((ALWAYS, global));
+            // The class that the client joined first wins, and later layers override earlier ones.
             layers.reverse();
-            layers.extend(levels.map(|it| (ALWAYS, &*it.rules)));
-            let dynamic = self.dynamic.iter().filter(|it| it.0.is_none() || it.0 == scope);
-            layers.extend(dynamic.map(|it| (it.1, &*it.2)));
-            layers.extend(host.map(|it| (ALWAYS, &*it.0)));
-            let admits = policy.add(Condition::All(levels.map(|it| it.admits).into()));
+            layers.extend(levels.map(|level| (ALWAYS, &*level.rules)));
+            for dynamic in &self.dynamic {
+                if dynamic.scope.is_none() || dynamic.scope == scope {
+                    layers.push((dynamic.when, &dynamic.rules));
+                }
+            }
+            if let Some(host) = host {
+                layers.push((ALWAYS, &host.rules));
+            }
+            let admits = policy.add(Condition::All(levels.map(|level| level.admits).into()));
             Pool { admits, tags, layers }
         };
         for (index, subnet) in self.subnets.iter().enumerate() {
-            let own =
-                (0..subnet.pools.len()).map(Some).chain(subnet.pools.is_empty().then_some(None));
-            let own = Vec::from_iter(own.map(|it| pool(&mut self.policy, Some(index), it, None)));
+            let mut own = Vec::new();
+            for pool_index in 0..subnet.pools.len() {
+                own.push(pool(&mut self.policy, Some(index), Some(pool_index), None));
+            }
+            if own.is_empty() {
+                own.push(pool(&mut self.policy, Some(index), None, None));
+            }
             self.server.scopes[index].options = self.policy.options(own, export)?;
         }
         for host in 0..self.hosts.len() {
             let reserved = self.server.reservations[host].address;
             let scope = self.server.scope_index(reserved).ok();
-            let mut pools = scope.into_iter().flat_map(|it| &self.subnets[it].pools);
-            let within = pools.position(|((first, last), _)| (*first..=*last).contains(&reserved));
+            let mut pools = scope.into_iter().flat_map(|index| &self.subnets[index].pools);
+            let within = pools.position(|pool| (pool.first..=pool.last).contains(&reserved));
             let own = Pool { admits: ALWAYS, ..pool(&mut self.policy, scope, within, Some(host)) };
-            let scope = scope.map(|it| &self.server.scopes[it].options);
+            let scope = scope.map(|index| &self.server.scopes[index].options);
             self.server.reservations[host].options =
                 self.policy.reserved_options(vec![own], scope, export)?;
         }

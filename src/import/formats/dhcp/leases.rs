@@ -32,7 +32,9 @@ pub(crate) fn begins_lease(statement: &Statement) -> bool {
 
 pub(crate) fn read(statements: &[Statement], export: &mut Export) {
     export.format = "DHCP lease file";
-    let (mut leases, mut open, mut depth) = (SortedMap::new(), None::<Lease>, 0_usize);
+    let mut leases = SortedMap::new();
+    let mut open: Option<Lease> = None;
+    let mut depth = 0_usize;
     for statement in statements {
         let words = fields::words(&statement.text);
         let words = Vec::from_iter(words.iter().map(String::as_str));
@@ -55,7 +57,7 @@ pub(crate) fn read(statements: &[Statement], export: &mut Export) {
         export.ok_or_warn(statement.line, outcome);
         depth += usize::from(statement.end == Some('{'));
         depth = depth.saturating_sub(usize::from(statement.end == Some('}')));
-        leases.extend(open.take_if(|_| depth == 0).map(|it| (it.key.clone(), it)));
+        leases.extend(open.take_if(|_| depth == 0).map(|lease| (lease.key.clone(), lease)));
     }
     if let Some(lease) = open {
         export.warn_on_file(LineIssue::warning("a lease is not closed; the file may be truncated"));
@@ -64,7 +66,9 @@ pub(crate) fn read(statements: &[Statement], export: &mut Export) {
     for Lease { mut client, mask, has_ended, .. } in leases.into_values() {
         let Some((address, subnet)) = client.addresses.first_mut() else { continue };
         *subnet = mask.and_then(|mask| fields::subnet(*address, &mask).ok());
-        export.clients.extend((!has_ended).then_some(client));
+        if !has_ended {
+            export.clients.push(client);
+        }
     }
 }
 
@@ -80,7 +84,7 @@ impl Lease {
             }
             ["option", "subnet-mask", mask] => self.mask = Some(mask.to_string()),
             ["option", "domain-search", names @ ..] => {
-                let names = names.iter().flat_map(|it| it.split_whitespace());
+                let names = names.iter().flat_map(|list| list.split_whitespace());
                 client.search = names.map(fields::dns_name).collect::<LineResult<_>>()?;
             }
             ["option", name, values @ ..] => {

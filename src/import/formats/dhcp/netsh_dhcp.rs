@@ -29,7 +29,8 @@ pub(crate) fn command(
     arguments: &[&str],
     export: &mut Export,
 ) -> LineResult {
-    let (at, server) = (export.cite(line), export.dhcp_server(line, machine)?);
+    let at = export.cite(line);
+    let server = export.dhcp_server(line, machine)?;
     let named = scope.ok_or("no scope is specified");
     match (command, arguments) {
         ("add scope", [network, mask, rest @ ..]) => {
@@ -95,7 +96,9 @@ fn option(
     place: &Origin,
     server: &mut DhcpServerFact,
 ) -> LineResult {
-    let (mut vendor, mut user, mut others) = ("", "", Vec::new());
+    let mut vendor = "";
+    let mut user = "";
+    let mut others = Vec::new();
     for &argument in arguments {
         match argument.split_once('=') {
             Some((tag, class)) if is_among(tag, "vendor") => vendor = class,
@@ -166,7 +169,8 @@ impl OptionOutputParser {
     ) -> LineResult {
         let code = self.code.ok_or("the value is not preceded by an OptionId")?;
         let values: Vec<&str> = self.values.iter().map(String::as_str).collect();
-        let (at, server) = (export.cite(line), export.dhcp_server(line, machine)?);
+        let at = export.cite(line);
+        let server = export.dhcp_server(line, machine)?;
         if let Some(new) = scope.filter(|&scope| server.scope_of(scope).is_err()) {
             let bits = (32 - u32::from(new).trailing_zeros()).max(24);
             // The output does not show the server's options, which the scope's may override.
@@ -185,7 +189,7 @@ impl OptionOutputParser {
         let origin = place.nested(OriginLevel::Class, class);
         server.record_value(at.clone(), &origin, &self.vendor, code, &values);
         let options = options_at(server, &place)?;
-        options.alternatives.pop_if(|it| it.at.line >= self.code_line);
+        options.alternatives.pop_if(|alternative| alternative.at.line >= self.code_line);
         options.set_for_class(at, &self.vendor, code, &values)
     }
 }

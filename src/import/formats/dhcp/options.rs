@@ -97,7 +97,7 @@ pub(crate) fn by_name(name: &str) -> Option<u16> {
 
 /// Returns the code of a relevant option from its name in dnsmasq and OpenWrt.
 pub(crate) fn by_dnsmasq_name(name: &str) -> Option<u16> {
-    DNSMASQ_NAMES.iter().find(|it| it.0.eq_ignore_ascii_case(name)).map(|it| it.1)
+    DNSMASQ_NAMES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|&(_, code)| code)
 }
 
 /// Returns the issue for an option whose name is not that of a relevant option.
@@ -109,13 +109,13 @@ pub(crate) fn other_option(name: &str) -> LineIssue {
 /// [`OptionFacts::set`] parses. The bytes may be separated by colons, dots or spaces.
 pub(crate) fn values_of_hex(code: u16, text: &str) -> LineResult<Vec<String>> {
     let groups = text.trim().trim_start_matches("0x").split([':', '.', ' ']);
-    let even = groups.map(|it| format!("{}{it}", "0".repeat(it.len() % 2)));
+    let even = groups.map(|group| format!("{}{group}", "0".repeat(group.len() % 2)));
     let digits = String::from_iter(even);
     let bytes = data_encoding::HEXLOWER_PERMISSIVE.decode(digits.as_bytes());
     let bytes = bytes.map_err(|_| "expected hexadecimal bytes")?;
     Ok(match (code, bytes.as_chunks::<4>()) {
         (ROUTERS | DNS_SERVERS | WINS_SERVERS, (all, [])) => {
-            all.iter().map(|&it| Ipv4Addr::from(it).to_string()).collect()
+            all.iter().map(|&octets| Ipv4Addr::from(octets).to_string()).collect()
         }
         (DOMAIN | NETBIOS_SCOPE, _) => {
             vec![String::from_utf8_lossy(&bytes).trim_end_matches('\0').into()]
@@ -131,7 +131,10 @@ impl OptionFacts {
     pub(crate) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> LineResult {
         let first = || values.first().copied().ok_or("the option has no value");
         let hosts = || -> LineResult<Vec<Ipv4Addr>> {
-            Ok(fields::addresses(values)?.into_iter().filter(|&it| is_host_address(it)).collect())
+            Ok(fields::addresses(values)?
+                .into_iter()
+                .filter(|&address| is_host_address(address))
+                .collect())
         };
         match code {
             NETBIOS if fields::contains_any(&vendor.to_lowercase(), &["microsoft", "msft"]) => {
@@ -212,7 +215,8 @@ impl Export {
         machine: Option<&MachineRef>,
     ) -> LineResult<&mut DhcpServerFact> {
         let at = self.cite(line);
-        let (server, software) = (machine.cloned(), Some("windows"));
+        let server = machine.cloned();
+        let software = Some("windows");
         let new = || DhcpServerFact { at, server: server.clone(), software, ..Default::default() };
         let place = find_or_insert(&mut self.dhcp, |known| known.server.as_ref() == machine, new)?;
         Ok(&mut self.dhcp[place])
@@ -279,8 +283,8 @@ impl DhcpServerFact {
         address: Ipv4Addr,
         name: &str,
     ) -> &mut OptionFacts {
-        let (place, name) =
-            (self.reservations.len(), MachineRef::of(name).and_then(MachineRef::name));
+        let place = self.reservations.len();
+        let name = MachineRef::of(name).and_then(MachineRef::name);
         self.reservations.push(ReservationFact { at, address, name, options: Default::default() });
         &mut self.reservations[place].options
     }

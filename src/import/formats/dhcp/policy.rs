@@ -83,13 +83,25 @@ pub(crate) struct Pool<'r> {
 
 /// The conditions and settings of one DHCP server.
 pub(crate) struct Policy<'a> {
-    /// The conditions, each with its nesting depth.
-    conditions: Vec<(Condition, usize)>,
+    conditions: Vec<NestedCondition>,
     unknowns: SortedMap<String, ConditionId>,
-    settings: Vec<(ExportLine<'a>, Setting, Reach)>,
+    settings: Vec<CitedSetting<'a>>,
     steps: u64,
     /// Whether a limit prevented the evaluation for some client.
     is_incomplete: bool,
+}
+
+/// A condition with its nesting depth, which is at most [`DEPTH_MAX`].
+struct NestedCondition {
+    condition: Condition,
+    depth: usize,
+}
+
+/// A setting with its line in the file.
+struct CitedSetting<'a> {
+    line: ExportLine<'a>,
+    setting: Setting,
+    reach: Reach,
 }
 
 /// The clients to which a setting was found to apply.
@@ -118,9 +130,14 @@ struct Case {
 
 impl Default for Policy<'_> {
     fn default() -> Self {
-        let (unknowns, settings) = Default::default();
-        let conditions = vec![(Condition::All(Vec::new()), 0)];
-        Policy { conditions, unknowns, settings, steps: 0, is_incomplete: false }
+        let always = NestedCondition { condition: Condition::All(Vec::new()), depth: 0 };
+        Policy {
+            conditions: vec![always],
+            unknowns: SortedMap::new(),
+            settings: Vec::new(),
+            steps: 0,
+            is_incomplete: false,
+        }
     }
 }
 
@@ -135,8 +152,8 @@ impl Setting {
     /// Parses option 1 of a vendor option space, if its value is one that Microsoft defines.
     pub(crate) fn in_space(space: usize, values: &[&str]) -> LineResult<Setting> {
         let value =
-            values.first().and_then(|it| crate::formats::text::fields::number::<u32>(it).ok());
-        value.filter(|it| *it <= 2).ok_or(LineIssue::IRRELEVANT)?;
+            values.first().and_then(|text| crate::formats::text::fields::number::<u32>(text).ok());
+        value.filter(|value| *value <= 2).ok_or(LineIssue::IRRELEVANT)?;
         let mut options = OptionFacts::default();
         options.set("MSFT", code::NETBIOS, values)?;
         Ok(Setting::InSpace(space, options))
@@ -150,10 +167,11 @@ impl<'a> Policy<'a> {
             Condition::All(parts) | Condition::Any(parts) => parts,
             _ => &[],
         };
-        let depth = parts.iter().map(|&it| self.conditions[it].1 + 1).max().unwrap_or(0);
-        self.conditions.push(match depth > DEPTH_MAX {
-            true => (Condition::Unknown, 0),
-            false => (condition, depth),
+        let depth = parts.iter().map(|&part| self.conditions[part].depth + 1).max().unwrap_or(0);
+        self.conditions.push(if depth > DEPTH_MAX {
+            NestedCondition { condition: Condition::Unknown, depth: 0 }
+        } else {
+            NestedCondition { condition, depth }
         });
         self.conditions.len() - 1
     }
@@ -179,7 +197,7 @@ impl<'a> Policy<'a> {
     }
 
     pub(crate) fn rule(&mut self, line: ExportLine<'a>, when: ConditionId, what: Setting) -> Rule {
-        self.settings.push((line, what, Reach::Unused));
+        self.settings.push(CitedSetting { line, setting: what, reach: Reach::Unused });
         Rule { when, setting: self.settings.len() - 1 }
     }
 
@@ -196,40 +214,46 @@ impl<'a> Policy<'a> {
         for (index, pool) in pools.into_iter().enumerate() {
             for vendor in 0..VENDORS.len() {
                 let found = self.explore(&pool, Case { pool: index, vendor, ..Case::default() })?;
-                let reads_vendor = found.iter().any(|it| it.reads_vendor);
+                let reads_vendor = found.iter().any(|case| case.reads_vendor);
                 cases.extend(found);
                 if !reads_vendor {
                     break;
                 }
             }
         }
-        let rank = |it: &Case| (!it.is_admitted, it.vendor, it.assumed.len(), it.pool);
+        let rank = |case: &Case| (!case.is_admitted, case.vendor, case.assumed.len(), case.pool);
         let cases = winstorm_base::sorted_by_key(cases, rank);
         let (typical, others) = cases.split_first()?;
         let (mut options, chosen) = self.received(typical, Reach::Typical);
-        for case in others.iter().filter(|it| it.is_admitted) {
+        for case in others.iter().filter(|case| case.is_admitted) {
             let (other, settings) = self.received(case, Reach::Others);
             let mut changed = difference(&other, &options);
             // Without a DNS domain, DNS resolves no short names.
-            if changed.domain.take_if(|it| it.is_empty()).is_some() {
+            if changed.domain.take_if(|domain| domain.is_empty()).is_some() {
                 changed.dns = Some(Vec::new());
             }
             // Only Windows 2000 and later obey the option that disables NetBIOS.
-            changed.netbios.take_if(|_| case.vendor > 0);
+            if case.vendor > 0 {
+                changed.netbios = None;
+            }
             let known = &mut options.alternatives;
-            if changed == OptionFacts::default() || known.iter().any(|it| it.options == changed) {
+            if changed == OptionFacts::default()
+                || known.iter().any(|other| other.options == changed)
+            {
                 continue;
             } else if known.len() == ALTERNATIVES_MAX {
                 self.is_incomplete = true;
                 continue;
             }
             let mut both = settings.iter().chain(&chosen);
-            let cause = both.find(|&it| settings.contains(it) != chosen.contains(it));
-            let at = export.cite(cause.map(|&it| self.settings[it].0).unwrap_or_default());
-            let unknown = match case {
-                _ if case.vendor != typical.vendor => "which vendor class the DHCP clients send",
-                _ if case.pool != typical.pool => "which DHCP pool the clients use",
-                _ => "which clients meet a condition in the DHCP configuration",
+            let cause = both.find(|&index| settings.contains(index) != chosen.contains(index));
+            let at = export.cite(cause.map(|&index| self.settings[index].line).unwrap_or_default());
+            let unknown = if case.vendor != typical.vendor {
+                "which vendor class the DHCP clients send"
+            } else if case.pool != typical.pool {
+                "which DHCP pool the clients use"
+            } else {
+                "which clients meet a condition in the DHCP configuration"
             };
             let settled_by = "`ipconfig /all` on the clients, or their DHCP lease files";
             known.push(AlternativeOptions { at, unknown, settled_by, options: changed });
@@ -255,17 +279,19 @@ impl<'a> Policy<'a> {
         let own = self.options(pools, export)?;
         let Some(scope) = scope else { return Some(own) };
         let changed = difference(&own, scope);
-        let lease = own.lease.filter(|_| own.lease != scope.lease);
+        let lease = if own.lease == scope.lease { None } else { own.lease };
         let is_inherited = changed == OptionFacts::default();
         let mut alternatives = own.alternatives;
-        alternatives.retain(|it| !(is_inherited && scope.alternatives.contains(it)));
+        if is_inherited {
+            alternatives.retain(|alternative| !scope.alternatives.contains(alternative));
+        }
         Some(OptionFacts { lease, alternatives, ..changed })
     }
 
     /// Reports the settings that the typical client does not receive, and any limit that was hit.
     /// Adds the lease durations among those settings to `server`.
     pub(crate) fn report(self, server: &mut DhcpServerFact, export: &mut Export) {
-        for (_, setting, reach) in &self.settings {
+        for CitedSetting { setting, reach, .. } in &self.settings {
             if let (Setting::Option(_, options), Reach::Others) = (setting, reach) {
                 server.other_leases.extend(options.lease);
             }
@@ -274,7 +300,11 @@ impl<'a> Policy<'a> {
             let why = "the DHCP configuration has too many conditions; some were not evaluated";
             export.warn_on_file(why.into());
         }
-        for (line, _, reach) in self.settings.into_iter().filter(|it| it.0.number > 0) {
+        for CitedSetting { line, reach, .. } in self.settings {
+            // Defaults, for example, have no line to report.
+            if line.number == 0 {
+                continue;
+            }
             let issue = match reach {
                 Reach::Typical => continue,
                 Reach::Others => LineIssue::notice(super::options::OF_UNKNOWN_CLASS),
@@ -292,7 +322,9 @@ impl<'a> Policy<'a> {
 
     /// Evaluates `first`, and then each case in which one more unknown condition is true.
     fn explore(&mut self, pool: &Pool, first: Case) -> Option<Vec<Case>> {
-        let (mut done, mut open) = (Vec::<Case>::new(), VecDeque::from([(first, None::<usize>)]));
+        let mut done: Vec<Case> = Vec::new();
+        // Each open case comes with the index in `done` of the case from which it was derived.
+        let mut open = VecDeque::from([(first, None::<usize>)]);
         while let Some((mut case, parent)) = open.pop_front() {
             case.is_admitted = self.holds(pool.admits, pool, &mut case);
             let for_admission = (!case.is_admitted).then(|| case.consulted.clone());
@@ -313,8 +345,9 @@ impl<'a> Policy<'a> {
                 return None;
             }
             case.consulted = for_admission.unwrap_or(case.consulted);
-            let is_new =
-                |id: &&ConditionId| parent.is_none_or(|it| !done[it].consulted.contains(*id));
+            let is_new = |id: &&ConditionId| {
+                parent.is_none_or(|parent| !done[parent].consulted.contains(*id))
+            };
             for &id in case.consulted.iter().filter(is_new) {
                 if done.len() + open.len() >= CASES_MAX {
                     self.is_incomplete = true;
@@ -336,13 +369,15 @@ impl<'a> Policy<'a> {
 
     /// Returns the options that the client of `case` receives, and the settings that decide them.
     fn received(&mut self, case: &Case, reach: Reach) -> (OptionFacts, SortedSet<usize>) {
-        let (mut strongest, mut requested, mut space) = (SortedMap::new(), None, None);
+        let mut strongest = SortedMap::new();
+        let mut requested = None;
+        let mut space = None;
         let mut withheld = SortedSet::new();
         for &index in &case.applied {
-            self.settings[index].2 = reach.max(self.settings[index].2);
+            self.settings[index].reach = reach.max(self.settings[index].reach);
         }
         for &index in &case.applied {
-            let key = match &self.settings[index].1 {
+            let key = match &self.settings[index].setting {
                 Setting::Option(code, _) => usize::from(*code),
                 Setting::Withheld(code) => {
                     withheld.insert(*code);
@@ -362,11 +397,11 @@ impl<'a> Policy<'a> {
         }
         let is_sent = |code: u16| {
             !withheld.contains(&code)
-                && (code == code::LEASE || requested.is_none_or(|it| it.contains(&code)))
+                && (code == code::LEASE || requested.is_none_or(|codes| codes.contains(&code)))
         };
         let mut options = OptionFacts::default();
         for &index in strongest.values() {
-            match &self.settings[index].1 {
+            match &self.settings[index].setting {
                 Setting::Option(code, value) if is_sent(*code) => options = options.or(value),
                 Setting::InSpace(own, value)
                     if space == Some(*own) && is_sent(code::VENDOR_OPTIONS) =>
@@ -384,13 +419,13 @@ impl Case {
     fn holds(
         &mut self,
         id: ConditionId,
-        all: &[(Condition, usize)],
+        all: &[NestedCondition],
         tags: &[&str],
         steps: &mut u64,
     ) -> bool {
         *steps += 1;
         let vendor = VENDORS[self.vendor];
-        match &all[id].0 {
+        match &all[id].condition {
             _ if *steps > STEPS_MAX => false,
             Condition::VendorPart(start, length, text) => {
                 self.reads_vendor = true;
@@ -406,8 +441,8 @@ impl Case {
                 self.assumed.contains(&id)
             }
             Condition::Not(part) => !self.holds(*part, all, tags, steps),
-            Condition::All(parts) => parts.iter().all(|&it| self.holds(it, all, tags, steps)),
-            Condition::Any(parts) => parts.iter().any(|&it| self.holds(it, all, tags, steps)),
+            Condition::All(parts) => parts.iter().all(|&part| self.holds(part, all, tags, steps)),
+            Condition::Any(parts) => parts.iter().any(|&part| self.holds(part, all, tags, steps)),
         }
     }
 }
@@ -416,7 +451,7 @@ impl Case {
 /// `base` has is set to the value that a client uses without the option.
 fn difference(own: &OptionFacts, base: &OptionFacts) -> OptionFacts {
     fn of<T: Clone + PartialEq>(own: &Option<T>, base: &Option<T>, absent: T) -> Option<T> {
-        let [own, base] = [own, base].map(|it| it.as_ref().unwrap_or(&absent));
+        let [own, base] = [own, base].map(|option| option.as_ref().unwrap_or(&absent));
         (own != base).then(|| own.clone())
     }
     OptionFacts {

@@ -30,11 +30,13 @@ pub(crate) fn is_typical(line: &str) -> bool {
 pub(crate) fn read(text: &str, export: &mut Export) {
     let mut server = DhcpServerFact::of_file(export, "udhcpd");
     // The range defaults to that of BusyBox.
-    let (mut first, mut last, mut mask) = ("192.168.0.20", "192.168.0.254", None);
+    let mut first = "192.168.0.20";
+    let mut last = "192.168.0.254";
+    let mut mask = None;
     let mut start = ExportLine::default();
     export.each_line(text, &['#'], |line, export| {
         let words = before_comment(line.text, '#').split([' ', '\t', ',']);
-        match Vec::from_iter(words.filter(|it| !it.is_empty()))[..] {
+        match Vec::from_iter(words.filter(|word| !word.is_empty()))[..] {
             ["start", value] => (first, start) = (value, line),
             ["end", value] => last = value,
             ["opt" | "option", "subnet", value] => mask = Some(value),
@@ -64,7 +66,7 @@ pub(crate) fn read(text: &str, export: &mut Export) {
 /// repeated list of servers is appended to the earlier one.
 fn option(options: &mut OptionFacts, name: &str, values: &[&str]) -> LineResult {
     let mut new = OptionFacts::default();
-    match (OPTIONS.iter().find(|it| it.0 == name), values.first().unwrap_or(&"")) {
+    match (OPTIONS.iter().find(|&&(known, _)| known == name), values.first().unwrap_or(&"")) {
         (Some(&(_, code)), _) => new.set("", code, values)?,
         (None, value) => {
             let code = fields::number(name).map_err(|_| code::other_option(name))?;
@@ -77,7 +79,9 @@ fn option(options: &mut OptionFacts, name: &str, values: &[&str]) -> LineResult 
     }
     for (known, more) in [(&mut options.wins, new.wins.take()), (&mut options.dns, new.dns.take())]
     {
-        more.into_iter().for_each(|more| known.get_or_insert_default().extend(more));
+        if let Some(more) = more {
+            known.get_or_insert_default().extend(more);
+        }
     }
     *options = new.or(options);
     Ok(())

@@ -46,7 +46,8 @@ pub(crate) fn read(text: &str, export: &mut Export) {
             let ends = whole.match_indices('\n').map(|(at, _)| at).collect();
             let mut server = DhcpServerFact::of_file(export, "windows");
             server.suggested_servers = super::failover::suggested_servers(export);
-            let (mut xml, mut options) = (DhcpXml { ends, server, export }, OptionFacts::default());
+            let mut xml = DhcpXml { ends, server, export };
+            let mut options = OptionFacts::default();
             xml.children(document.root(), &mut options);
             xml.export.dhcp.push(DhcpServerFact { options, ..xml.server });
         }
@@ -65,7 +66,9 @@ pub(crate) fn read(text: &str, export: &mut Export) {
 ///
 /// Returns the repaired text, and `true` if any end tags had to be added.
 pub(crate) fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
-    let (mut open, mut kept, mut at) = (Vec::new(), (0, Vec::new()), 0);
+    let mut open = Vec::new();
+    let mut kept = (0, Vec::new());
+    let mut at = 0;
     while let Some(start) = text[at..].find('<') {
         let rest = &text[at + start + 1..];
         let others = [("!--", "-->"), ("![CDATA[", "]]>"), ("?", "?>")];
@@ -149,18 +152,20 @@ impl DhcpXml<'_> {
             "Scope" => self.scope(line, node)?,
             "OptionValue" => {
                 self.children(node, options);
-                let (code, vendor) = (number(field(node, "OptionId"))?, field(node, "VendorClass"));
+                let code = number(field(node, "OptionId"))?;
+                let vendor = field(node, "VendorClass");
                 let values: Vec<&str> = texts(node, "Value").collect();
                 self.server.record_value(at.clone(), &origin_of(node)?, vendor, code, &values);
                 let is_policy = node.ancestors().any(|outer| outer.tag_name().name() == "Policy");
-                match is_policy || !field(node, "UserClass").is_empty() {
-                    true => options.set_for_class(at, vendor, code, &values)?,
-                    false => options.set(vendor, code, &values)?,
+                if is_policy || !field(node, "UserClass").is_empty() {
+                    options.set_for_class(at, vendor, code, &values)?;
+                } else {
+                    options.set(vendor, code, &values)?;
                 }
             }
             "Reservation" => {
-                let (reserved, mut own) =
-                    (address(field(node, "IPAddress"))?, OptionFacts::default());
+                let reserved = address(field(node, "IPAddress"))?;
+                let mut own = OptionFacts::default();
                 self.children(node, &mut own);
                 *self.server.reserve(at, reserved, field(node, "Name")) = own;
             }
