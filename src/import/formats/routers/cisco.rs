@@ -13,6 +13,7 @@ use crate::formats::text::fields::{address, is_among, number, starts_with_any};
 use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue, lines};
 use crate::model::merge_ranges;
+use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
 
 const DHCP_POOL: &str = "ip dhcp pool";
@@ -33,6 +34,9 @@ const GLOBAL_COMMANDS: [&str; 9] = [
     "async-bootp ",
     "end",
 ];
+/// The lease times of pools that set none.
+const IOS_LEASE_HOURS: u64 = 24;
+const ASA_LEASE_HOURS: u64 = 1;
 /// The group policy from which all others inherit.
 const DEFAULT_POLICY: &str = "DfltGrpPolicy";
 /// The beginnings of lines that are typical of IOS, separated by commas.
@@ -101,7 +105,7 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
     let mut local_pools: SortedMap<&str, Vec<Range>> = SortedMap::new();
     for (line, values) in global.all("ip local pool") {
         let [name, first, rest @ ..] = &values[..] else { continue };
-        let last = rest.first().filter(|it| address(it).is_ok()).unwrap_or(&"");
+        let last = rest.first().filter(|word| address(word).is_ok()).unwrap_or(&"");
         local_pools.entry(*name).or_default().extend(router.range(line, first, last));
     }
     let ranges = |names: &[&str]| -> Vec<Range> {
@@ -110,7 +114,8 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
     };
     read_interfaces(&mut router, &all);
     read_dhcp_pools(&mut router, &all);
-    read_remote_access(&mut router, &all, &ranges);
+    read_client_groups(&mut router, &all, &ranges);
+    read_ppp(&mut router, &all, &ranges);
     read_group_policies(&mut router, &all, &ranges);
     read_host_table(&mut router, global);
     for (line, _) in global.all("no service dhcp") {
@@ -125,12 +130,16 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
 /// Splits the configuration into blocks. The first section holds all other commands. Blocks with
 /// the same name add up, and the ASA's `dhcpd` commands form one section per interface.
 fn sections(text: &str) -> Vec<Section<'_>> {
-    let (mut all, mut places) = (vec![Section::default()], SortedMap::new());
-    let (mut current, mut is_indented, aliases) = (0, false, aliases(text));
+    let mut all = vec![Section::default()];
+    let mut places = SortedMap::new();
+    let mut current = 0;
+    let mut is_indented = false;
+    let aliases = aliases(text);
     // The preceding command, if it concerns DHCP or DNS and may open a block of an unknown kind.
     let mut heading: Option<String> = None;
-    let delimiters = lines(text).filter(|it| it.text.contains("^C") || it.text.contains('\x03'));
-    let last_delimiter = delimiters.last().map(|it| it.number);
+    let delimiters =
+        lines(text).filter(|line| line.text.contains("^C") || line.text.contains('\x03'));
+    let last_delimiter = delimiters.last().map(|line| line.number);
     let mut is_in_banner = false;
     for line in lines(text) {
         // IOS prints the text of a banner between two `^C`.
@@ -143,9 +152,10 @@ fn sections(text: &str) -> Vec<Section<'_>> {
         }
         // A terminal log has the pager's prompt in front of a line, whose indentation is then lost.
         let paged = line.text.split_once("--More--").or(line.text.split_once("<--- More --->"));
-        let command = paged.map_or(line.text, |it| it.1).replace('\x08', " ");
-        let words =
-            Vec::from_iter(command.split_whitespace().take_while(|it| !it.starts_with(['!', '#'])));
+        let command = paged.map_or(line.text, |(_, rest)| rest).replace('\x08', " ");
+        let words = Vec::from_iter(
+            command.split_whitespace().take_while(|word| !word.starts_with(['!', '#'])),
+        );
         let command = words.join(" ");
         let is_outside = !line.is_indented && paged.is_none() && (is_indented || words.is_empty());
         if is_outside || command == "exit" || starts_with_any(&command, &GLOBAL_COMMANDS) {
@@ -161,16 +171,9 @@ fn sections(text: &str) -> Vec<Section<'_>> {
                 all.len() - 1
             })
         };
-        let block = BLOCKS.iter().find_map(|kind| {
-            let rest = command.strip_prefix(kind)?.strip_prefix(' ')?;
-            // IOS prints the name of a pool without quotes, even if it has spaces.
-            Some((
-                *kind,
-                if *kind == DHCP_POOL { rest.trim_matches('"') } else { leading_name(rest) },
-            ))
-        });
-        if let Some((kind, name)) = block {
-            (current, is_indented) = (place(kind, name), false);
+        if let Some((kind, name)) = block_heading(&command) {
+            current = place(kind, name);
+            is_indented = false;
             continue;
         }
         is_indented |= line.is_indented;
@@ -186,6 +189,16 @@ fn sections(text: &str) -> Vec<Section<'_>> {
         all[target].push(line, with_addresses(words, &aliases));
     }
     all
+}
+
+/// Returns the kind and the name of the block that `command` opens, if it is one of [`BLOCKS`].
+fn block_heading(command: &str) -> Option<(&'static str, &str)> {
+    BLOCKS.into_iter().find_map(|kind| {
+        let rest = command.strip_prefix(kind)?.strip_prefix(' ')?;
+        // IOS prints the name of a pool without quotes, even if it has spaces.
+        let name = if kind == DHCP_POOL { rest.trim_matches('"') } else { leading_name(rest) };
+        Some((kind, name))
+    })
 }
 
 /// Returns the first word of `text`, or its first words if they are in double quotes.
@@ -264,14 +277,16 @@ fn read_interfaces(router: &mut Router, all: &[Section]) {
         .iter()
         .any(|port| all[0].has(&format!("no ip forward-protocol udp {port}")));
     let mut named = SortedMap::new();
-    for section in of_kind(all, "interface").filter(|it| !it.has("shutdown")) {
+    for section in of_kind(all, "interface").filter(|section| !section.has("shutdown")) {
         let name = section.list("nameif").pop().unwrap_or(&section.name);
         for (line, values) in section.all("ip address") {
             if !is_listed(&values, "dhcp negotiated pool pppoe") {
                 let own = values.first().and_then(|value| value.split('/').next());
                 router.export.ok_or_warn(line, address(own.unwrap_or_default()));
             }
-            named.extend(router.interface(line, name, &values).map(|it| (name, it)));
+            if let Some(interface) = router.interface(line, name, &values) {
+                named.insert(name, interface);
+            }
         }
         for (line, _) in section.all("ip helper-address").into_iter().filter(|_| is_forwarding) {
             let why = "the router forwards NetBIOS broadcasts to this address, which is not \
@@ -279,6 +294,15 @@ fn read_interfaces(router: &mut Router, all: &[Section]) {
             router.export.warn(line, LineIssue::warning(why));
         }
     }
+    read_asa_servers(router, all, &named);
+}
+
+/// Reads the ASA's `dhcpd` commands. `named` holds the address and subnet of each interface.
+fn read_asa_servers(
+    router: &mut Router,
+    all: &[Section],
+    named: &SortedMap<&str, (Ipv4Addr, Prefix)>,
+) {
     let origin_of = |section: &Section| match &*section.name {
         "" => Origin::new(OriginLevel::Server),
         interface => Origin::named(OriginLevel::Scope, interface),
@@ -290,21 +314,23 @@ fn read_interfaces(router: &mut Router, all: &[Section]) {
         let origin = origin_of(section);
         numbered_options(router, section, &origin).or(&router.options_at(&origin, section, &keys))
     };
-    let servers = Vec::from_iter(of_kind(all, "dhcpd").map(|it| (it, options_of(it))));
-    let shared = servers.iter().find(|it| it.0.name.is_empty()).map(|it| it.1.clone());
+    let servers =
+        Vec::from_iter(of_kind(all, "dhcpd").map(|section| (section, options_of(section))));
+    let shared = servers.iter().find(|(section, _)| section.name.is_empty());
+    let shared = shared.map(|(_, options)| options.clone()).unwrap_or_default();
     for (section, options) in servers {
         let Some((line, values)) = section.all("address").pop() else { continue };
         if !section.has("enable") {
             let why = "`dhcpd enable` is missing; the pool is assumed to be in use";
             router.export.warn(line, LineIssue::guessed(why));
         }
-        let interface = named.get(&*section.name);
-        let mut pool =
-            Pool::new(section, origin_of(section), options.or(&shared.clone().unwrap_or_default()));
-        pool.options.router = pool.options.router.or(interface.map(|it| it.0));
-        pool.subnet = interface.map(|it| it.1);
+        let mut pool = Pool::new(section, origin_of(section), options.or(&shared));
+        if let Some(&(own, subnet)) = named.get(&*section.name) {
+            pool.options.router.get_or_insert(own);
+            pool.subnet = Some(subnet);
+        }
         pool.ranges.extend(router.range(line, values.first().unwrap_or(&""), ""));
-        router.add_dhcp_pool(pool, 1);
+        router.add_dhcp_pool(pool, ASA_LEASE_HOURS);
     }
 }
 
@@ -329,7 +355,7 @@ fn numbered_options(router: &mut Router, section: &Section, origin: &Origin) -> 
                 router.add_hex_option(&mut options, line, code, &digits.concat());
             }
             (Some(code), ["ip" | "ascii", values @ ..] | values) => {
-                let values = Vec::from_iter(values.iter().map(|it| it.trim_matches('"')));
+                let values = Vec::from_iter(values.iter().map(|value| value.trim_matches('"')));
                 router.add_option(&mut options, line, code, &values);
             }
             (None, _) => {}
@@ -348,9 +374,14 @@ fn pool_options(router: &mut Router, section: &Section, origin: &Origin) -> Opti
     ];
     let mut options = router.options(section, &keys);
     for (line, values) in section.all("netbios-node-type") {
-        let names = [("b-node", "1"), ("p-node", "2"), ("m-node", "4"), ("h-node", "8")];
         let value = values.concat();
-        let code = names.iter().find(|it| it.0 == value).map_or(&*value, |it| it.1);
+        let code = match value.as_str() {
+            "b-node" => "1",
+            "p-node" => "2",
+            "m-node" => "4",
+            "h-node" => "8",
+            other => other,
+        };
         router.add_option(&mut options, line, NODE_TYPE, &[code]);
     }
     router.record(OptionSyntax::Keyword, section.line, origin, &options);
@@ -367,21 +398,13 @@ fn pool_options(router: &mut Router, section: &Section, origin: &Origin) -> Opti
 /// Reads the DHCP pools of IOS. A pool inherits all options but the lease time from the pools
 /// whose networks contain its own.
 fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
-    let mut excluded: SortedMap<&str, Vec<Range>> = SortedMap::new();
-    for (line, values) in all[0].all("ip dhcp excluded-address") {
-        let (vrf, ends) = match &values[..] {
-            ["vrf", vrf, ends @ ..] => (*vrf, ends),
-            ends => ("", ends),
-        };
-        let range = router.range(line, ends.first().unwrap_or(&""), ends.get(1).unwrap_or(&""));
-        excluded.entry(vrf).or_default().extend(range);
-    }
-    excluded.values_mut().for_each(|it| *it = merge_ranges(it.iter().copied()));
+    let excluded = excluded_ranges(router, &all[0]);
     let mut pools = Vec::new();
     for section in of_kind(all, DHCP_POOL) {
         let level = if section.has("host") { OriginLevel::Reservation } else { OriginLevel::Scope };
         let origin = Origin::named(level, &section.name);
-        let (options, realm) = (pool_options(router, section, &origin), section.text("vrf"));
+        let options = pool_options(router, section, &origin);
+        let realm = section.text("vrf");
         for (line, _) in section.all("vrf") {
             router.export.warn(ExportLine { text: "", ..line }, SEPARATE_ROUTING);
         }
@@ -390,9 +413,12 @@ fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
             router.reserve(section.line, host, section.text("client-name"), options);
             continue;
         }
-        let networks = section.all("network").into_iter();
-        let networks = networks.filter_map(|it| router.export.ok_or_warn(it.0, network(&it.1)));
-        let mut subnets = Vec::from_iter(networks.map(|it| Some(it.1)));
+        let mut subnets = Vec::new();
+        for (line, values) in section.all("network") {
+            if let Some((_, subnet)) = router.export.ok_or_warn(line, network(&values)) {
+                subnets.push(Some(subnet));
+            }
+        }
         if subnets.is_empty() && options.wins.is_some() {
             subnets.push(None);
         } else if subnets.is_empty() {
@@ -403,23 +429,7 @@ fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
             |subnet| Pool { realm, subnet, ..Pool::new(section, origin.clone(), options.clone()) };
         pools.extend(subnets.into_iter().take(RANGES_MAX).map(pool));
     }
-    let key = |realm, subnet: Prefix| (realm, subnet.network(), subnet.bits());
-    let places = pools.iter().enumerate();
-    let places =
-        SortedMap::from_iter(places.filter_map(|(at, it)| Some((key(it.realm, it.subnet?), at))));
-    let mut is_parent = vec![false; pools.len()];
-    for index in 0..pools.len() {
-        let Pool { realm, subnet: Some(subnet), .. } = pools[index] else { continue };
-        let wider = (8..subnet.bits()).rev().filter_map(|bits| Prefix::new(subnet.network(), bits));
-        for &parent in wider.filter_map(|it| places.get(&key(realm, it))) {
-            let inherited = OptionFacts { lease: None, ..pools[parent].options.clone() };
-            pools[index].options = pools[index].options.or(&inherited);
-            is_parent[parent] = true;
-        }
-        let holes = excluded.get(realm).map_or(&[][..], Vec::as_slice);
-        let later = holes[holes.partition_point(|it| it.1 < subnet.network())..].iter().copied();
-        pools[index].excluded = later.take_while(|it| it.0 <= subnet.broadcast()).collect();
-    }
+    let is_parent = inherit_and_exclude(&mut pools, &excluded);
     let mut parents = SortedSet::new();
     for (pool, is_parent) in pools.into_iter().zip(is_parent) {
         if is_parent {
@@ -427,7 +437,7 @@ fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
             let why = "the pool contains other pools, and is assumed to have no clients of its own";
             router.export.warn(pool.line, LineIssue::guessed(why));
         } else {
-            router.add_dhcp_pool(pool, 24);
+            router.add_dhcp_pool(pool, IOS_LEASE_HOURS);
         }
     }
     for statement in &mut router.server.statements {
@@ -437,8 +447,51 @@ fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
     }
 }
 
-/// Reads the VPN client groups and PPP interfaces of IOS.
-fn read_remote_access(
+/// Returns the excluded addresses of each routing table (VRF), sorted and merged.
+fn excluded_ranges<'s>(router: &mut Router, global: &'s Section) -> SortedMap<&'s str, Vec<Range>> {
+    let mut excluded: SortedMap<&str, Vec<Range>> = SortedMap::new();
+    for (line, values) in global.all("ip dhcp excluded-address") {
+        let (vrf, ends) = match &values[..] {
+            ["vrf", vrf, ends @ ..] => (*vrf, ends),
+            ends => ("", ends),
+        };
+        let range = router.range(line, ends.first().unwrap_or(&""), ends.get(1).unwrap_or(&""));
+        excluded.entry(vrf).or_default().extend(range);
+    }
+    for ranges in excluded.values_mut() {
+        *ranges = merge_ranges(ranges.iter().copied());
+    }
+    excluded
+}
+
+/// Gives each pool its inherited options and its excluded addresses. Returns for each pool whether
+/// it contains another one.
+fn inherit_and_exclude(pools: &mut [Pool], excluded: &SortedMap<&str, Vec<Range>>) -> Vec<bool> {
+    let key = |realm, subnet: Prefix| (realm, subnet.network(), subnet.bits());
+    let places = pools.iter().enumerate();
+    let places = SortedMap::from_iter(
+        places.filter_map(|(at, pool)| Some((key(pool.realm, pool.subnet?), at))),
+    );
+    let mut is_parent = vec![false; pools.len()];
+    for index in 0..pools.len() {
+        let Pool { realm, subnet: Some(subnet), .. } = pools[index] else { continue };
+        let wider = (8..subnet.bits()).rev().filter_map(|bits| Prefix::new(subnet.network(), bits));
+        for &parent in wider.filter_map(|outer| places.get(&key(realm, outer))) {
+            let inherited = OptionFacts { lease: None, ..pools[parent].options.clone() };
+            pools[index].options = pools[index].options.or(&inherited);
+            is_parent[parent] = true;
+        }
+        let holes = excluded.get(realm).map_or(&[][..], Vec::as_slice);
+        let later =
+            holes[holes.partition_point(|&(_, last)| last < subnet.network())..].iter().copied();
+        pools[index].excluded =
+            later.take_while(|&(first, _)| first <= subnet.broadcast()).collect();
+    }
+    is_parent
+}
+
+/// Reads the VPN client groups of IOS.
+fn read_client_groups(
     router: &mut Router,
     all: &[Section],
     ranges: &dyn Fn(&[&str]) -> Vec<Range>,
@@ -458,17 +511,22 @@ fn read_remote_access(
             router.add_vpn_pool(Pool { ranges: ranges(&section.list("pool")), ..pool });
         }
     }
-    let global_keys =
-        [("async-bootp nbns-server", WINS_SERVERS), ("async-bootp dns-server", DNS_SERVERS)];
+}
+
+/// Reads the PPP interfaces of IOS, and the `async-bootp` options that they share.
+fn read_ppp(router: &mut Router, all: &[Section], ranges: &dyn Fn(&[&str]) -> Vec<Range>) {
+    let wins_key = "async-bootp nbns-server";
+    let global_keys = [(wins_key, WINS_SERVERS), ("async-bootp dns-server", DNS_SERVERS)];
     let global = Origin::vpn(VpnKind::Ppp, "");
-    let (shared, mut is_used) = (router.options_at(&global, &all[0], &global_keys), false);
+    let shared = router.options_at(&global, &all[0], &global_keys);
+    let mut is_used = false;
     for section in of_kind(all, "interface") {
         let mut options = OptionFacts::default();
         let mut syntax = OptionSyntax::Keyword;
         for (key, code) in [("ppp ipcp wins", WINS_SERVERS), ("ppp ipcp dns", DNS_SERVERS)] {
             for (line, mut values) in section.all(key) {
                 let count = values.len();
-                values.retain(|it| !is_among(it, "accept reject request"));
+                values.retain(|word| !is_among(word, "accept reject request"));
                 if !values.is_empty() {
                     if values.len() < count {
                         syntax = OptionSyntax::Custom;
@@ -485,7 +543,9 @@ fn read_remote_access(
             router.add_vpn_pool(Pool { ranges, ..Pool::new(section, origin, options.or(&shared)) });
         }
     }
-    if let Some((line, _)) = all[0].all(global_keys[0].0).pop().filter(|_| !is_used) {
+    if let Some((line, _)) = all[0].all(wins_key).pop()
+        && !is_used
+    {
         router.add_vpn_pool(Pool {
             line,
             name: "dial-in",
@@ -505,7 +565,7 @@ fn read_group_policies(
 ) {
     let mut policies = by_name(of_kind(all, "group-policy"));
     let mut of_tunnels: SortedMap<&str, Vec<&str>> = SortedMap::new();
-    for tunnel in of_kind(all, "tunnel-group").filter(|it| it.has("address-pool")) {
+    for tunnel in of_kind(all, "tunnel-group").filter(|tunnel| tunnel.has("address-pool")) {
         let line = tunnel.all("default-group-policy").pop().map(|(line, _)| line.text);
         let value = line.and_then(|text| text.split_once("default-group-policy"));
         let name = value.map_or(DEFAULT_POLICY, |(_, name)| leading_name(name.trim()));
@@ -522,18 +582,22 @@ fn read_group_policies(
         let (wins, dns) = (none("wins-server none"), none("dns-server none"));
         router.options(policy, &keys).or(&OptionFacts { wins, dns, ..Default::default() })
     };
-    let options = SortedMap::from_iter(policies.iter().map(|(name, it)| (*name, options_of(it))));
+    let options =
+        SortedMap::from_iter(policies.iter().map(|(name, policy)| (*name, options_of(policy))));
     let inherited = options.get(DEFAULT_POLICY).cloned().unwrap_or_default();
     let own_ranges = |policy: &Section| ranges(&policy.list("address-pools value"));
-    let default_ranges = policies.get(DEFAULT_POLICY).map(|it| own_ranges(it)).unwrap_or_default();
+    let default_ranges =
+        policies.get(DEFAULT_POLICY).map(|policy| own_ranges(policy)).unwrap_or_default();
     for (name, policy) in policies {
-        let of_tunnels = of_tunnels.get(name).map(|it| ranges(it)).unwrap_or_default();
+        let of_tunnels = of_tunnels.get(name).map(|names| ranges(names)).unwrap_or_default();
         let sources = [own_ranges(policy), default_ranges.clone(), of_tunnels];
-        let ranges = sources.into_iter().find(|it| !it.is_empty()).unwrap_or_default();
+        let ranges = sources.into_iter().find(|ranges| !ranges.is_empty()).unwrap_or_default();
         let origin = Origin::vpn(VpnKind::GroupPolicy, name);
         router.record(OptionSyntax::Keyword, policy.line, &origin, &options[name]);
         let pool = Pool { name, ranges, ..Pool::new(policy, origin, options[name].or(&inherited)) };
-        if !pool.ranges.is_empty() || pool.options.wins.as_ref().is_some_and(|it| !it.is_empty()) {
+        if !pool.ranges.is_empty()
+            || pool.options.wins.as_ref().is_some_and(|wins| !wins.is_empty())
+        {
             router.add_vpn_pool(pool);
         }
     }

@@ -20,6 +20,13 @@ use winstorm_base::{SimDuration, SortedMap, SortedSet};
 /// A section, and the name of the virtual domain that contains it.
 type InDomain<'s> = (&'s Section<'s>, &'s str);
 
+/// A `config` block that has not ended yet. Both fields are indexes of sections.
+struct OpenBlock {
+    config: usize,
+    /// The open `edit` block inside.
+    edit: Option<usize>,
+}
+
 const HARMLESS: Harmless = &[
     // Packet inspection, IPv6, and the firewall's own clients.
     (
@@ -71,43 +78,57 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
 
 fn read_device(text: &str, export: &mut Export) {
     let (all, domains) = sections(text, export);
-    let with_domain = |kinds: &'static [&str]| {
-        let all = all.iter().zip(domains.iter().map(String::as_str));
-        all.filter(|it| kinds.contains(&&*it.0.kind))
-    };
-    let name = of_kind(&all, "system global").next().map_or("", |it| it.text("hostname"));
+    let name = of_kind(&all, "system global").next().map_or("", |global| global.text("hostname"));
     let mut router = Router::new(export, "fortigate", name);
-    if SortedSet::from_iter(domains.iter().filter(|it| !it.is_empty())).len() > 1 {
+    if SortedSet::from_iter(domains.iter().filter(|domain| !domain.is_empty())).len() > 1 {
         router.export.warn_on_file(SEPARATE_ROUTING);
     }
+    read_dhcp_servers(&mut router, &all, &domains);
+    read_vpns(&mut router, &all, &domains);
+    read_dns_database(&mut router, &all);
+    router.finish(text, &all, HARMLESS);
+}
+
+/// Returns the sections of the given `kinds`. `domains` holds the virtual domain of each of `all`.
+fn with_domain<'s>(
+    all: &'s [Section<'s>],
+    domains: &'s [String],
+    kinds: &'static [&str],
+) -> impl Iterator<Item = InDomain<'s>> {
+    let all = all.iter().zip(domains.iter().map(String::as_str));
+    all.filter(|(section, _)| kinds.contains(&&*section.kind))
+}
+
+/// Reads the interfaces, and the DHCP servers on them.
+fn read_dhcp_servers(router: &mut Router, all: &[Section], domains: &[String]) {
     let mut interfaces = SortedMap::new();
-    for (section, _) in with_domain(&["system interface"]) {
+    for (section, _) in with_domain(all, domains, &["system interface"]) {
         for (line, values) in section.all("ip") {
             let name = if section.text("type") == "loopback" { "loopback" } else { &section.name };
             let interface = router.interface(line, name, &values);
-            interfaces.extend(interface.map(|it| (&*section.name, it)));
+            if let Some(interface) = interface {
+                interfaces.insert(&*section.name, interface);
+            }
         }
     }
     let keys = [("primary", DNS_SERVERS), ("secondary", DNS_SERVERS)];
     let system_dns =
-        of_kind(&all, "system dns").next().and_then(|it| router.options(it, &keys).dns);
-    for (section, realm) in with_domain(&["system dhcp server"]) {
+        of_kind(all, "system dns").next().and_then(|dns| router.options(dns, &keys).dns);
+    for (section, realm) in with_domain(all, domains, &["system dhcp server"]) {
         let origin = in_domain(realm, Origin::named(OriginLevel::Scope, &section.name));
-        let custom = custom_options(&mut router, section, &all);
+        let custom = custom_options(router, section, all);
         router.record(OptionSyntax::Custom, section.line, &origin, &custom);
-        let options = custom.or(&options(&mut router, section, &origin, ""));
+        let options = custom.or(&options(router, section, &origin, ""));
         if section.settings.is_empty() || section.text("status") == "disable" {
-            section.disable(&all);
+            section.disable(all);
             continue;
         }
         let name = section.text("interface");
-        let (mut pool, interface) = (
-            Pool { name, realm, ..Pool::new(section, origin.clone(), options) },
-            interfaces.get(name),
-        );
+        let mut pool = Pool { name, realm, ..Pool::new(section, origin.clone(), options) };
+        let interface = interfaces.get(name);
         match section.text("dns-service") {
             "default" => pool.options.dns = system_dns.clone(),
-            "local" => pool.options.dns = interface.map(|it| vec![it.0]),
+            "local" => pool.options.dns = interface.map(|&(own, _)| vec![own]),
             _ => {}
         }
         if matches!(section.text("dns-service"), "default" | "local") {
@@ -121,14 +142,20 @@ fn read_device(text: &str, export: &mut Export) {
         for (kind, ranges) in
             [("ip-range", &mut pool.ranges), ("exclude-range", &mut pool.excluded)]
         {
-            for it in section.nested(&all, kind).filter(|it| it.has("start-ip")) {
-                ranges.extend(router.range(it.line, it.text("start-ip"), it.text("end-ip")));
+            for entry in section.nested(all, kind).filter(|entry| entry.has("start-ip")) {
+                ranges.extend(router.range(
+                    entry.line,
+                    entry.text("start-ip"),
+                    entry.text("end-ip"),
+                ));
             }
         }
-        let first = pool.ranges.first().map(|it| it.0.to_string()).unwrap_or_default();
-        pool.subnet =
-            network(&[&first, section.text("netmask")]).ok().or(interface.copied()).map(|it| it.1);
-        for host in section.nested(&all, "reserved-address").filter(|it| it.has("ip")) {
+        let first = pool.ranges.first().map(|(first, _)| first.to_string()).unwrap_or_default();
+        pool.subnet = network(&[&first, section.text("netmask")])
+            .ok()
+            .or(interface.copied())
+            .map(|(_, subnet)| subnet);
+        for host in section.nested(all, "reserved-address").filter(|host| host.has("ip")) {
             router.reserve(host.line, host.text("ip"), "", OptionFacts::default());
         }
         match section.text("server-type") {
@@ -136,57 +163,65 @@ fn read_device(text: &str, export: &mut Export) {
             _ => router.add_dhcp_pool(pool, 7 * 24),
         }
     }
-    let objects = with_domain(&["firewall address"]).map(|(it, domain)| ((domain, &*it.name), it));
+}
+
+/// Reads the address pools of the SSL VPN, its portals and the IPsec tunnels.
+fn read_vpns(router: &mut Router, all: &[Section], domains: &[String]) {
+    let objects = with_domain(all, domains, &["firewall address"])
+        .map(|(object, domain)| ((domain, &*object.name), object));
     let objects = SortedMap::from_iter(objects);
     let ranges = |(section, domain): InDomain, key: &str| -> Vec<Range> {
         let named = section.list(key).into_iter().filter_map(|name| objects.get(&(domain, name)));
-        named.take(RANGES_MAX).filter_map(|it| object_range(it)).collect()
+        named.take(RANGES_MAX).filter_map(|object| object_range(object)).collect()
     };
     let mut ssl = SortedMap::new();
-    for (section, domain) in with_domain(&["vpn ssl settings"]) {
+    for (section, domain) in with_domain(all, domains, &["vpn ssl settings"]) {
         let origin = in_domain(domain, Origin::vpn(VpnKind::Ssl, ""));
-        let shared = options(&mut router, section, &origin, "");
+        let shared = options(router, section, &origin, "");
         let ranges = ranges((section, domain), "tunnel-ip-pools");
         ssl.insert(domain, (shared.clone(), ranges.clone()));
         if section.text("status") != "disable" && (!ranges.is_empty() || shared.wins.is_some()) {
             router.add_vpn_pool(Pool { name: "ssl", ranges, ..Pool::new(section, origin, shared) });
         }
     }
-    for (section, domain) in with_domain(&["vpn ssl web portal"]) {
+    for (section, domain) in with_domain(all, domains, &["vpn ssl web portal"]) {
         let (shared, shared_ranges) = ssl.get(domain).cloned().unwrap_or_default();
         let origin = in_domain(domain, Origin::vpn(VpnKind::SslPortal, &section.name));
-        let own = options(&mut router, section, &origin, "").or(&shared);
-        let ranges = Some(ranges((section, domain), "ip-pools")).filter(|it| !it.is_empty());
+        let own = options(router, section, &origin, "").or(&shared);
+        let ranges =
+            Some(ranges((section, domain), "ip-pools")).filter(|ranges| !ranges.is_empty());
         let ranges = ranges.unwrap_or(shared_ranges.clone());
         if own != shared || ranges != shared_ranges && own.wins.is_some() {
             router.add_vpn_pool(Pool { ranges, ..Pool::new(section, origin, own) });
         }
     }
-    for (section, domain) in with_domain(&["vpn ipsec phase1-interface", "vpn ipsec phase1"]) {
+    for (section, domain) in
+        with_domain(all, domains, &["vpn ipsec phase1-interface", "vpn ipsec phase1"])
+    {
         let kind = if section.kind == "vpn ipsec phase1" {
             VpnKind::Ipsec
         } else {
             VpnKind::IpsecInterface
         };
         let origin = in_domain(domain, Origin::vpn(kind, &section.name));
-        let options = options(&mut router, section, &origin, "ipv4-");
+        let options = options(router, section, &origin, "ipv4-");
         let mut pool = Pool::new(section, origin, options);
         let own = range(section.text("ipv4-start-ip"), section.text("ipv4-end-ip"));
-        pool.ranges.extend(own.ok().filter(|it| !it.0.is_unspecified()));
+        pool.ranges.extend(own.ok().filter(|(first, _)| !first.is_unspecified()));
         pool.ranges.extend(ranges((section, domain), "ipv4-name"));
         if !pool.ranges.is_empty() || pool.options.wins.is_some() {
             router.add_vpn_pool(pool);
         }
     }
-    read_dns_database(&mut router, &all);
-    router.finish(text, &all, HARMLESS);
 }
 
 /// Reads the zones of the firewall's own DNS server.
 fn read_dns_database(router: &mut Router, all: &[Section]) {
     let listeners = of_kind(all, "system dns-server").filter(|section| !section.name.is_empty());
     let modes = Vec::from_iter(listeners.map(|listener| listener.text("mode")));
-    if let Some(resolver) = of_kind(all, "system dns").next().filter(|_| !modes.is_empty()) {
+    if let Some(resolver) = of_kind(all, "system dns").next()
+        && !modes.is_empty()
+    {
         router.report_forwarders(resolver, "primary");
     }
     let is_enabled = |section: &&Section| {
@@ -229,9 +264,9 @@ fn read_dns_database(router: &mut Router, all: &[Section]) {
 ///
 /// An `edit` block has the kind of its `config` block, and is a child of the enclosing `edit` block.
 fn sections<'a>(text: &'a str, export: &mut Export) -> (Vec<Section<'a>>, Vec<String>) {
-    let (mut all, mut domains) = (vec![Section::default()], vec![String::new()]);
-    // Each open `config` block, with the open `edit` block in it.
-    let mut open: Vec<(usize, Option<usize>)> = Vec::new();
+    let mut all = vec![Section::default()];
+    let mut domains = vec![String::new()];
+    let mut open: Vec<OpenBlock> = Vec::new();
     let mut is_quoted = false;
     for line in lines(text) {
         // Certificates and scripts are quoted values of many lines.
@@ -248,19 +283,20 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> (Vec<Section<'a>>, Vec<St
             continue;
         }
         let innermost =
-            |block: Option<&(usize, Option<usize>)>| block.map_or(0, |it| it.1.unwrap_or(it.0));
-        let (current, outer) = (innermost(open.last()), innermost(open.iter().nth_back(1)));
+            |block: Option<&OpenBlock>| block.map_or(0, |block| block.edit.unwrap_or(block.config));
+        let current = innermost(open.last());
+        let outer = innermost(open.iter().nth_back(1));
         match (&*words.remove(0), open.last_mut()) {
             ("config", _) => {
-                open.push((all.len(), None));
+                open.push(OpenBlock { config: all.len(), edit: None });
                 let is_top = matches!(&*all[current].path, "vdom" | "global");
                 let outer = if is_top { "" } else { &all[current].path };
                 all.push(Section::new(line, &words.join(" "), "").within(outer));
                 domains.push(domains[current].clone());
             }
-            ("edit", Some((config, edit))) => {
-                let (index, section) =
-                    (all.len(), Section::new(line, &all[*config].kind, &words.concat()));
+            ("edit", Some(OpenBlock { config, edit })) => {
+                let index = all.len();
+                let section = Section::new(line, &all[*config].kind, &words.concat());
                 domains.push(
                     if section.kind == "vdom" { &section.name } else { &domains[*config] }.clone(),
                 );
@@ -268,7 +304,7 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> (Vec<Section<'a>>, Vec<St
                 all[outer].children.push(index);
                 all.push(Section { path: all[*config].path.clone(), ..section });
             }
-            ("next", Some((_, edit))) => *edit = None,
+            ("next", Some(block)) => block.edit = None,
             ("end", _) => drop(open.pop()),
             ("set" | "append", _) => all[current].push(line, words),
             ("unset" | "next", _) => {}

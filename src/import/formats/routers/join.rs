@@ -125,7 +125,8 @@ fn possible_pairs(exports: &[Export]) -> Vec<Pair> {
 
 /// Moves the pools of `export` to the interfaces of `network`, and adds the other interfaces.
 fn join(export: &mut Export, network: DhcpServerFact) {
-    let (server, mut interfaces) = (&mut export.dhcp[0], network.scopes);
+    let server = &mut export.dhcp[0];
+    let mut interfaces = network.scopes;
     server.server = server.server.take().or(network.server);
     for pool in &mut server.scopes {
         if let Some(interface) = interfaces.iter().find(|interface| interface.name == pool.name) {

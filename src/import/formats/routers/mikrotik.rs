@@ -74,7 +74,7 @@ fn read_device(text: &str, export: &mut Export) {
         section.disable(&all);
     }
     let enabled = |kind| of_kind(&all, kind).filter(|section| !section.is_disabled.get());
-    let name = enabled("system identity").last().map_or("", |it| &it.name);
+    let name = enabled("system identity").last().map_or("", |identity| &identity.name);
     let mut router = Router::new(export, "mikrotik", name);
     let custom = CustomOptions {
         options: by_name(enabled("ip dhcp-server option")),
@@ -84,9 +84,13 @@ fn read_device(text: &str, export: &mut Export) {
         router.interface(section.line, section.text("interface"), &section.list("address"));
     }
     let ranges_of = |pool: &Section| -> Vec<Range> {
-        pool.list("ranges").iter().filter_map(|it| range(it, "").ok()).take(RANGES_MAX).collect()
+        pool.list("ranges")
+            .iter()
+            .filter_map(|text| range(text, "").ok())
+            .take(RANGES_MAX)
+            .collect()
     };
-    let pools = SortedMap::from_iter(enabled("ip pool").map(|it| (&*it.name, ranges_of(it))));
+    let pools = SortedMap::from_iter(enabled("ip pool").map(|pool| (&*pool.name, ranges_of(pool))));
     // The ranges of the DHCP servers by their first address, each with its server's name and options.
     let mut leased = SortedMap::new();
     for server in enabled("ip dhcp-server") {
@@ -98,11 +102,11 @@ fn read_device(text: &str, export: &mut Export) {
         }
     }
     let dns = enabled("ip dns").last();
-    let is_resolver = dns.is_some_and(|it| it.text("allow-remote-requests") == "yes");
-    if let Some(resolver) = dns.filter(|_| is_resolver) {
+    let is_resolver = dns.is_some_and(|dns| dns.text("allow-remote-requests") == "yes");
+    if is_resolver && let Some(resolver) = dns {
         router.report_forwarders(resolver, "servers");
     }
-    let upstream = dns.and_then(|it| router.options(it, &[("servers", DNS_SERVERS)]).dns);
+    let upstream = dns.and_then(|dns| router.options(dns, &[("servers", DNS_SERVERS)]).dns);
     for section in enabled("ip dhcp-server network") {
         let origin = match section.text("address").strip_suffix("/32") {
             Some(host) => Origin::reservation("", host.parse().ok()),
@@ -118,16 +122,18 @@ fn read_device(text: &str, export: &mut Export) {
         }
         let mut pool = Pool::new(section, origin, options);
         let parsed = router.export.ok_or_warn(section.line, network(&section.list("address")));
-        pool.subnet = parsed.map(|it| it.1);
-        let within =
-            pool.subnet.into_iter().flat_map(|it| leased.range(it.network()..it.broadcast()));
+        pool.subnet = parsed.map(|(_, subnet)| subnet);
+        let within = pool
+            .subnet
+            .into_iter()
+            .flat_map(|subnet| leased.range(subnet.network()..subnet.broadcast()));
         for (_, (range, name, options)) in within.take(RANGES_MAX) {
             pool.ranges.push(*range);
             (pool.name, pool.options) = (name, pool.options.or(options));
         }
         if pool.options.dns.is_none() && section.text("dns-none") != "yes" {
-            let own = pool.options.router.filter(|_| is_resolver);
-            pool.options.dns = own.map(|it| vec![it]).or(upstream.clone());
+            let own = if is_resolver { pool.options.router } else { None };
+            pool.options.dns = own.map(|own| vec![own]).or(upstream.clone());
         }
         router.add_dhcp_pool(pool, 1);
     }
@@ -139,7 +145,7 @@ fn read_device(text: &str, export: &mut Export) {
         }
     }
     for lease in
-        enabled("ip dhcp-server lease").filter(|it| !pools.contains_key(it.text("address")))
+        enabled("ip dhcp-server lease").filter(|lease| !pools.contains_key(lease.text("address")))
     {
         let origin = Origin::reservation("", lease.text("address").parse().ok());
         let options = lease_time(&mut router, lease).or(&custom.read(&mut router, lease, &origin));
@@ -194,9 +200,11 @@ fn command_words(command: &str) -> Vec<String> {
 
 /// Returns one section for each `add` or `set` command. The kind of a section is its menu.
 fn sections<'a>(text: &'a str, export: &mut Export) -> Vec<Section<'a>> {
-    let (mut all, mut menu, mut command, mut first) =
-        (Vec::new(), String::new(), String::new(), None);
-    for line in lines(text).filter(|it| !it.text.starts_with('#')) {
+    let mut all = Vec::new();
+    let mut menu = String::new();
+    let mut command = String::new();
+    let mut first = None;
+    for line in lines(text).filter(|line| !line.text.starts_with('#')) {
         let start = *first.get_or_insert(line);
         command += line.text.strip_suffix('\\').unwrap_or(line.text);
         if line.text.ends_with('\\') {
@@ -218,14 +226,16 @@ fn sections<'a>(text: &'a str, export: &mut Export) -> Vec<Section<'a>> {
             continue;
         }
         let mut section = Section::new(start, &menu, "");
-        for (key, value) in arguments.iter().filter_map(|it| it.split_once('=')) {
+        for (key, value) in arguments.iter().filter_map(|argument| argument.split_once('=')) {
             if key == "name" {
                 section.name = value.into();
             }
             let values = value.split(',');
             section.push(start, [key].into_iter().chain(values).map(String::from).collect());
         }
-        all.extend((!section.settings.is_empty()).then_some(section));
+        if !section.settings.is_empty() {
+            all.push(section);
+        }
     }
     if first.is_some() {
         export.warn_on_file(TRUNCATED.into());
@@ -237,7 +247,7 @@ impl CustomOptions<'_> {
     /// Reads the options that `section` refers to, directly or through an option set.
     fn read(&self, router: &mut Router, section: &Section, origin: &Origin) -> OptionFacts {
         let set = self.sets.get(section.text("dhcp-option-set"));
-        let names = [section.list("dhcp-option"), set.map_or(vec![], |it| it.list("options"))];
+        let names = [section.list("dhcp-option"), set.map_or(vec![], |set| set.list("options"))];
         let mut options = OptionFacts::default();
         for name in names.concat().into_iter().take(RANGES_MAX) {
             let Some(option) = self.options.get(name) else {
@@ -255,7 +265,7 @@ impl CustomOptions<'_> {
             } else {
                 // Each value is in single quotes, and a string may have the prefix `s`.
                 let values =
-                    Vec::from_iter(value.split('\'').filter(|it| !matches!(*it, "" | "s")));
+                    Vec::from_iter(value.split('\'').filter(|part| !matches!(*part, "" | "s")));
                 router.add_option(&mut options, option.line, code, &values);
             }
         }

@@ -17,15 +17,16 @@ pub(super) const HARMLESS: Harmless = &[(
 
 pub(in crate::formats) fn is_typical(line: &str) -> bool {
     let starts = ["push \"", "push '", "dev tun", "dev tap", "ifconfig-pool", "server-bridge"];
-    let server = line.strip_prefix("server ").map(|it| Vec::from_iter(it.split_whitespace()));
+    let server = line.strip_prefix("server ").map(|rest| Vec::from_iter(rest.split_whitespace()));
     starts_with_any(line, &starts)
         || starts_with_any(line, &["persist-tun", "remote-cert-tls ", "tls-auth ", "tls-crypt "])
         || line.starts_with("dhcp-option ") && !line.contains('=')
-        || server.is_some_and(|it| it.get(1).is_some_and(|it| it.starts_with("255.")))
+        || server.is_some_and(|words| words.get(1).is_some_and(|mask| mask.starts_with("255.")))
 }
 
 pub(in crate::formats) fn read(text: &str, export: &mut Export) {
-    let (mut section, mut is_inline) = (Section::default(), false);
+    let mut section = Section::default();
+    let mut is_inline = false;
     for line in lines(text) {
         // Keys and certificates stand between tags such as `<key>` and `</key>`.
         if line.text.starts_with('<') {
@@ -39,11 +40,11 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
         router.export.warn_on_file(TRUNCATED.into());
     }
     let mut pool = Pool { options: options(&mut router, &section), ..Pool::default() };
-    let first_line = |key: &str| section.all(key).first().map(|it| it.0);
+    let first_line = |key: &str| section.all(key).first().map(|&(line, _)| line);
     let keys = ["server", "server-bridge", "ifconfig-pool", "dhcp-option"];
     let start: Option<ExportLine> = keys.into_iter().find_map(first_line);
     for (line, values) in section.all("server") {
-        pool.subnet = router.export.ok_or_warn(line, network(&values)).map(|it| it.1);
+        pool.subnet = router.export.ok_or_warn(line, network(&values)).map(|(_, subnet)| subnet);
     }
     for (key, skipped) in [("ifconfig-pool", 0), ("server-bridge", 2)] {
         for (line, values) in section.all(key) {
@@ -78,7 +79,7 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
 /// Splits a directive into words. A pushed directive is treated like the client's own.
 pub(super) fn directive(text: &str) -> Vec<String> {
     let mut words = shell_words(text, &['"', '\'']);
-    words.truncate(words.iter().position(|it| it.starts_with(';')).unwrap_or(words.len()));
+    words.truncate(words.iter().position(|word| word.starts_with(';')).unwrap_or(words.len()));
     match &words[..] {
         [push, pushed @ ..] if push == "push" => shell_words(&pushed.join(" "), &[]),
         _ => words,

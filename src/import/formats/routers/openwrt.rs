@@ -65,7 +65,7 @@ pub(in crate::formats) fn is_typical(line: &str) -> bool {
 
 pub(in crate::formats) fn read(text: &str, export: &mut Export) {
     let all = sections(text);
-    let name = of_kind(&all, "system").next().map_or("", |it| it.text("hostname"));
+    let name = of_kind(&all, "system").next().map_or("", |system| system.text("hostname"));
     let mut router = Router::new(export, "openwrt", name);
     let mut interfaces = SortedMap::new();
     for section in of_kind(&all, "interface") {
@@ -77,7 +77,7 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
         }
     }
     let dnsmasq = of_kind(&all, "dnsmasq").next();
-    let shared = dnsmasq.map(|it| options(&mut router, it)).unwrap_or_default();
+    let shared = dnsmasq.map(|section| options(&mut router, section)).unwrap_or_default();
     for section in of_kind(&all, "dhcp") {
         let name = section.list("interface").pop().unwrap_or(&section.name);
         let interface = interfaces.get(name).copied();
@@ -86,12 +86,13 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
             section.disable(&all);
             continue;
         }
-        let mut own = own.or(&interface.map(|it| own_options(it.0)).unwrap_or_default());
+        let mut own =
+            own.or(&interface.map(|(address, _)| own_options(address)).unwrap_or_default());
         own.lease.get_or_insert(SimDuration::from_secs(LEASE_HOURS * 3600));
-        let subnet = interface.map_or_else(unplaced_subnet, |it| it.1);
+        let subnet = interface.map_or_else(unplaced_subnet, |(_, subnet)| subnet);
         // `start` is an offset from the network address.
         let start =
-            section.text("start").parse::<Ipv4Addr>().map(|it| it.to_bits() & !subnet.mask());
+            section.text("start").parse::<Ipv4Addr>().map(|start| start.to_bits() & !subnet.mask());
         let start = start.ok().or(number(section.text("start")).ok()).unwrap_or(100);
         let limit: u32 = number(section.text("limit")).unwrap_or(150);
         let first = subnet.network().to_bits().saturating_add(start);
@@ -107,8 +108,9 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
             None => router.add_scope(pool, ScopeKind::Unplaced),
         }
     }
-    let (tags, mut of_tags) = (by_name(of_kind(&all, "tag")), SortedMap::new());
-    for host in of_kind(&all, "host").filter(|it| !matches!(it.text("ip"), "" | "ignore")) {
+    let tags = by_name(of_kind(&all, "tag"));
+    let mut of_tags = SortedMap::new();
+    for host in of_kind(&all, "host").filter(|host| !matches!(host.text("ip"), "" | "ignore")) {
         let mut own = options(&mut router, host);
         for tag in host.list("tag").into_iter().flat_map(str::split_whitespace) {
             let Some(section) = tags.get(tag) else { continue };
@@ -166,7 +168,8 @@ fn read_dns_entries(router: &mut Router, all: &[Section], domain: &str) {
 
 /// Returns the sections of all packages. The paths of those in the package `dhcp` begin with it.
 fn sections(text: &str) -> Vec<Section<'_>> {
-    let (mut all, mut shown) = (vec![Section::default()], SortedMap::new());
+    let mut all = vec![Section::default()];
+    let mut shown = SortedMap::new();
     let mut counts: SortedMap<String, usize> = SortedMap::new();
     // A file does not name its package, so a section of unknown kind belongs with the one before.
     let mut is_in_dhcp = text.contains("config dnsmasq") || text.contains("config dhcp");
@@ -234,8 +237,8 @@ fn options(router: &mut Router, section: &Section) -> OptionFacts {
     let own = THIS_ROUTER.to_string();
     let listed = SortedSet::from_iter(section.list("dhcp_option"));
     for (line, values) in [section.all("dhcp_option"), section.all("dhcp_option_force")].concat() {
-        for option in values.iter().flat_map(|it| it.split_whitespace()).take(RANGES_MAX) {
-            let mut parts = option.split(',').filter(|it| !it.is_empty());
+        for option in values.iter().flat_map(|value| value.split_whitespace()).take(RANGES_MAX) {
+            let mut parts = option.split(',').filter(|part| !part.is_empty());
             let first = parts.next().unwrap_or_default();
             let values =
                 Vec::from_iter(parts.map(|part| if part == "0.0.0.0" { &own } else { part }));

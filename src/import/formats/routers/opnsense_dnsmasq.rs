@@ -49,7 +49,8 @@ pub(super) fn read(
     let mut options = Options::new(all, dnsmasq);
     let mut pools: Vec<(Pool, Client)> = Vec::new();
     for section in dnsmasq.nested(all, "dhcp_ranges") {
-        let (name, start) = (section.text("interface"), section.text("start_addr"));
+        let name = section.text("interface");
+        let start = section.text("start_addr");
         if start.contains(':') || without_dhcp.contains(&name) {
             section.disable(all);
             continue;
@@ -148,7 +149,8 @@ impl<'s> Options<'s> {
         let mut options = OptionFacts::default();
         let own = client.interface.map(|(address, _)| address.to_string());
         for (index, entry) in self.entries.iter().enumerate() {
-            let (interface, tags) = (entry.text("interface"), items_of(entry, "tag"));
+            let interface = entry.text("interface");
+            let tags = items_of(entry, "tag");
             let applies = (interface.is_empty() || interface == client.interface_name)
                 && tags.iter().all(|tag| client.tags.contains(tag) || host_tags.contains(tag))
                 && (host_tags.is_empty() || tags.iter().any(|tag| host_tags.contains(tag)));

@@ -106,8 +106,8 @@ pub(in crate::formats) fn read_opnsense(text: &str, export: &mut Export) {
 fn read(text: &str, export: &mut Export, software: &'static str) {
     let Some(all) = sections(text, export) else { return };
     let top = |kind| all[0].nested(&all, kind);
-    let children = |kind| top(kind).flat_map(|it| &it.children).map(|&index| &all[index]);
-    let system = |key| top("system").next().map_or("", |it| it.text(key));
+    let children = |kind| top(kind).flat_map(|section| &section.children).map(|&index| &all[index]);
+    let system = |key| top("system").next().map_or("", |system| system.text(key));
     let mut router = Router::new(export, software, system("hostname"));
     for section in &all {
         // A service of OPNsense has its switch in `general`.
@@ -121,20 +121,23 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
     for section in children("interfaces") {
         let words = [section.text("ipaddr"), section.text("subnet")];
         let interface = router.interface(section.line, &section.kind, &words);
-        interfaces.extend(interface.map(|it| (&*section.kind, it)));
+        interfaces.extend(interface.map(|interface| (&*section.kind, interface)));
     }
-    let shared = top("system").next().map(|it| router.options(it, &[("domain", DOMAIN)]));
+    let shared = top("system").next().map(|system| router.options(system, &[("domain", DOMAIN)]));
     for section in children("dhcpd") {
         let interface = interfaces.get(&*section.kind).copied();
         read_dhcp(&mut router, &all, section, interface, &shared.clone().unwrap_or_default());
     }
-    let mobile = top("ipsec").flat_map(|it| it.nested(&all, "client"));
-    let tunnels = children("openvpn").filter(|it| is_among(&it.kind, "openvpn-server openvpn-csc"));
+    let mobile = top("ipsec").flat_map(|ipsec| ipsec.nested(&all, "client"));
+    let tunnels =
+        children("openvpn").filter(|section| is_among(&section.kind, "openvpn-server openvpn-csc"));
     for section in tunnels.chain(mobile) {
         let mut custom = Section::default();
         for (line, values) in section.all("custom_options") {
             let text = values.concat();
-            text.split([';', '\n']).for_each(|it| custom.push(line, openvpn::directive(it)));
+            for directive in text.split([';', '\n']) {
+                custom.push(line, openvpn::directive(directive));
+            }
         }
         let mut options = router.options(section, &VPN_OPTIONS);
         let pushed = openvpn::options(&mut router, &custom);
@@ -143,7 +146,7 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
             "client" => ("ipsec", [section.text("pool_address"), section.text("pool_netbits")]),
             _ => ("openvpn", [section.text("tunnel_network"), ""]),
         };
-        let subnet = network(&subnet).ok().map(|it| it.1);
+        let subnet = network(&subnet).ok().map(|(_, subnet)| subnet);
         let origin = match &*section.kind {
             "client" => Origin::vpn(VpnKind::Ipsec, ""),
             "openvpn-csc" => Origin::vpn(VpnKind::OpenVpnClient, section.text("common_name")),
@@ -151,7 +154,9 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
         };
         router.record(OptionSyntax::Keyword, section.line, &origin, &options);
         router.record(OptionSyntax::Custom, section.line, &origin, &pushed);
-        pushed.wins.iter().for_each(|more| options.wins.get_or_insert_default().extend(more));
+        if let Some(more) = &pushed.wins {
+            options.wins.get_or_insert_default().extend(more);
+        }
         let is_for_clients = subnet.is_some()
             && section.kind != "openvpn-csc"
             && !section.text("mode").starts_with("p2p");
@@ -183,7 +188,7 @@ fn read_dhcp(
     interface: Option<Interface>,
     shared: &OptionFacts,
 ) {
-    let own = interface.map(|it| own_options(it.0)).unwrap_or_default();
+    let own = interface.map(|(own, _)| own_options(own)).unwrap_or_default();
     let subnet = interface.map(|(_, subnet)| subnet);
     let origin = Origin { network: subnet, ..Origin::named(OriginLevel::Scope, &section.kind) };
     let options = dhcp_options(router, all, section, &origin).or(shared).or(&own);
@@ -214,7 +219,7 @@ fn read_dhcp(
         }
     }
     for part in [section].into_iter().chain(section.nested(all, "pool")) {
-        for range in part.nested(all, "range").filter(|it| !it.text("from").is_empty()) {
+        for range in part.nested(all, "range").filter(|range| !range.text("from").is_empty()) {
             pool.ranges.extend(router.range(range.line, range.text("from"), range.text("to")));
         }
     }
@@ -235,11 +240,11 @@ fn dhcp_options(
     origin: &Origin,
 ) -> OptionFacts {
     let mut options = OptionFacts::default();
-    for item in section.nested(all, "numberoptions").flat_map(|it| it.nested(all, "item")) {
+    for item in section.nested(all, "numberoptions").flat_map(|list| list.nested(all, "item")) {
         let Ok(code) = number(item.text("number")) else { continue };
         // pfSense encodes the value in Base64, and OPNsense does not.
         let decoded = BASE64.decode(item.text("value").as_bytes()).ok();
-        let value = decoded.and_then(|it| String::from_utf8(it).ok());
+        let value = decoded.and_then(|bytes| String::from_utf8(bytes).ok());
         let value = value.as_deref().unwrap_or(item.text("value"));
         match item.text("type") {
             "string" => router.add_hex_option(&mut options, item.line, code, value),
@@ -248,7 +253,7 @@ fn dhcp_options(
             }
         }
     }
-    let keys = DHCP_OPTIONS.into_iter().filter(|it| section.text(it.0) != "none");
+    let keys = DHCP_OPTIONS.into_iter().filter(|(key, _)| section.text(key) != "none");
     router.record(OptionSyntax::Custom, section.line, origin, &options);
     options.or(&router.options_at(origin, section, &Vec::from_iter(keys)))
 }
@@ -264,21 +269,23 @@ fn sections(text: &str, export: &mut Export) -> Option<Vec<Section<'static>>> {
     let malformed = "the XML is malformed here, so the whole file was skipped";
     let document = Document::parse(&whole);
     let document =
-        document.map_err(|it| export.warn(line_at(it.pos().row), malformed.into())).ok()?;
+        document.map_err(|error| export.warn(line_at(error.pos().row), malformed.into())).ok()?;
     let ends = Vec::from_iter(whole.match_indices('\n').map(|(at, _)| at));
     let line =
         |node: Node| line_at(ends.partition_point(|&end| end < node.range().start) as u32 + 1);
-    let (mut all, mut open) = (vec![Section::default()], vec![(document.root_element(), 0)]);
+    let mut all = vec![Section::default()];
+    let mut open = vec![(document.root_element(), 0)];
     while let Some((parent, place)) = open.pop() {
         for node in parent.children().filter(Node::is_element) {
-            let (name, index) = (node.tag_name().name(), all.len());
+            let name = node.tag_name().name();
+            let index = all.len();
             if node.first_element_child().is_some() {
                 open.push((node, index));
                 all[place].children.push(index);
                 let id = node.attribute("uuid").unwrap_or_default();
                 all.push(Section::new(line(node), name, id).within(&all[place].path));
             } else {
-                let value = node.text().map(str::trim).filter(|it| !it.is_empty());
+                let value = node.text().map(str::trim).filter(|text| !text.is_empty());
                 all[place]
                     .push(line(node), [name].into_iter().chain(value).map(String::from).collect());
             }

@@ -77,7 +77,9 @@ impl<'a> Pool<'a> {
 
 impl<'e> Router<'e> {
     pub(super) fn new(export: &'e mut Export, software: &'static str, name: &str) -> Router<'e> {
-        let (at, server, software) = (export.cite_file(), MachineRef::of(name), Some(software));
+        let at = export.cite_file();
+        let server = MachineRef::of(name);
+        let software = Some(software);
         let server = DhcpServerFact { at, server, software, ..Default::default() };
         let (interfaces, own_addresses, realms, zones) = Default::default();
         Router { export, server, interfaces, own_addresses, realms, zones }
@@ -134,7 +136,9 @@ impl<'e> Router<'e> {
         for (all, more) in
             [(&mut options.wins, new.wins.take()), (&mut options.dns, new.dns.take())]
         {
-            more.into_iter().for_each(|more| all.get_or_insert_default().extend(more));
+            if let Some(more) = more {
+                all.get_or_insert_default().extend(more);
+            }
         }
         let (wins, dns) = (options.wins.take(), options.dns.take());
         *options = OptionFacts { wins, dns, ..new.or(options) };
@@ -160,7 +164,7 @@ impl<'e> Router<'e> {
         name: &str,
         words: &[&str],
     ) -> Option<Interface> {
-        let (own, subnet) = network(words).ok().filter(|it| is_host_address(it.0))?;
+        let (own, subnet) = network(words).ok().filter(|&(own, _)| is_host_address(own))?;
         self.own_addresses.insert(own);
         if subnet.bits() > LAN_BITS_MAX || own.is_loopback() || is_listed(&[name], LOOPBACK_NAMES) {
             return None;
@@ -206,14 +210,15 @@ impl<'e> Router<'e> {
         let Some(scope) = self.export.ok_or_warn(pool.line, added) else { return };
         let (lowest, highest) = hosts_of(subnet);
         let within = |ranges: &[Range]| {
-            let clamped = ranges.iter().map(|it| (it.0.max(lowest), it.1.min(highest)));
+            let clamped =
+                ranges.iter().map(|&(first, last)| (first.max(lowest), last.min(highest)));
             Vec::from_iter(clamped.filter(|(first, last)| first <= last))
         };
         (scope.ranges, scope.excluded) = (within(&pool.ranges), within(&pool.excluded));
         if scope.ranges.is_empty() {
             scope.ranges.push((lowest, highest));
         }
-        scope.name = Some(pool.name.to_string()).filter(|it| !it.is_empty());
+        scope.name = Some(pool.name.to_string()).filter(|name| !name.is_empty());
         scope.origin = pool.origin;
         (scope.kind, scope.options) = (kind, pool.options);
     }
@@ -271,7 +276,7 @@ impl<'e> Router<'e> {
         } else if !self.zones.is_empty() {
             self.export.warn_on_file(OTHER_DNS_SERVER);
         }
-        self.interfaces.retain(|it| !self.realms.contains_key(&it.subnet.network()));
+        self.interfaces.retain(|interface| !self.realms.contains_key(&interface.subnet.network()));
         self.server.scopes.extend(self.interfaces);
         self.export.dhcp.push(self.server);
     }
@@ -299,7 +304,9 @@ pub(super) fn each_device(
     is_first: fn(&str) -> bool,
     read: impl Fn(&str, &mut Export),
 ) {
-    let (mut part, mut has_first, mut count) = (String::new(), false, 1);
+    let mut part = String::new();
+    let mut has_first = false;
+    let mut count = 1;
     for (number, line) in text.split_inclusive('\n').enumerate() {
         if is_first(line.trim_start_matches('\u{FEFF}')) && std::mem::replace(&mut has_first, true)
         {

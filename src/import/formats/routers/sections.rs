@@ -100,7 +100,7 @@ impl<'a> Section<'a> {
         all: &'s [Section<'a>],
         kind: &'s str,
     ) -> impl Iterator<Item = &'s Section<'a>> {
-        self.children.iter().map(|&index| &all[index]).filter(move |it| it.kind == kind)
+        self.children.iter().map(|&index| &all[index]).filter(move |section| section.kind == kind)
     }
 }
 
@@ -108,19 +108,21 @@ pub(super) fn of_kind<'s, 'a>(
     all: &'s [Section<'a>],
     kind: &'s str,
 ) -> impl Iterator<Item = &'s Section<'a>> {
-    all.iter().filter(move |it| it.kind == kind)
+    all.iter().filter(move |section| section.kind == kind)
 }
 
 pub(super) fn by_name<'s, 'a>(
     sections: impl Iterator<Item = &'s Section<'a>>,
 ) -> SortedMap<&'s str, &'s Section<'a>> {
-    sections.map(|it| (it.name.as_str(), it)).collect()
+    sections.map(|section| (section.name.as_str(), section)).collect()
 }
 
 /// Splits a line into words as a shell does: any of `quotes` groups a word, a backslash escapes the
 /// next character, and a word that starts with `#` begins a comment.
 pub(super) fn shell_words(text: &str, quotes: &[char]) -> Vec<String> {
-    let (mut all, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut all = Vec::new();
+    let mut word: Option<String> = None;
+    let mut quote = None;
     let mut letters = text.chars();
     while let Some(letter) = letters.next() {
         match quote {
