@@ -42,22 +42,23 @@ pub(crate) fn is_typical(line: &str) -> bool {
 
 fn is_heading(line: &str) -> bool {
     let columns = ["winsprimaryserver", "tcpipnetbiosoptions", "dhcpenabled"];
-    let mut cells = line.split([',', ';', '\t']).map(|it| it.trim_matches('"'));
-    line.contains([',', ';', '\t']) && cells.any(|it| columns.contains(&it))
+    let mut cells = line.split([',', ';', '\t']).map(|cell| cell.trim_matches('"'));
+    line.contains([',', ';', '\t']) && cells.any(|cell| columns.contains(&cell))
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
     let mut computers = SortedMap::<_, Vec<Row>>::new();
     for row in rows(text, is_heading, export) {
-        if row.cell("ipenabled").is_some_and(|it| it.eq_ignore_ascii_case("false")) {
+        if row.cell("ipenabled").is_some_and(|cell| cell.eq_ignore_ascii_case("false")) {
             export.warn(row.line, LineIssue::left_out("an adapter without TCP/IP"));
             continue;
         }
-        let mut names = NAME_COLUMNS.iter().flat_map(|it| MachineRef::of(row.cell(it)?)?.name());
+        let mut names =
+            NAME_COLUMNS.iter().flat_map(|column| MachineRef::of(row.cell(column)?)?.name());
         let name = names.next().ok_or(row.line.number);
         computers.entry(name).or_default().push(row);
     }
-    for (name, rows) in sorted_by_key(computers, |it| it.1[0].line.number) {
+    for (name, rows) in sorted_by_key(computers, |(_, rows)| rows[0].line.number) {
         let line = rows[0].line;
         let mut client =
             ClientFact { at: export.cite(line), name: name.ok(), ..Default::default() };
@@ -73,15 +74,16 @@ pub(crate) fn read(text: &str, export: &mut Export) {
 fn read_computer(rows: &[Row], client: &mut ClientFact) -> [LineResult; 4] {
     let mut column = |name, read: fn(&str, &mut ClientFact) -> LineResult| {
         let value = rows.iter().find_map(|row| row.first_of(&[name]));
-        value.filter(|it| *it != LOST_LIST).map_or(Ok(()), |it| read(it, client))
+        value.filter(|value| *value != LOST_LIST).map_or(Ok(()), |value| read(value, client))
     };
     let outcomes = [
         column("operatingsystem", |value, client| {
             let value = value.to_lowercase();
             // A year in the name of a client version, as in "Windows 10 2016 LTSB", comes later.
             let mut words = value.split(|c: char| !c.is_ascii_alphanumeric());
-            client.profile =
-                words.find_map(|word| Some(PROFILES.iter().find(|it| it.0 == word)?.1));
+            client.profile = words
+                .find_map(|word| PROFILES.iter().find(|&&(known, _)| known == word))
+                .map(|&(_, profile)| profile);
             client.profile.map(drop).ok_or(LineIssue::guessed("unknown operating system"))
         }),
         column("nodetype", |value, client| client.options.set("", NODE_TYPE, &[value])),
@@ -95,23 +97,23 @@ fn read_computer(rows: &[Row], client: &mut ClientFact) -> [LineResult; 4] {
     ];
     let columns = ["primarydnssuffix", "dnsdomain", "dnsdomainsuffixsearchorder"];
     client.shows_suffixes =
-        columns.iter().all(|it| rows[0].cell(it).is_some_and(|it| it != LOST_LIST));
+        columns.iter().all(|column| rows[0].cell(column).is_some_and(|cell| cell != LOST_LIST));
     client.is_proxy = rows[0].cell("enableproxy") == Some("1");
     outcomes
 }
 
 fn read_adapter<'a>(row: &Row<'a>, export: &mut Export) -> Adapter<'a> {
     let list = |column| {
-        let cell = row.cell(column).filter(|it| *it != LOST_LIST)?;
+        let cell = row.cell(column).filter(|cell| *cell != LOST_LIST)?;
         Some(Vec::from_iter(addresses_in(cell)))
     };
-    let by_dhcp = row.first_of(&["dhcpenabled"]).map(|it| it.eq_ignore_ascii_case("true"));
+    let by_dhcp = row.first_of(&["dhcpenabled"]).map(|cell| cell.eq_ignore_ascii_case("true"));
     let mut adapter = Adapter {
         line: row.line,
         description: row.first_of(&["description", "caption"]).map(str::to_lowercase),
         hides_addresses: list("ipaddress").is_none(),
         by_dhcp,
-        dhcp_server: list("dhcpserver").and_then(|it| it.first().copied()),
+        dhcp_server: list("dhcpserver").and_then(|servers| servers.first().copied()),
         ..Adapter::default()
     };
     let mut masks = list("ipsubnet").unwrap_or_default().into_iter();
@@ -120,10 +122,10 @@ fn read_adapter<'a>(row: &Row<'a>, export: &mut Export) -> Adapter<'a> {
         adapter.has_host_mask |= mask == Some(Ipv4Addr::BROADCAST);
         adapter
             .addresses
-            .push((address, mask.and_then(|it| subnet(address, &it.to_string()).ok())));
+            .push((address, mask.and_then(|mask| subnet(address, &mask.to_string()).ok())));
     }
     let options = &mut adapter.options;
-    options.router = list("defaultipgateway").and_then(|it| it.first().copied());
+    options.router = list("defaultipgateway").and_then(|routers| routers.first().copied());
     // A gateway whose address was lost still shows that the adapter leads to a real network.
     adapter.hides_gateway = row.cell("defaultipgateway") == Some(LOST_LIST);
     options.dns = list("dnsserversearchorder");
@@ -153,5 +155,5 @@ fn read_adapter<'a>(row: &Row<'a>, export: &mut Export) -> Adapter<'a> {
 
 /// Splits a list such as `{a;b}`, `a, b` or `a b`.
 fn members(cell: &str) -> impl Iterator<Item = &str> {
-    cell.split(['{', '}', ';', ',', ' ', '|', '"']).filter(|it| !it.is_empty())
+    cell.split(['{', '}', ';', ',', ' ', '|', '"']).filter(|item| !item.is_empty())
 }

@@ -47,12 +47,12 @@ pub(crate) struct Adapter<'a> {
 
 impl Adapter<'_> {
     fn address(&self) -> Option<Ipv4Addr> {
-        self.addresses.first().map(|it| it.0)
+        self.addresses.first().map(|&(address, _)| address)
     }
 
     /// Returns `true` for a PPP or VPN adapter.
     fn is_tunnel(&self) -> bool {
-        let is_own = |it: Ipv4Addr| it.is_unspecified() || Some(it) == self.address();
+        let is_own = |router: Ipv4Addr| router.is_unspecified() || Some(router) == self.address();
         self.has_host_mask || self.options.router.is_some_and(is_own)
     }
 
@@ -68,13 +68,15 @@ impl Adapter<'_> {
     /// gateway, such as that of an external Hyper-V switch, leads to a real network.
     fn is_virtual(&self) -> bool {
         let mut names = self.description.iter().chain([&self.name]);
-        !self.has_gateway() && names.any(|it| contains_any(it, &VIRTUAL))
+        !self.has_gateway() && names.any(|name| contains_any(name, &VIRTUAL))
     }
 
     /// Returns `true` if an unidentified adapter has the kind of address that virtualization
     /// products give to their host: the first one of a private network without a gateway.
     fn looks_virtual(&self) -> bool {
-        let is_first = |it: Ipv4Addr| it.is_private() && matches!(it.octets(), [172 | 192, .., 1]);
+        let is_first = |address: Ipv4Addr| {
+            address.is_private() && matches!(address.octets(), [172 | 192, .., 1])
+        };
         self.description.is_none() && !self.has_gateway() && self.address().is_some_and(is_first)
     }
 
@@ -82,9 +84,9 @@ impl Adapter<'_> {
     /// names itself as the WINS server.
     fn is_behind_vmware_nat(&self) -> bool {
         let OptionFacts { wins, router, domain, .. } = &self.options;
-        router.is_some_and(|it| it.octets()[3] == 2 && wins.as_deref() == Some(&[it]))
+        router.is_some_and(|router| router.octets()[3] == 2 && wins.as_deref() == Some(&[router]))
             && (domain.as_deref() == Some("localdomain")
-                || self.dhcp_server.is_some_and(|it| it.octets()[3] == 254))
+                || self.dhcp_server.is_some_and(|server| server.octets()[3] == 254))
     }
 }
 
@@ -98,7 +100,11 @@ impl Export {
         adapters: Vec<Adapter>,
     ) {
         let adapters = self.real_adapters(adapters);
-        if client.name.iter().flat_map(|it| it.chars()).any(|c| self.code_page.encode(c).is_none())
+        if client
+            .name
+            .iter()
+            .flat_map(|name| name.chars())
+            .any(|c| self.code_page.encode(c).is_none())
         {
             let why = "the computer's name is not in the OEM code page; select it with --code-page";
             self.warn(line, why.into());
@@ -106,10 +112,12 @@ impl Export {
         let Some(main) = adapters.first() else {
             let why = "the computer has no connected adapter, so its settings are unknown";
             self.warn(line, why.into());
-            self.clients.extend(client.name.is_some().then_some(client));
+            if client.name.is_some() {
+                self.clients.push(client);
+            }
             return;
         };
-        let bound = Vec::from_iter(adapters.iter().filter(|it| it.has_netbios()));
+        let bound = Vec::from_iter(adapters.iter().filter(|adapter| adapter.has_netbios()));
         client.addresses.clone_from(&main.addresses);
         for adapter in &adapters[1..] {
             if adapter.is_tunnel() {
@@ -127,21 +135,26 @@ impl Export {
             self.warn(main.line, LineIssue::warning(why));
         }
         // A connected VPN's DNS servers are queried first.
-        let for_dns = sorted_by_key(&adapters, |it| !it.is_tunnel());
-        let dns = [&client.options.dns].into_iter().chain(for_dns.iter().map(|it| &it.options.dns));
-        let wins = merge_servers(bound.iter().map(|it| &it.options.wins), main);
-        let suffixes = adapters.iter().map(|it| &it.options.domain);
+        let for_dns = sorted_by_key(&adapters, |adapter| !adapter.is_tunnel());
+        let dns = [&client.options.dns]
+            .into_iter()
+            .chain(for_dns.iter().map(|adapter| &adapter.options.dns));
+        let wins = merge_servers(bound.iter().map(|adapter| &adapter.options.wins), main);
+        let suffixes = adapters.iter().map(|adapter| &adapter.options.domain);
         let suffixes = [&client.options.domain].into_iter().chain(suffixes).flatten();
         let suffixes = unique_in_order(suffixes.cloned());
-        let is_enabled = bound.iter().any(|it| it.options.netbios == Some(true));
+        let is_enabled = bound.iter().any(|adapter| adapter.options.netbios == Some(true));
         let options = OptionFacts {
             wins: if bound.is_empty() { Some(Vec::new()) } else { wins },
             netbios: (is_enabled || bound.is_empty()).then_some(is_enabled),
-            netbios_scope: bound.iter().find_map(|it| it.options.netbios_scope.clone()),
-            router: main.options.router.filter(|_| !main.is_tunnel()),
+            netbios_scope: bound.iter().find_map(|adapter| adapter.options.netbios_scope.clone()),
+            router: if main.is_tunnel() { None } else { main.options.router },
             dns: merge_servers(dns, main),
             domain: suffixes.first().cloned(),
-            alternatives: bound.iter().flat_map(|it| it.options.alternatives.clone()).collect(),
+            alternatives: bound
+                .iter()
+                .flat_map(|adapter| adapter.options.alternatives.clone())
+                .collect(),
             ..OptionFacts::default()
         };
         if client.search.is_empty() && suffixes.len() > 1 {
@@ -156,33 +169,39 @@ impl Export {
     fn real_adapters<'a>(&mut self, all: Vec<Adapter<'a>>) -> Vec<Adapter<'a>> {
         let mut real = Vec::new();
         for mut adapter in all {
-            let has_no_lease = adapter.address().is_some_and(|it| it.is_link_local());
-            let is_usable = |it: Ipv4Addr| !it.is_loopback() && !it.is_link_local();
-            adapter.addresses.retain(|it| is_host_address(it.0) && is_usable(it.0));
-            let why = match adapter.addresses.is_empty() && !adapter.hides_addresses {
-                true if has_no_lease => "an adapter with an automatic private address (APIPA)",
-                true => "a disconnected or loopback adapter, or one without IPv4",
-                false if adapter.is_virtual() => "a virtual network inside the computer",
-                false => {
-                    real.push(adapter);
-                    continue;
-                }
+            let has_no_lease = adapter.address().is_some_and(|address| address.is_link_local());
+            let is_usable = |address: Ipv4Addr| !address.is_loopback() && !address.is_link_local();
+            adapter
+                .addresses
+                .retain(|&(address, _)| is_host_address(address) && is_usable(address));
+            let is_down = adapter.addresses.is_empty() && !adapter.hides_addresses;
+            let why = if is_down && has_no_lease {
+                "an adapter with an automatic private address (APIPA)"
+            } else if is_down {
+                "a disconnected or loopback adapter, or one without IPv4"
+            } else if adapter.is_virtual() {
+                "a virtual network inside the computer"
+            } else {
+                real.push(adapter);
+                continue;
             };
             self.warn(adapter.line, LineIssue::left_out(why));
         }
         if !real.iter().all(Adapter::looks_virtual) {
-            for adapter in real.extract_if(.., |it| it.looks_virtual()) {
+            for adapter in real.extract_if(.., |adapter| adapter.looks_virtual()) {
                 let why = "assumed to be a virtual network inside the computer, and left out";
                 self.warn(adapter.line, LineIssue::guessed(why));
             }
         }
-        for adapter in real.iter_mut().filter(|it| it.is_behind_vmware_nat()) {
+        for adapter in real.iter_mut().filter(|adapter| adapter.is_behind_vmware_nat()) {
             adapter.options.wins = Some(Vec::new());
             let why = "the WINS server is VMware's NAT device and is left out; this guest resolves \
                        names through its host";
             self.warn(adapter.line, LineIssue::warning(why));
         }
-        sorted_by_key(real, |it| (it.is_tunnel(), !it.has_gateway(), !it.has_netbios()))
+        sorted_by_key(real, |adapter| {
+            (adapter.is_tunnel(), !adapter.has_gateway(), !adapter.has_netbios())
+        })
     }
 }
 
@@ -194,9 +213,10 @@ fn merge_servers<'a>(
 ) -> Option<Vec<Ipv4Addr>> {
     let mut known = lists.flatten().peekable();
     known.peek()?;
-    let all = known.flatten().filter_map(|&it| match it {
+    let all = known.flatten().filter_map(|&server| match server {
         Ipv4Addr::LOCALHOST => main.address(),
-        _ => Some(it).filter(|&it| is_host_address(it) && !it.is_loopback()),
+        _ if is_host_address(server) && !server.is_loopback() => Some(server),
+        _ => None,
     });
     Some(unique_in_order(all))
 }

@@ -28,7 +28,7 @@ impl Export {
     /// Records that the export is a configuration file of one host.
     pub(crate) fn set_host_file(&mut self, kind: HostFileKind, settings: HostSettings) {
         // The collector writes `COMPUTER.hosts`, where the name may contain any of `FILE_WORDS`.
-        let parts = self.file.rsplit(['/', '\\']).next().and_then(|it| it.split_once('.'));
+        let parts = self.file.rsplit(['/', '\\']).next().and_then(|name| name.split_once('.'));
         let stem = match parts {
             Some((name, "hosts" | "lmhosts")) if !name.contains(char::is_lowercase) => {
                 MachineRef::of(name)
@@ -46,7 +46,7 @@ pub(crate) fn folder_of(path: &str) -> Option<MachineRef> {
     let is_of_program = folders.clone().nth(1) == Some("etc");
     folders
         .skip(is_of_program.into())
-        .find(|it| !is_among(it, SYSTEM_FOLDERS))
+        .find(|folder| !is_among(folder, SYSTEM_FOLDERS))
         .and_then(MachineRef::of)
 }
 
@@ -54,11 +54,13 @@ pub(crate) fn folder_of(path: &str) -> Option<MachineRef> {
 fn stem_of(name: &str) -> Option<MachineRef> {
     const SEPARATORS: [char; 4] = ['.', '-', '_', ' '];
     let mut stem = name;
-    while let Some((rest, _)) = stem.rsplit_once(SEPARATORS).filter(|it| is_among(it.1, FILE_WORDS))
+    while let Some((rest, _)) =
+        stem.rsplit_once(SEPARATORS).filter(|(_, last)| is_among(last, FILE_WORDS))
     {
         stem = rest;
     }
-    while let Some((_, rest)) = stem.split_once(SEPARATORS).filter(|it| is_among(it.0, FILE_WORDS))
+    while let Some((_, rest)) =
+        stem.split_once(SEPARATORS).filter(|(first, _)| is_among(first, FILE_WORDS))
     {
         stem = rest;
     }
@@ -68,7 +70,9 @@ fn stem_of(name: &str) -> Option<MachineRef> {
 pub(crate) fn is_typical_of_nsswitch(line: &str) -> bool {
     line.split_once(':').is_some_and(|(database, modules)| {
         is_among(database, "hosts passwd group shadow networks protocols services ethers netgroup")
-            && modules.split_whitespace().any(|it| is_among(it, "files compat dns resolve wins"))
+            && modules
+                .split_whitespace()
+                .any(|module| is_among(module, "files compat dns resolve wins"))
     })
 }
 
@@ -91,7 +95,8 @@ pub(crate) fn read_nsswitch(text: &str, export: &mut Export) {
 /// Appends the sources that the modules of a `hosts:` line consult for a single-label name, up to
 /// the first action that ends an unsuccessful lookup.
 fn add_sources(modules: &str, order: &mut Vec<&'static str>) -> LineResult {
-    let (mut outcome, mut status) = (Ok(()), "notfound");
+    let mut outcome = Ok(());
+    let mut status = "notfound";
     for part in modules.split_inclusive(']') {
         let (names, actions) = part.split_once('[').unwrap_or((part, ""));
         for name in names.split_whitespace() {
@@ -107,7 +112,7 @@ fn add_sources(modules: &str, order: &mut Vec<&'static str>) -> LineResult {
             }
         }
         let fields =
-            Vec::from_iter(actions.split([' ', '\t', '=', ']']).filter(|it| !it.is_empty()));
+            Vec::from_iter(actions.split([' ', '\t', '=', ']']).filter(|word| !word.is_empty()));
         let mut returns = false;
         for pair in fields.chunks(2) {
             let [on, action] = pair else { return Err("expected `[STATUS=action]`".into()) };
@@ -136,9 +141,10 @@ pub(crate) fn is_typical_of_resolv(line: &str) -> bool {
 }
 
 pub(crate) fn read_resolv(text: &str, export: &mut Export) {
-    let (mut servers, mut search) = (Vec::<Ipv4Addr>::new(), Vec::new());
+    let mut servers = Vec::<Ipv4Addr>::new();
+    let mut search = Vec::new();
     export.each_line(text, &['#', ';'], |line, _| {
-        let words = line.text.split_whitespace().take_while(|it| !it.starts_with(['#', ';']));
+        let words = line.text.split_whitespace().take_while(|word| !word.starts_with(['#', ';']));
         match &Vec::from_iter(words)[..] {
             ["nameserver", server, ..] if server.contains(':') => {
                 return Err(LineIssue::warning("IPv6 name servers are not simulated"));
@@ -158,8 +164,8 @@ pub(crate) fn read_resolv(text: &str, export: &mut Export) {
             // The last `search` or `domain` line replaces all earlier ones.
             [key @ ("search" | "domain"), suffixes @ ..] => {
                 let count = if *key == "domain" { 1 } else { suffixes.len() };
-                let suffixes = suffixes.iter().take(count).filter(|it| **it != ".");
-                search = suffixes.map(|it| dns_name(it)).collect::<Result<_, _>>()?;
+                let suffixes = suffixes.iter().take(count).filter(|suffix| **suffix != ".");
+                search = suffixes.map(|suffix| dns_name(suffix)).collect::<Result<_, _>>()?;
             }
             ["options", options @ ..]
                 if !options.iter().all(|option| is_listed(&[option], HARMLESS_OPTIONS)) =>
@@ -182,11 +188,12 @@ pub(crate) fn read_resolv(text: &str, export: &mut Export) {
 
 pub(crate) fn read_hosts(text: &str, export: &mut Export) {
     export.format = "hosts file";
-    let (mut hosts, mut own_name) = (Vec::new(), None);
+    let mut hosts = Vec::new();
+    let mut own_name = None;
     export.each_line(text, &['#'], |line, _| {
         let mut words = before_comment(line.text, '#').split_whitespace();
         // An IPv6 address may end with an interface, as in `fe80::1%lo0`.
-        let first = words.next().and_then(|it| it.split('%').next()?.parse().ok());
+        let first = words.next().and_then(|word| word.split('%').next()?.parse().ok());
         let address = match first.ok_or("the line does not begin with an IP address")? {
             IpAddr::V6(_) => return Err(LineIssue::left_out("IPv6 is not simulated")),
             IpAddr::V4(address) => address,
@@ -198,7 +205,10 @@ pub(crate) fn read_hosts(text: &str, export: &mut Export) {
         if address.is_loopback() || address.is_unspecified() {
             return Err(LineIssue::IRRELEVANT);
         }
-        words.try_for_each(|word| dns_name(word).map(|name| hosts.push((address, name))))
+        for word in words {
+            hosts.push((address, dns_name(word)?));
+        }
+        Ok(())
     });
     export.set_host_file(HostFileKind::Hosts, HostSettings { hosts, ..Default::default() });
     if let Some(file) = &mut export.host_file {

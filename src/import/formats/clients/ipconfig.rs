@@ -47,9 +47,9 @@ pub(crate) fn read(text: &str, export: &mut Export) {
 /// each computer ends with its loopback interface, or else where an interface is repeated.
 pub(crate) fn read_netsh(text: &str, export: &mut Export) {
     let blocks = blocks(text, export);
-    let is_loopback = |it: &Block| it.fields.iter().any(|it| it.value() == "127.0.0.1");
-    let has_several = blocks.iter().filter(|it| is_loopback(it)).count() > 1;
-    let mut names = SortedSet::from_iter(blocks.first().map(|it| it.line.text));
+    let is_loopback = |block: &Block| block.fields.iter().any(|field| field.value() == "127.0.0.1");
+    let has_several = blocks.iter().filter(|block| is_loopback(block)).count() > 1;
+    let mut names = SortedSet::from_iter(blocks.first().map(|block| block.line.text));
     let mut starts = vec![0];
     for (place, pair) in blocks.windows(2).enumerate() {
         if !names.insert(pair[1].line.text) || has_several && is_loopback(&pair[0]) {
@@ -58,9 +58,11 @@ pub(crate) fn read_netsh(text: &str, export: &mut Export) {
         }
     }
     starts.push(blocks.len());
-    for blocks in starts.windows(2).map(|it| &blocks[it[0]..it[1]]).filter(|it| !it.is_empty()) {
-        let adapters = Vec::from_iter(blocks.iter().map(|it| read_adapter(it, export)));
-        if adapters.iter().all(|it| it.options.wins.is_none()) {
+    for blocks in
+        starts.windows(2).map(|ends| &blocks[ends[0]..ends[1]]).filter(|part| !part.is_empty())
+    {
+        let adapters = Vec::from_iter(blocks.iter().map(|block| read_adapter(block, export)));
+        if adapters.iter().all(|adapter| adapter.options.wins.is_none()) {
             export.warn(blocks[0].line, "no WINS line follows; the file may be truncated".into());
         }
         let client = ClientFact { at: export.cite(blocks[0].line), ..ClientFact::default() };
@@ -70,11 +72,12 @@ pub(crate) fn read_netsh(text: &str, export: &mut Export) {
 
 /// Starts a computer at each host name that has no title above it.
 fn add_missing_titles(blocks: Vec<Block>) -> Vec<Block> {
-    let (mut all, mut host_label) = (Vec::new(), None);
+    let mut all = Vec::new();
+    let mut host_label = None;
     for Block { kind, line, fields } in blocks {
         // Of the fields that mention WINS, only the proxy setting has no address.
-        let is_general = fields.iter().all(|it| it.addresses().next().is_none())
-            && fields.iter().any(|it| it.label.contains("wins"));
+        let is_general = fields.iter().all(|field| field.addresses().next().is_none())
+            && fields.iter().any(|field| field.label.contains("wins"));
         let kind = if kind == BlockKind::Untitled && is_general { BlockKind::Title } else { kind };
         all.push(Block { kind, line, fields: Vec::new() });
         for field in fields {
@@ -85,7 +88,9 @@ fn add_missing_titles(blocks: Vec<Block>) -> Vec<Block> {
             {
                 let next = Block { kind: BlockKind::Title, line: field.line, fields: Vec::new() };
                 let previous = std::mem::replace(&mut block, next);
-                all.extend((!previous.fields.is_empty()).then_some(previous));
+                if !previous.fields.is_empty() {
+                    all.push(previous);
+                }
             }
             block.fields.push(field);
             all.push(block);
@@ -100,38 +105,19 @@ fn read_computer(blocks: &[Block], is_last: bool, export: &mut Export) {
         _ => (&[][..], blocks),
     };
     let title = blocks[0].line.text.to_lowercase();
-    let profile = TITLES.iter().find(|known| title.contains(known.0)).map(|known| known.1);
-    let line = general.first().map_or(blocks[0].line, |it| it.line);
+    let profile = TITLES.iter().find(|(name, _)| title.contains(name)).map(|&(_, profile)| profile);
+    let line = general.first().map_or(blocks[0].line, |field| field.line);
     let mut client = ClientFact { at: export.cite(line), profile, ..ClientFact::default() };
-    let mut adapters = Vec::from_iter(blocks_of_adapters.iter().map(|it| read_adapter(it, export)));
+    let mut adapters =
+        Vec::from_iter(blocks_of_adapters.iter().map(|block| read_adapter(block, export)));
     // The DHCP lines show this language's word for "yes" or "no".
     let example = blocks_of_adapters.iter().zip(&adapters).find_map(|(block, adapter)| {
-        let field = block.fields.iter().find(|it| it.label.contains("dhcp"))?;
+        let field = block.fields.iter().find(|field| field.label.contains("dhcp"))?;
         Some((field.value(), adapter.by_dhcp.filter(|_| adapter.options.router.is_some())?))
     });
-    // The primary suffix follows the host name. Versions before Windows 2000 have the DNS servers
-    // there, and do not print the search list.
-    client.shows_suffixes = general
-        .get(1)
-        .is_some_and(|it| it.label.contains("dns") && it.addresses().next().is_none());
-    let mut has_node_type = false;
-    for (place, field) in general.iter().enumerate() {
-        let is_plain = !contains_any(&field.label, &KEYWORDS);
-        let outcome = if is_plain && place == 0 {
-            client.name = MachineRef::of(field.value()).and_then(MachineRef::name);
-            client.options.domain =
-                field.value().split_once('.').and_then(|it| dns_name(it.1).ok());
-            Ok(())
-        } else if is_plain && !has_node_type && flag(field.value()).is_none() {
-            has_node_type = true;
-            read_node_type(field, export.cite(field.line), &mut client.options)
-        } else {
-            read_general(field, place, example, &mut client)
-        };
-        export.ok_or_warn(field.line, outcome);
-    }
+    read_general_block(general, example, &mut client, export);
     for (place, (block, adapter)) in blocks_of_adapters.iter().zip(&mut adapters).enumerate() {
-        let has = |word| block.fields.iter().any(|it| it.label.contains(word));
+        let has = |word| block.fields.iter().any(|field| field.label.contains(word));
         if adapter.addresses.is_empty() {
             continue;
         } else if general.is_empty() && !has("dhcp") && !has("wins") {
@@ -154,6 +140,36 @@ fn read_computer(blocks: &[Block], is_last: bool, export: &mut Export) {
         adapter.options.dns.get_or_insert_default();
     }
     export.add_computer(line, client, adapters);
+}
+
+/// Reads the fields that describe the computer as a whole. See [`read_general`] for `example`.
+fn read_general_block(
+    general: &[Field],
+    example: Option<(&str, bool)>,
+    client: &mut ClientFact,
+    export: &mut Export,
+) {
+    // The primary suffix follows the host name. Versions before Windows 2000 have the DNS servers
+    // there, and do not print the search list.
+    client.shows_suffixes = general
+        .get(1)
+        .is_some_and(|field| field.label.contains("dns") && field.addresses().next().is_none());
+    let mut has_node_type = false;
+    for (place, field) in general.iter().enumerate() {
+        let is_plain = !contains_any(&field.label, &KEYWORDS);
+        let outcome = if is_plain && place == 0 {
+            client.name = MachineRef::of(field.value()).and_then(MachineRef::name);
+            client.options.domain =
+                field.value().split_once('.').and_then(|(_, domain)| dns_name(domain).ok());
+            Ok(())
+        } else if is_plain && !has_node_type && flag(field.value()).is_none() {
+            has_node_type = true;
+            read_node_type(field, export.cite(field.line), &mut client.options)
+        } else {
+            read_general(field, place, example, client)
+        };
+        export.ok_or_warn(field.line, outcome);
+    }
 }
 
 fn read_node_type(field: &Field, at: Citation, options: &mut OptionFacts) -> LineResult {
@@ -184,7 +200,8 @@ fn read_general(
     example: Option<(&str, bool)>,
     client: &mut ClientFact,
 ) -> LineResult {
-    let (has, value) = (|word| field.label.contains(word), field.value());
+    let has = |word| field.label.contains(word);
+    let value = field.value();
     let options = &mut client.options;
     if value.is_empty() && field.values.len() == 1 {
         return Ok(());
@@ -200,7 +217,7 @@ fn read_general(
     } else if place == 1 && field.values.len() == 1 && !has("list") {
         options.domain = Some(dns_name(value)?);
     } else {
-        for name in field.values.iter().filter(|it| !it.is_empty()) {
+        for name in field.values.iter().filter(|name| !name.is_empty()) {
             client.search.push(dns_name(name)?);
         }
     }
@@ -216,7 +233,7 @@ fn read_adapter<'a>(block: &Block<'a>, export: &mut Export) -> Adapter<'a> {
         export.ok_or_warn(field.line, outcome);
     }
     // In an unknown language, the line that names the DHCP server shows whether DHCP is enabled.
-    if adapter.by_dhcp.is_none() && block.fields.iter().any(|it| it.label.contains("dhcp")) {
+    if adapter.by_dhcp.is_none() && block.fields.iter().any(|field| field.label.contains("dhcp")) {
         let by_dhcp = adapter.dhcp_server.is_some();
         adapter.by_dhcp = (by_dhcp || export.format == FORMAT).then_some(by_dhcp);
     }
@@ -230,8 +247,10 @@ fn read_setting(
     at: Citation,
     adapter: &mut Adapter,
 ) -> LineResult {
-    let (has, value) = (|word| field.label.contains(word), field.value());
-    let (options, first) = (&mut adapter.options, field.addresses().next());
+    let has = |word| field.label.contains(word);
+    let value = field.value();
+    let options = &mut adapter.options;
+    let first = field.addresses().next();
     if has("wins") {
         options.wins.get_or_insert_default().extend(field.addresses());
         if first.is_none() && value.contains(|c: char| c.is_ascii_digit()) {
@@ -256,7 +275,7 @@ fn read_setting(
         options.domain = Some(dns_name(value)?);
     } else if has("dhcp") && !has("v6") {
         adapter.by_dhcp = adapter.by_dhcp.or(flag(value));
-        adapter.dhcp_server = adapter.dhcp_server.or(first.filter(|it| !it.is_broadcast()));
+        adapter.dhcp_server = adapter.dhcp_server.or(first.filter(|server| !server.is_broadcast()));
     } else if let Some((mask, (own, prefix))) = mask_in(field).zip(adapter.addresses.last_mut()) {
         adapter.has_host_mask |= mask.is_broadcast();
         if !mask.is_broadcast() && !own.is_loopback() {
@@ -270,7 +289,7 @@ fn read_setting(
         } else {
             return Err("the purpose of this address is unknown".into());
         }
-    } else if next.is_some_and(|it| is_hardware_address(it.value())) || has("descri") {
+    } else if next.is_some_and(|next| is_hardware_address(next.value())) || has("descri") {
         adapter.description = Some(value.into());
     } else if !value.is_empty() {
         return Err(LineIssue::IRRELEVANT);
@@ -280,12 +299,15 @@ fn read_setting(
 
 /// Returns the subnet mask in `255.255.255.0` or `10.0.0.0/24 (mask 255.255.255.0)`.
 fn mask_in(field: &Field) -> Option<Ipv4Addr> {
-    let mask = addresses_in(field.value()).find(|it| it.octets()[0] == 255);
-    mask.filter(|_| !contains_any(&field.label, &KEYWORDS))
+    if contains_any(&field.label, &KEYWORDS) {
+        return None;
+    }
+    addresses_in(field.value()).find(|address| address.octets()[0] == 255)
 }
 
 fn is_hardware_address(value: &str) -> bool {
-    let is_byte = |it: &str| it.len() == 2 && it.bytes().all(|it| it.is_ascii_hexdigit());
+    let is_byte =
+        |part: &str| part.len() == 2 && part.bytes().all(|digit| digit.is_ascii_hexdigit());
     value.len() == 17 && value.split('-').all(is_byte)
 }
 

@@ -45,7 +45,7 @@ impl Field<'_> {
 
     /// Returns the IPv4 address with which each value begins.
     pub(crate) fn addresses(&self) -> impl Iterator<Item = Ipv4Addr> {
-        let words = self.values.iter().flat_map(|it| it.split([' ', '(']).next());
+        let words = self.values.iter().flat_map(|value| value.split([' ', '(']).next());
         words.flat_map(str::parse)
     }
 }
@@ -54,7 +54,8 @@ impl Field<'_> {
 pub(crate) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
     let raw = Vec::from_iter(text.lines());
     let mut blocks: Vec<Block> = Vec::new();
-    let (mut field_indent, mut wraps_at) = (0, 0);
+    let mut field_indent = 0;
+    let mut wraps_at = 0;
     // Whether the lines follow the prompt of another command, whose fields belong to no adapter.
     let mut is_other_output = false;
     let mut all = lines(text).peekable();
@@ -87,7 +88,7 @@ pub(crate) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
             begin(BlockKind::Heading, &mut blocks);
         } else if is_title(&lower) {
             begin(BlockKind::Title, &mut blocks);
-        } else if let Some(field) = blocks.last_mut().and_then(|it| it.fields.last_mut())
+        } else if let Some(field) = blocks.last_mut().and_then(|block| block.fields.last_mut())
             && (is_wrapped || indent > field_indent || is_value)
         {
             match field.values.last_mut() {
@@ -109,7 +110,8 @@ fn split_field(line: &str, is_level: bool) -> Option<(&str, &str)> {
     let (label, value) = line.split_once(':')?;
     // Finnish joins an ending to an abbreviation with a colon, as in "TCP/IP:n".
     let dotted = line.split_once(". :").filter(|_| value.starts_with(char::is_alphabetic));
-    let (label, value) = dotted.map_or((label, value), |it| (&line[..=it.0.len()], it.1));
+    let (label, value) =
+        dotted.map_or((label, value), |(before, after)| (&line[..=before.len()], after));
     let has_dots = label.trim_end().ends_with('.');
     // A label that is too long for dots differs from a heading only in its words and indentation.
     let is_field = match value {

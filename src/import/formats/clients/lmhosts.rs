@@ -60,7 +60,7 @@ fn may_hold_password(line: ExportLine) -> bool {
     let [_, name, rest @ ..] = &words[..] else { return false };
     let is_mixed = [char::is_uppercase, char::is_lowercase, char::is_numeric]
         .iter()
-        .all(|it| name.contains(it));
+        .all(|part| name.contains(part));
     let has_symbol = name.contains(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
     is_typical(line.text) && !name.starts_with('"') && (!rest.is_empty() || is_mixed || has_symbol)
 }

@@ -25,15 +25,41 @@ struct Section<'a> {
     line: ExportLine<'a>,
     address: Option<Ipv4Addr>,
     scope: ScopeId,
-    /// The rows of a name table, each with the word in its type column.
-    names: Vec<(NetbiosName, &'a str)>,
+    names: Vec<NameRow<'a>>,
     /// Whether the name table is another computer's (`-a`), which ends with a hardware address.
     is_remote: bool,
-    /// The names that the computer resolved, each with its address if shown.
-    resolved: Vec<(ExportLine<'a>, NetbiosName, Option<Ipv4Addr>)>,
+    resolved: Vec<Resolved<'a>>,
     preloaded: Vec<LmhostsMapping>,
     /// The counters in order: resolved by broadcast and by WINS, then registered likewise.
-    counters: Vec<(ExportLine<'a>, u64)>,
+    counters: Vec<Counter<'a>>,
+}
+
+/// A row of a name table.
+#[derive(Copy, Clone)]
+struct NameRow<'a> {
+    name: NetbiosName,
+    /// The word in the type column, which means "unique" or "group".
+    kind: &'a str,
+}
+
+/// A name that the computer resolved, with its address if shown.
+struct Resolved<'a> {
+    line: ExportLine<'a>,
+    name: NetbiosName,
+    address: Option<Ipv4Addr>,
+}
+
+/// A line of the statistics of `nbtstat -r`.
+struct Counter<'a> {
+    line: ExportLine<'a>,
+    count: u64,
+}
+
+/// The identity of a computer: its name if known, or else the address of an adapter.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Computer {
+    Named(NetbiosName),
+    Unnamed(Ipv4Addr),
 }
 
 pub(crate) fn is_typical(line: &str) -> bool {
@@ -45,12 +71,13 @@ pub(crate) fn is_typical(line: &str) -> bool {
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
-    let (mut sections, mut heading) = (vec![Section::default()], ExportLine::default());
+    let mut sections = vec![Section::default()];
+    let mut heading = ExportLine::default();
     let mut all = lines(text).peekable();
     while let Some(line) = all.next() {
         let has_no_node = sections.len() == 1 && sections[0].address.is_none();
         let section = sections.last_mut().expect("there is always a section");
-        let is_rule = |it: &ExportLine| it.text.bytes().all(|it| it == b'-');
+        let is_rule = |line: &ExportLine| line.text.bytes().all(|byte| byte == b'-');
         let mut outcome = Ok(());
         if let Some((address, scope)) = node_address(line.text) {
             let scope = export.ok_or_warn(line, fields::scope(export.code_page, scope));
@@ -65,8 +92,8 @@ pub(crate) fn read(text: &str, export: &mut Export) {
             let name = fields::name(export.code_page, name, suffix);
             outcome = name.and_then(|name| section.read_row(line, name, rest));
         } else if let Some(count) = counter(line.text) {
-            section.counters.push((line, count));
-        } else if line.text.split_once('=').is_some_and(|it| it.1.matches('-').count() == 5) {
+            section.counters.push(Counter { line, count });
+        } else if line.text.split_once('=').is_some_and(|(_, mac)| mac.matches('-').count() == 5) {
             section.is_remote = true;
         } else if line.text.ends_with(':') {
             heading = line;
@@ -85,61 +112,75 @@ pub(crate) fn read(text: &str, export: &mut Export) {
 
 /// Groups the sections by computer. Adapters that register the same name belong to one computer.
 fn add_computers(mut sections: Vec<Section>, export: &mut Export) {
-    let (mut names, mut computers) = (SortedMap::new(), SortedMap::<_, Vec<Section>>::new());
+    let mut names = SortedMap::new();
+    let mut computers = SortedMap::<_, Vec<Section>>::new();
     for section in &mut sections {
         if section.is_remote || section.address.is_none() {
             let client = section.to_client(export);
-            export.clients.extend(client.name.is_some().then_some(client));
+            if client.name.is_some() {
+                export.clients.push(client);
+            }
             section.names.clear();
         }
     }
     let mut last = None;
     for section in sections {
-        let own = section.address.filter(|it| !it.is_unspecified());
+        let own = section.address.filter(|address| !address.is_unspecified());
         if let Some((address, name)) = own.zip(section.computer_name()) {
             names.insert(address, name);
         }
-        let key = own.map(|it| names.get(&it).copied().ok_or(it));
-        last = key.filter(|it| it.is_ok() || section.has_activity()).or(last);
+        let key = own.map(|address| match names.get(&address) {
+            Some(&name) => Computer::Named(name),
+            None => Computer::Unnamed(address),
+        });
+        if let Some(computer) = key
+            && (matches!(computer, Computer::Named(_)) || section.has_activity())
+        {
+            last = Some(computer);
+        }
         match last {
             Some(_) if key != last && !section.has_activity() => {}
             Some(key) => computers.entry(key).or_default().push(section),
             None => {
-                let resolved = section.resolved.iter().map(|it| it.0);
-                for line in section.counters.iter().map(|it| it.0).chain(resolved).take(1) {
+                let counter = section.counters.first().map(|counter| counter.line);
+                let resolved = section.resolved.first().map(|resolved| resolved.line);
+                if let Some(line) = counter.or(resolved) {
                     let why = "the computer is unknown; add its `nbtstat -n` to the same file";
                     export.warn(line, why.into());
                 }
             }
         }
     }
-    computers.into_values().for_each(|sections| add_computer(&sections, export));
+    for sections in computers.into_values() {
+        add_computer(&sections, export);
+    }
 }
 
 fn add_computer(sections: &[Section], export: &mut Export) {
-    let named = sections.iter().find(|it| !it.names.is_empty()).unwrap_or(&sections[0]);
+    let named = sections.iter().find(|section| !section.names.is_empty()).unwrap_or(&sections[0]);
     let mut client = named.to_client(export);
-    for counters in sections.iter().flat_map(|it| it.counters.chunks(4)) {
+    for counters in sections.iter().flat_map(|section| section.counters.chunks(4)) {
         match counters {
             [_, resolved, _, registered] => {
-                client.uses_wins = client.uses_wins.max(Some(resolved.1 > 0 || registered.1 > 0));
-                if resolved.1 == 0 {
+                client.uses_wins =
+                    client.uses_wins.max(Some(resolved.count > 0 || registered.count > 0));
+                if resolved.count == 0 {
                     let why = "WINS has resolved no name for this computer since it started, but \
                                may do so later";
-                    export.warn(resolved.0, LineIssue::notice(why));
+                    export.warn(resolved.line, LineIssue::notice(why));
                 }
             }
-            _ => export.warn(counters[0].0, "expected four counters".into()),
+            _ => export.warn(counters[0].line, "expected four counters".into()),
         }
     }
-    for line in sections.iter().flat_map(|it| &it.preloaded) {
+    for line in sections.iter().flat_map(|section| &section.preloaded) {
         if client.preloaded.last() != Some(line) {
             client.preloaded.push(*line);
         }
     }
-    let by_address = sections.iter().rev().filter_map(|it| Some((it.address?, it)));
+    let by_address = sections.iter().rev().filter_map(|section| Some((section.address?, section)));
     let by_address = SortedMap::from_iter(by_address);
-    let addresses = unique_in_order(sections.iter().flat_map(|it| it.address));
+    let addresses = unique_in_order(sections.iter().flat_map(|section| section.address));
     let adapters = addresses.into_iter().map(|address| Adapter {
         line: by_address[&address].line,
         name: by_address[&address].heading.text.to_lowercase(),
@@ -148,10 +189,11 @@ fn add_computer(sections: &[Section], export: &mut Export) {
     });
     let place = export.clients.len();
     export.add_computer(named.line, client, adapters.collect());
-    let own = export.clients.get(place).and_then(|it| it.addresses.first());
+    let own = export.clients.get(place).and_then(|client| client.addresses.first());
     let Some(&(client, _)) = own else { return };
-    for &(line, name, address) in sections.iter().flat_map(|it| &it.resolved) {
-        let (at, is_group) = (export.cite(line), name.suffix() == Suffix::DOMAIN_CONTROLLERS);
+    for &Resolved { line, name, address } in sections.iter().flat_map(|section| &section.resolved) {
+        let at = export.cite(line);
+        let is_group = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
         export.answers.extend(address.map(|address| RecordFact {
             kind: if is_group { NameKind::InternetGroup } else { NameKind::Unique },
             addresses: vec![address],
@@ -179,7 +221,7 @@ impl<'a> Section<'a> {
     /// (`-c`), or none (`-r`).
     fn read_row(&mut self, line: ExportLine<'a>, name: NetbiosName, rest: &'a str) -> LineResult {
         let words = Vec::from_iter(rest.split_whitespace());
-        match (words.iter().find_map(|it| address(it).ok()), &words[..]) {
+        match (words.iter().find_map(|word| address(word).ok()), &words[..]) {
             (Some(address), [.., "-1"]) => {
                 let exact = !Suffix::OF_COMPUTER.contains(&name.suffix());
                 let name = if exact { name } else { name.with_suffix(Suffix::WORKSTATION) };
@@ -189,11 +231,13 @@ impl<'a> Section<'a> {
             (Some(_), _) if name.base().contains(&b'.') => {
                 return Err(LineIssue::left_out("a DNS name or an address in the NetBIOS cache"));
             }
-            (address @ Some(_), _) | (address, []) => self.resolved.push((line, name, address)),
+            (address @ Some(_), _) | (address, []) => {
+                self.resolved.push(Resolved { line, name, address })
+            }
             (None, _) if contains_any(&rest.to_lowercase(), &["confli", "konfli"]) => {
                 return Err(LineIssue::warning("another computer has registered this name"));
             }
-            (None, [kind, ..]) => self.names.push((name, kind)),
+            (None, [kind, ..]) => self.names.push(NameRow { name, kind }),
         }
         Ok(())
     }
@@ -204,46 +248,53 @@ impl<'a> Section<'a> {
 
     /// Returns a row with a unique name, and so this language's word for "unique". The server
     /// service's name is unique, and the computer's name is registered before its workgroup's.
-    fn unique_row(&self) -> Option<(NetbiosName, &'a str)> {
+    fn unique_row(&self) -> Option<NameRow<'a>> {
         let is_group = |kind: &str| contains_any(&kind.to_lowercase(), &["group", "grup"]);
-        let with = |suffix| self.names.iter().find(|it| it.0.suffix() == suffix && !is_group(it.1));
+        let with = |suffix| {
+            self.names.iter().find(|row| row.name.suffix() == suffix && !is_group(row.kind))
+        };
         with(Suffix::SERVER).or(with(Suffix::WORKSTATION)).copied()
     }
 
     fn computer_name(&self) -> Option<NetbiosName> {
-        self.unique_row().map(|it| it.0.with_suffix(Suffix::WORKSTATION))
+        self.unique_row().map(|row| row.name.with_suffix(Suffix::WORKSTATION))
     }
 
     /// Returns the facts in the name table, without the addresses.
     fn to_client(&self, export: &Export) -> ClientFact {
-        let unique = self.unique_row().map(|it| it.1);
-        let names = self.names.iter().filter(|it| it.0 != NetbiosName::MSBROWSE);
+        let unique = self.unique_row().map(|row| row.kind);
+        let names = self.names.iter().filter(|row| row.name != NetbiosName::MSBROWSE);
         let mut client = ClientFact {
             at: export.cite(self.line),
-            name: self.computer_name().map(|it| it.text_in(export.code_page)),
-            names: names.map(|&(name, kind)| (name, Some(kind) != unique)).collect(),
+            name: self.computer_name().map(|name| name.text_in(export.code_page)),
+            names: names.map(|row| (row.name, Some(row.kind) != unique)).collect(),
             ..ClientFact::default()
         };
-        client.options.netbios_scope = Some(self.scope.clone()).filter(|it| !it.is_none());
+        client.options.netbios_scope = Some(self.scope.clone()).filter(|scope| !scope.is_none());
         client
     }
 }
 
 /// Splits a row such as `FILES  <20>  UNIQUE  Registered` at its suffix.
 fn split_row(line: &str) -> Option<(&str, Suffix, &str)> {
-    let (name, rest) = line.split_once('<').filter(|it| !it.0.is_empty())?;
-    let (digits, rest) = rest.split_once('>').filter(|it| it.0.len() == 2)?;
+    let (name, rest) = line.split_once('<').filter(|(name, _)| !name.is_empty())?;
+    let (digits, rest) = rest.split_once('>').filter(|(digits, _)| digits.len() == 2)?;
     Some((name, Suffix(fields::number_in(digits, 16).ok()?), rest))
 }
 
 /// Parses `Node IpAddress: [10.0.0.5] Scope Id: []` into the address and the scope.
 fn node_address(line: &str) -> Option<(Ipv4Addr, &str)> {
     let (label, rest) = line.split_once('[')?;
-    let (own, rest) = rest.split_once(']').filter(|_| label.contains(':'))?;
-    Some((address(own).ok()?, rest.split_once('[')?.1.strip_suffix(']')?))
+    let (own, rest) = rest.split_once(']')?;
+    if !label.contains(':') {
+        return None;
+    }
+    let (_, scope) = rest.split_once('[')?;
+    Some((address(own).ok()?, scope.strip_suffix(']')?))
 }
 
 /// Parses the number in `Resolved By Name Server = 12`.
 fn counter(line: &str) -> Option<u64> {
-    fields::number(line.split_once('=')?.1).ok()
+    let (_, count) = line.split_once('=')?;
+    fields::number(count).ok()
 }
