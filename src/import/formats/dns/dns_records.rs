@@ -31,7 +31,7 @@ struct Record<'a> {
 
 pub(crate) fn is_typical(line: &str) -> bool {
     let mut words = line.split_whitespace().skip(1);
-    let has_type = words.next().is_some_and(|it| is_among(it, "a aaaa cname ns soa srv wins"));
+    let has_type = words.next().is_some_and(|word| is_among(word, "a aaaa cname ns soa srv wins"));
     is_heading(line) || has_type && words.any(is_time) || line.contains("dnsserverresourcerecord")
 }
 
@@ -43,14 +43,15 @@ fn is_heading(line: &str) -> bool {
 fn is_time(word: &str) -> bool {
     word.matches(':').count() == 2
         && !word.contains("::")
-        && word.bytes().all(|it| it.is_ascii_digit() || b".:".contains(&it))
+        && word.bytes().all(|byte| byte.is_ascii_digit() || b".:".contains(&byte))
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
-    let heading = lines(text).find(|it| is_heading(&it.text.to_lowercase()));
-    let records = match heading.is_some_and(|it| it.text.contains([',', ';', '"'])) {
-        true => read_csv(text, export),
-        false => read_table(text, export),
+    let heading = lines(text).find(|line| is_heading(&line.text.to_lowercase()));
+    let records = if heading.is_some_and(|line| line.text.contains([',', ';', '"'])) {
+        read_csv(text, export)
+    } else {
+        read_table(text, export)
     };
     let mut zones = SortedMap::new();
     for part in records.chunk_by(|a, b| a.zone == b.zone && a.listing == b.listing) {
@@ -58,9 +59,13 @@ pub(crate) fn read(text: &str, export: &mut Export) {
             let why = "the output does not name its zone, so the name of the file or the domain \
                        of the zone's server is used";
             export.warn(part[0].line, LineIssue::guessed(why));
-            let server = part.iter().find(|it| it.kind == "ns" && !it.data.ends_with(".."));
+            let server =
+                part.iter().find(|record| record.kind == "ns" && !record.data.ends_with(".."));
             let file = export.base_name();
-            guess_zone_name(file.trim_end_matches(".csv"), server.map(|it| it.data.as_str()))
+            guess_zone_name(
+                file.trim_end_matches(".csv"),
+                server.map(|record| record.data.as_str()),
+            )
         });
         let zone = zones.entry(name.clone()).or_insert_with(|| ZoneFact {
             at: export.cite(part[0].line),
@@ -82,11 +87,15 @@ fn read_csv<'a>(text: &'a str, export: &mut Export) -> Vec<Record<'a>> {
         let cell = |columns: &[&str]| row.first_of(columns).unwrap_or_default().to_lowercase();
         // For example, `DC=files,DC=corp.example,cn=MicrosoftDNS,DC=DomainDnsZones,...`.
         let path = cell(&["distinguishedname"]);
-        let in_path = path.split_once(",cn=microsoftdns").and_then(|it| it.0.rsplit("dc=").next());
+        let in_path =
+            path.split_once(",cn=microsoftdns").and_then(|(own, _)| own.rsplit("dc=").next());
         let data = cell(&["recorddata", "data", "ipv4address", "ipaddress"]);
         Record {
             line: row.line,
-            zone: row.first_of(&["zonename", "zone"]).or(in_path).and_then(|it| dns_name(it).ok()),
+            zone: row
+                .first_of(&["zonename", "zone"])
+                .or(in_path)
+                .and_then(|name| dns_name(name).ok()),
             server: dns_name(&cell(&["dnsserver", "pscomputername"])).ok(),
             listing: 0,
             name: cell(&["hostname"]),
@@ -100,26 +109,20 @@ fn read_csv<'a>(text: &'a str, export: &mut Export) -> Vec<Record<'a>> {
 }
 
 fn read_table<'a>(text: &'a str, export: &mut Export) -> Vec<Record<'a>> {
-    let (mut records, mut zone, mut next_zone, mut listing) = (Vec::new(), None, None, 0);
+    let mut records = Vec::new();
+    let mut zone = None;
+    let mut next_zone = None;
+    let mut listing = 0;
     export.each_line(text, &['#'], |line, _| {
         let lower = line.text.to_lowercase();
         let words = Vec::from_iter(lower.split_whitespace());
         if is_prompt(line.text) || lower.contains("get-dnsserverresourcerecord") {
-            let option = words.iter().position(|it| it.starts_with("-zone"));
-            let place = option.or(words.iter().position(|it| it.ends_with("resourcerecord")));
-            let name = place.and_then(|it| words.get(it + 1)).filter(|it| !it.starts_with('-'));
-            next_zone = name.and_then(|it| dns_name(it.trim_matches(['"', '\''])).ok());
+            next_zone = zone_in_command(&words);
         } else if is_heading(&lower) {
-            (zone, listing) = (next_zone.take(), listing + 1);
+            zone = next_zone.take();
+            listing += 1;
         } else if lower.contains(char::is_alphanumeric) {
-            // The data follows the time to live. A timestamp before that also contains a time.
-            let last_time = words.iter().rposition(|it| is_time(it));
-            let has_data = |it: &&str| {
-                let is_name = it.ends_with('.') && it.contains(char::is_alphabetic) && it.len() > 5;
-                is_name || it.starts_with(['[', '{']) || address(it).is_ok()
-            };
-            let first_data = words.iter().skip(2).position(has_data).map(|it| it + 2);
-            let start = first_data.or(last_time.map(|it| it + 1));
+            let start = data_start(&words);
             let is_row = words.len() > 1 && (start.is_some() || is_among(words[1], "a cname wins"));
             let start = start.unwrap_or(words.len()).max(2);
             if !is_row {
@@ -132,13 +135,33 @@ fn read_table<'a>(text: &'a str, export: &mut Export) -> Vec<Record<'a>> {
                 name: words[0].into(),
                 kind: words[1].into(),
                 data: words[start..].join(" "),
-                has_timestamp: words.iter().filter(|it| is_time(it)).count() > 1,
+                has_timestamp: words.iter().filter(|word| is_time(word)).count() > 1,
                 ..Record::default()
             });
         }
         Ok(())
     });
     records
+}
+
+/// Returns the zone that a `Get-DnsServerResourceRecord` command names.
+fn zone_in_command(words: &[&str]) -> Option<String> {
+    let option = words.iter().position(|word| word.starts_with("-zone"));
+    let place = option.or(words.iter().position(|word| word.ends_with("resourcerecord")));
+    let name = place.and_then(|index| words.get(index + 1)).filter(|word| !word.starts_with('-'));
+    name.and_then(|name| dns_name(name.trim_matches(['"', '\''])).ok())
+}
+
+/// Returns the index of the word in a table row at which the record's data begins.
+fn data_start(words: &[&str]) -> Option<usize> {
+    // The data follows the time to live. A timestamp before that also contains a time.
+    let last_time = words.iter().rposition(|word| is_time(word));
+    let has_data = |word: &&str| {
+        let is_name = word.ends_with('.') && word.contains(char::is_alphabetic) && word.len() > 5;
+        is_name || word.starts_with(['[', '{']) || address(word).is_ok()
+    };
+    let first_data = words.iter().skip(2).position(has_data).map(|index| index + 2);
+    first_data.or(last_time.map(|index| index + 1))
 }
 
 fn add_record(record: &Record, zone: &mut ZoneFact, export: &Export) -> LineResult {
@@ -155,8 +178,8 @@ fn add_record(record: &Record, zone: &mut ZoneFact, export: &Export) -> LineResu
         label => format!("{label}.{}", zone.name),
     };
     let words = data.split(['[', ']', '{', '}', ',', ';', ' ']);
-    let words = words.filter(|it| !it.is_empty() && !is_cut(it));
-    let words = Vec::from_iter(words.filter(|it| kind != "wins" || address(it).is_ok()));
+    let words = words.filter(|word| !word.is_empty() && !is_cut(word));
+    let words = Vec::from_iter(words.filter(|word| kind != "wins" || address(word).is_ok()));
     zone.dynamic_update |= record.has_timestamp;
     let at = export.cite(record.line);
     if kind == "wins" && (words.is_empty() || is_cut(data)) {

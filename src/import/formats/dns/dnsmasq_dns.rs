@@ -30,21 +30,22 @@ impl<'a> LocalNames<'a> {
         parts: &[&str],
     ) -> LineResult {
         let parts = match key {
-            "address" => Vec::from_iter(parts.iter().flat_map(|it| it.split('/'))),
+            "address" => Vec::from_iter(parts.iter().flat_map(|part| part.split('/'))),
             _ => parts.to_vec(),
         };
-        let is_name = |it: &&str| it.contains(char::is_alphabetic) && !it.contains(':');
+        let is_name = |part: &&str| part.contains(char::is_alphabetic) && !part.contains(':');
         let mut names = Vec::from_iter(parts.iter().copied().filter(is_name));
         let data = match key {
             "cname" => Data::Alias(dns_name(names.pop().unwrap_or_default())?),
             _ => {
-                let found = parts.iter().find_map(|it| address(it).ok());
-                let found = found.filter(|it| !it.is_unspecified() && !it.is_loopback());
+                let found = parts.iter().find_map(|part| address(part).ok());
+                let found =
+                    found.filter(|address| !address.is_unspecified() && !address.is_loopback());
                 Data::Address(found.ok_or(LineIssue::left_out("the name has no host address"))?)
             }
         };
         let wildcard = LineIssue::warning("wildcard DNS names are not simulated");
-        if names.is_empty() || names.iter().any(|it| it.starts_with(['*', '.'])) {
+        if names.is_empty() || names.iter().any(|name| name.starts_with(['*', '.'])) {
             return Err(wildcard);
         }
         for name in names {
@@ -60,7 +61,8 @@ impl<'a> LocalNames<'a> {
 
     /// Adds the zones to `export` if clients query this server, and otherwise reports the records.
     pub(crate) fn finish(self, is_queried: bool, export: &mut Export) {
-        let (mut zones, mut reported) = (SortedMap::new(), SortedSet::new());
+        let mut zones = SortedMap::new();
+        let mut reported = SortedSet::new();
         let new = |export: &Export, line, name: &str| ZoneFact {
             at: export.cite(line),
             name: name.to_string(),
@@ -76,7 +78,8 @@ impl<'a> LocalNames<'a> {
         }
         for (line, name, data) in &self.records {
             let splits = || name.match_indices('.').map(|(at, _)| (&name[..at], &name[at + 1..]));
-            let split = splits().find(|it| self.domains.contains_key(it.1)).or(splits().next());
+            let split =
+                splits().find(|&(_, domain)| self.domains.contains_key(domain)).or(splits().next());
             let why = match split {
                 _ if !is_queried => {
                     "the name is not imported, because no scope uses this DNS server"
@@ -87,7 +90,8 @@ impl<'a> LocalNames<'a> {
                 }
                 Some((own, zone)) => {
                     let zone = zones.entry(zone).or_insert_with(|| new(export, *line, zone));
-                    let (at, own) = (export.cite(*line), own.to_string());
+                    let at = export.cite(*line);
+                    let own = own.to_string();
                     match data {
                         Data::Address(address) => zone.addresses.push((at, own, *address)),
                         Data::Alias(target) => zone.aliases.push((at, own, target.clone())),

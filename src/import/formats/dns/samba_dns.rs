@@ -17,7 +17,7 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     export.each_line(text, &['#'], |line, export| {
         let text = line.text.to_lowercase();
         if let Some((name, _)) =
-            text.strip_prefix("name=").and_then(|it| it.split_once(", records="))
+            text.strip_prefix("name=").and_then(|rest| rest.split_once(", records="))
         {
             owner = name.into();
             // Only the zone of a domain has this child, and its primary server is a controller.
@@ -28,7 +28,7 @@ pub(crate) fn read(text: &str, export: &mut Export) {
         } else if text.starts_with("password for [") {
             return Ok(());
         }
-        let record = text.rsplit_once(" (flags=").and_then(|(it, _)| it.split_once(": "));
+        let record = text.rsplit_once(" (flags=").and_then(|(record, _)| record.split_once(": "));
         let (kind, data) = record.ok_or("expected a name or a DNS record")?;
         read_record(line, &owner, kind, data, export)
     });
@@ -50,7 +50,8 @@ fn read_record(
         let why = "the zone name is derived from the name of the file or its server; name the file \
                    ZONE.txt";
         export.warn(line, LineIssue::guessed(why));
-        let (at, servers) = (at.clone(), Vec::from_iter(primary));
+        let at = at.clone();
+        let servers = Vec::from_iter(primary);
         export.zones.push(ZoneFact {
             at,
             name,

@@ -42,7 +42,8 @@ pub(crate) fn is_typical(line: &str) -> bool {
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
-    let (mut file, mut all) = (ZoneParser::default(), lines(text));
+    let mut file = ZoneParser::default();
+    let mut all = lines(text);
     let mut exporter = None;
     while let Some(line) = all.next() {
         let mut entry = before_comment(line.text, ';').to_string();
@@ -73,7 +74,7 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     }
     export.zones.retain(|zone| !is_reverse(&zone.name));
     for zone in &mut export.zones {
-        zone.servers.extend(exporter.clone().filter(|it| !zone.servers.contains(it)));
+        zone.servers.extend(exporter.clone().filter(|server| !zone.servers.contains(server)));
     }
 }
 
