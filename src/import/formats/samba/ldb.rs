@@ -61,7 +61,8 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     };
     let mut all = text.lines().zip(1..).peekable();
     while let Some((text, number)) = all.next() {
-        let (line, mut whole) = (ExportLine { number, text, is_indented: false }, text.to_string());
+        let line = ExportLine { number, text, is_indented: false };
+        let mut whole = text.to_string();
         while let Some((more, _)) = all.next_if(|(next, _)| next.starts_with(' ')) {
             whole.push_str(&more[1..]);
         }
@@ -113,7 +114,9 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult
     export.add_record(RecordFact {
         at: export.cite(line),
         name,
-        scope: entry.get("scope", |it| fields::scope(export.code_page, it))?.unwrap_or_default(),
+        scope: entry
+            .get("scope", |text| fields::scope(export.code_page, text))?
+            .unwrap_or_default(),
         kind: NameKind::from_code(entry.get("recordtype", two_bits)?.unwrap_or(0)),
         state: entry.get("recordstate", fields::state_by_code)?.unwrap_or(RecordState::Active),
         is_static: entry.get("isstatic", number::<u8>)?.is_some_and(|flag| flag != 0),
@@ -141,11 +144,12 @@ fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResul
     if export.servers.is_empty() {
         export.wins_server(line, None)?;
     }
-    let (at, server) = (export.cite(line), &mut export.servers[0]);
+    let at = export.cite(line);
+    let server = &mut export.servers[0];
     (server.is_samba, server.software) = (true, Some(SAMBA_AD));
     server
         .settings
-        .extend(retry.map(|it| ("pull_retry_step", (at.clone(), SettingValue::Time(it)))));
+        .extend(retry.map(|step| ("pull_retry_step", (at.clone(), SettingValue::Time(step)))));
     server.address =
         server.address.or(entry.get("ouraddress", address)?.filter(|&a| is_host_address(a)));
     let partner = server.partner(at, other, (ways & PULL != 0, ways & PUSH != 0))?;

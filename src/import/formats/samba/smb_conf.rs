@@ -102,8 +102,8 @@ impl SmbConf {
     fn setting(&mut self, at: Citation, key: &str, value: &str) -> LineResult {
         let list: Vec<&str> =
             value.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
-        let (machine, unsimulated) =
-            (&mut self.machine, LineIssue::warning("this setting is not simulated"));
+        let machine = &mut self.machine;
+        let unsimulated = LineIssue::warning("this setting is not simulated");
         match key {
             "netbiosname" if value.contains('%') => {
                 return Err(
@@ -114,7 +114,8 @@ impl SmbConf {
             "workgroup" => machine.workgroup = Some(value.to_uppercase()),
             "realm" => self.settings.realm = Some(fields::dns_name(value)?),
             "netbiosaliases" => {
-                let name = |it: &&str| fields::name_in_capitals(self.code_page, it, Suffix::SERVER);
+                let name =
+                    |word: &&str| fields::name_in_capitals(self.code_page, word, Suffix::SERVER);
                 self.settings.aliases = list.iter().map(name).collect::<Result<_, _>>()?;
             }
             "winssupport" => self.serves = flag(value)?.then_some(at),

@@ -70,7 +70,9 @@ impl SmbServer {
             _ if key.starts_with(CONTROLLER_PREFIX)
                 || is_among(key, "dnsproxy winshook minwinsttl maxwinsttl") =>
             {
-                let (key, value, text) = (key.into(), value.into(), text.into());
+                let key = key.into();
+                let value = value.into();
+                let text = text.into();
                 self.settings.push(Setting { at: at.clone(), key, value, text });
                 return true;
             }

@@ -63,22 +63,27 @@ pub(crate) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
 /// Returns `None` if the header is truncated.
 fn read_pairs(bytes: &[u8]) -> Option<(SortedMap<&[u8], &[u8]>, bool)> {
     let from = |at: usize| bytes.get(at..).map(LittleEndian::new);
-    let (mut found, mut seen, mut room) = (SortedMap::new(), SortedSet::new(), bytes.len());
+    let mut found = SortedMap::new();
+    let mut seen = SortedSet::new();
+    let mut room = bytes.len();
     let mut follow = |mut next: u32| {
         while next != 0 {
             let mut record = from(next as usize).filter(|_| seen.insert(next))?;
             let [after, _, key, value, _, mark] = [(); 6].map(|()| record.u32().ok());
-            let (key, value) =
-                (record.take(key? as usize).ok()?, record.take(value? as usize).ok()?);
+            let key = record.take(key? as usize).ok()?;
+            let value = record.take(value? as usize).ok()?;
             // Limit the total size, because overlapping records could make a small file yield
             // unbounded data.
             room = room.checked_sub(key.len() + value.len())?;
-            found.extend((mark? == LIVE_RECORD_MAGIC).then_some((key, value)));
+            if mark? == LIVE_RECORD_MAGIC {
+                found.insert(key, value);
+            }
             next = after?;
         }
         Some(())
     };
-    let (count, mut table) = (from(CHAIN_COUNT_OFFSET)?.u32().ok()?, from(CHAIN_TABLE_OFFSET)?);
+    let count = from(CHAIN_COUNT_OFFSET)?.u32().ok()?;
+    let mut table = from(CHAIN_TABLE_OFFSET)?;
     let whole = (0..count).map_while(|_| table.u32().ok()).filter_map(&mut follow).count();
     Some((found, whole == count as usize))
 }
@@ -92,7 +97,8 @@ fn unpack(value: &[u8]) -> Option<LdbEntry> {
         let length = bytes.peek_rest().iter().position(|&byte| byte == 0)?;
         bytes.take(length + 1).ok()?.get(..length)
     }
-    let (mut bytes, mut entry) = (LittleEndian::new(value), LdbEntry::default());
+    let mut bytes = LittleEndian::new(value);
+    let mut entry = LdbEntry::default();
     bytes.u32().ok().filter(|&mark| mark == PACKED_ENTRY_MAGIC)?;
     let count = bytes.u32().ok()?;
     entry.values_of("dn").push(read_nul_terminated(&mut bytes)?.to_vec());

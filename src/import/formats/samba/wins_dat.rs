@@ -30,9 +30,8 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     let expiry = |line: ExportLine| number(split(line.text)?.1.first()?).ok().filter(|at| *at != 0);
     let expiries: Vec<i64> = sorted_by_key(lines(text).filter_map(expiry), |at| *at);
     let written = expiries.get(expiries.len() / 2).map_or(0, |at| at - LIFETIME_MAX.secs() as i64);
-    export.each_line(text, &['#'], |line, export| match line.text.starts_with("VERSION ") {
-        true => Ok(()),
-        false => read_record(line, written, export),
+    export.each_line(text, &['#'], |line, export| {
+        if line.text.starts_with("VERSION ") { Ok(()) } else { read_record(line, written, export) }
     });
     export.warn_on_file(LineIssue::notice(
         "wins.dat has no scopes and lists released names as active, so some computers may no \
@@ -59,7 +58,8 @@ fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResul
         return Err(LineIssue::notice("skipped, as in nmbd: the name has more than 15 characters"));
     }
     let name = fields::name_in_capitals(export.code_page, name, Suffix(number_in(suffix, 16)?))?;
-    let (expiry, addresses) = (number(expiry)?, fields::addresses(addresses)?);
+    let expiry = number(expiry)?;
+    let addresses = fields::addresses(addresses)?;
     if expiry != 0 && expiry < written {
         return Err(LineIssue::notice(
             "skipped, as in nmbd: the record expired long before the other records",
@@ -80,7 +80,8 @@ pub(crate) fn add(
     expiry: i64,
     export: &mut Export,
 ) -> LineResult {
-    let (nb_flags, is_own) = (NbFlags(u16::from(flags) << 8), flags & PERMANENT != 0);
+    let nb_flags = NbFlags(u16::from(flags) << 8);
+    let is_own = flags & PERMANENT != 0;
     record.kind = match (nb_flags.is_group(), record.name.suffix()) {
         (false, _) => NameKind::Unique,
         (true, Suffix::DOMAIN_CONTROLLERS) => NameKind::InternetGroup,
