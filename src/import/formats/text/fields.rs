@@ -8,7 +8,8 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
 /// Splits a line into words. Quotes group a word and are removed; braces group a word and are kept.
 pub(crate) fn words(text: &str) -> Vec<String> {
-    let (mut all, mut word) = (Vec::new(), None::<String>);
+    let mut all = Vec::new();
+    let mut word: Option<String> = None;
     let (mut quoted, mut braced) = (false, false);
     for letter in text.chars() {
         if letter.is_whitespace() && !quoted && !braced {
@@ -19,7 +20,10 @@ pub(crate) fn words(text: &str) -> Vec<String> {
         if !quoted && matches!(letter, '{' | '}') {
             braced = letter == '{';
         }
-        word.get_or_insert_default().extend((letter != '"').then_some(letter));
+        let word = word.get_or_insert_default();
+        if letter != '"' {
+            word.push(letter);
+        }
     }
     all.extend(word);
     all
@@ -57,7 +61,9 @@ pub(crate) fn is_among(word: &str, list: &str) -> bool {
 /// Removes the comments of Kea and BIND, which begin with `#`, `//` or `/*`. Line breaks are kept.
 pub(crate) fn without_comments(text: &str) -> String {
     let mut bare = String::new();
-    let (mut rest, mut is_quoted, mut is_escaped) = (text, false, false);
+    let mut rest = text;
+    let mut is_quoted = false;
+    let mut is_escaped = false;
     while let Some(letter) = rest.chars().next() {
         let mut length = letter.len_utf8();
         if !is_quoted && let Some(comment) = rest.strip_prefix("/*") {

@@ -9,7 +9,7 @@ const WORD_LEN_MAX: usize = 60;
 pub(crate) fn mentions_wins(text: &str) -> bool {
     let text = text.to_lowercase();
     let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"./+".contains(c));
-    let words = Vec::from_iter(words.filter(|it| (1..=WORD_LEN_MAX).contains(&it.len())));
+    let words = Vec::from_iter(words.filter(|word| (1..=WORD_LEN_MAX).contains(&word.len())));
     let unrelated =
         ["twins", "darwins", "winsock", "winspool", "winstorm", "winsxs", "winscp", "winsize"];
     let is_wins =
@@ -17,5 +17,5 @@ pub(crate) fn mentions_wins(text: &str) -> bool {
     let is_option = |word: &&str| word.ends_with("code") || word.contains("opt");
     words.iter().any(is_wins)
         || contains_any(&words.concat(), &["netbiosnameserver", "netbiosns", "option44"])
-        || words.iter().any(is_option) && words.iter().any(|it| matches!(*it, "44" | "044"))
+        || words.iter().any(is_option) && words.iter().any(|word| matches!(*word, "44" | "044"))
 }

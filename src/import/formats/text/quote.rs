@@ -23,12 +23,14 @@ pub(crate) fn safe_quote(line: &str) -> String {
     let code = line.split(['#', ';', '!']).next().unwrap_or_default();
     let code = code.split("//").next().unwrap_or_default();
     let tokens = code.split(|c: char| c.is_whitespace() || "=,\"'(){}".contains(c));
-    let (mut quoted, mut is_relevant) = (Vec::new(), false);
-    for word in tokens.filter(|it| !it.is_empty()).take(WORDS_MAX) {
+    let mut quoted = Vec::new();
+    let mut is_relevant = false;
+    for word in tokens.filter(|token| !token.is_empty()).take(WORDS_MAX) {
         let parts = || word.split(['-', '_', ':']);
-        let is_safe = |it| is_among(it, SUBJECTS) || is_among(it, KEYWORDS) || address(it).is_ok();
+        let is_safe =
+            |part| is_among(part, SUBJECTS) || is_among(part, KEYWORDS) || address(part).is_ok();
         if parts().all(is_safe) {
-            is_relevant |= parts().any(|it| is_among(it, SUBJECTS))
+            is_relevant |= parts().any(|part| is_among(part, SUBJECTS))
                 || quoted.is_empty() && address(word).is_ok();
             quoted.push(word);
         } else if quoted.last() != Some(&"...") {

@@ -14,12 +14,12 @@ pub(crate) struct Row<'a> {
 impl Row<'_> {
     /// Returns the cell in `column`, or `None` if the file has no such column.
     pub(crate) fn cell(&self, column: &str) -> Option<&str> {
-        self.cells.get(column).map(|it| it.trim())
+        self.cells.get(column).map(|cell| cell.trim())
     }
 
     /// Returns the first cell in `columns` that is not empty.
     pub(crate) fn first_of(&self, columns: &[&str]) -> Option<&str> {
-        columns.iter().find_map(|it| self.cell(it).filter(|it| !it.is_empty()))
+        columns.iter().find_map(|column| self.cell(column).filter(|cell| !cell.is_empty()))
     }
 }
 
@@ -31,11 +31,13 @@ pub(crate) fn rows<'a>(
     is_heading: fn(&str) -> bool,
     export: &mut Export,
 ) -> Vec<Row<'a>> {
-    let (mut headings, mut delimiter, mut rows) = (Vec::new(), b',', Vec::new());
-    for line in lines(text).filter(|it| !it.text.starts_with('#')) {
+    let mut headings = Vec::new();
+    let mut delimiter = b',';
+    let mut rows = Vec::new();
+    for line in lines(text).filter(|line| !line.text.starts_with('#')) {
         let lower = line.text.to_lowercase();
         if is_heading(&lower) {
-            delimiter = lower.bytes().find(|it| b",;\t".contains(it)).unwrap_or(b',');
+            delimiter = lower.bytes().find(|byte| b",;\t".contains(byte)).unwrap_or(b',');
             headings = cells(&lower, delimiter);
             continue;
         }
@@ -44,9 +46,10 @@ pub(crate) fn rows<'a>(
             // wmic does not quote the comma in a description such as "Example, Inc.".
             row = cells(&line.text.replace(", ", " "), delimiter);
         }
-        match row.len() == headings.len() {
-            true => rows.push(Row { line, cells: headings.iter().cloned().zip(row).collect() }),
-            false => export.warn(line, "the row does not have one cell for each column".into()),
+        if row.len() == headings.len() {
+            rows.push(Row { line, cells: headings.iter().cloned().zip(row).collect() });
+        } else {
+            export.warn(line, "the row does not have one cell for each column".into());
         }
     }
     rows

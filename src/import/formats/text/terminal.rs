@@ -13,10 +13,11 @@ const TRANSCRIPT_RULE: &str = "**********************";
 /// cmd.exe and Windows PowerShell append to it. Other files are returned unchanged.
 pub(crate) fn unify_encoding(bytes: &[u8], page: CodePage) -> Cow<'_, [u8]> {
     const ENDS: [&[u8]; 2] = [b"\r\0\n\0", b"\r\n"];
-    if !ENDS.iter().all(|end| bytes.windows(end.len()).any(|it| it == *end)) {
+    if !ENDS.iter().all(|end| bytes.windows(end.len()).any(|window| window == *end)) {
         return bytes.into();
     }
-    let (mut text, mut start) = (String::new(), 0);
+    let mut text = String::new();
+    let mut start = 0;
     for at in 0..bytes.len() {
         let Some(end) = ENDS.iter().find(|end| bytes[at..].starts_with(end)) else { continue };
         let mark: &[u8] = if *end == ENDS[0] { b"\xFF\xFE" } else { b"" };
@@ -30,8 +31,10 @@ pub(crate) fn unify_encoding(bytes: &[u8], page: CodePage) -> Cow<'_, [u8]> {
 /// Returns `text` without colors, Unix shell prompts and the headers of PowerShell transcripts, and
 /// without a timestamp or quotation mark that precedes every line.
 pub(crate) fn plain_text(text: &str) -> String {
-    let has_margin = text.lines().all(|it| it.trim().is_empty() || without_margin(it).is_some());
-    let (mut plain, mut is_in_header) = (String::with_capacity(text.len()), false);
+    let has_margin =
+        text.lines().all(|line| line.trim().is_empty() || without_margin(line).is_some());
+    let mut plain = String::with_capacity(text.len());
+    let mut is_in_header = false;
     let mut lines = text.split_inclusive('\n').peekable();
     while let Some(line) = lines.next() {
         let line = without_escapes(without_margin(line).filter(|_| has_margin).unwrap_or(line));
@@ -63,8 +66,9 @@ fn without_escapes(line: &str) -> Cow<'_, str> {
     let Some((first, rest)) = line.split_once('\x1B') else { return line.into() };
     let mut plain = first.to_string();
     for part in rest.split('\x1B') {
-        let control = part.strip_prefix('[').and_then(|it| {
-            let command = it.trim_start_matches(|c: char| c.is_ascii_digit() || ";?".contains(c));
+        let control = part.strip_prefix('[').and_then(|sequence| {
+            let command =
+                sequence.trim_start_matches(|c: char| c.is_ascii_digit() || ";?".contains(c));
             command.strip_prefix(['m', 'K', 'D', 'h', 'l'])
         });
         let title = || Some(part.strip_prefix(']')?.split_once('\x07')?.1);
@@ -79,11 +83,13 @@ fn without_escapes(line: &str) -> Cow<'_, str> {
 /// Returns `true` for a line that begins with `user@host:~#` or `[user@host etc]$`.
 fn is_unix_prompt(line: &str) -> bool {
     let Some((prompt, _)) = line.split_once(['#', '$']) else { return false };
-    let parts = match prompt.strip_prefix('[').and_then(|it| it.strip_suffix(']')) {
+    let parts = match prompt.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
         Some(within) => within.split_once(' '),
-        None => prompt.split_once(':').filter(|it| it.1.starts_with(['~', '/'])),
+        None => prompt.split_once(':').filter(|(_, path)| path.starts_with(['~', '/'])),
     };
-    let is_name =
-        |it: &str| !it.is_empty() && it.chars().all(|c| c.is_alphanumeric() || "._-".contains(c));
-    parts.and_then(|it| it.0.split_once('@')).is_some_and(|it| is_name(it.0) && is_name(it.1))
+    let is_name = |word: &str| {
+        !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "._-".contains(c))
+    };
+    let Some((login, _)) = parts else { return false };
+    login.split_once('@').is_some_and(|(user, host)| is_name(user) && is_name(host))
 }
