@@ -23,7 +23,8 @@ pub(crate) fn is_typical(line: &str) -> bool {
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
-    let (mut is_first, mut places) = (true, SortedMap::new());
+    let mut is_first = true;
+    let mut places = SortedMap::new();
     export.each_line(text, &[], |line, export| {
         let is_heading = std::mem::take(&mut is_first) && line.text.contains(SEPARATORS);
         if is_heading && fields::addresses_in(line.text).next().is_none() {

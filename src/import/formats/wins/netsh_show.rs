@@ -73,7 +73,8 @@ impl WinsOutputParser {
         let cells: Vec<&str> = lower.split(" -").map(str::trim).collect();
         match cells[..] {
             [_, other, ways] if contains_any(ways, &["pull", "push", "both"]) => {
-                let (at, place) = (export.cite(line), export.wins_server(line, server)?);
+                let at = export.cite(line);
+                let place = export.wins_server(line, server)?;
                 let ways =
                     (contains_any(ways, &["pull", "both"]), contains_any(ways, &["push", "both"]));
                 let partner = MachineRef::Address(address(other)?);
@@ -120,9 +121,10 @@ impl WinsOutputParser {
             record.kind = NameKind::InternetGroup;
         }
         self.is_block = labelled.is_some();
-        match self.is_block {
-            true => record.scope = fields::scope(export.code_page, rest.trim_matches([' ', '.']))?,
-            false => row(rest, &mut record)?,
+        if self.is_block {
+            record.scope = fields::scope(export.code_page, rest.trim_matches([' ', '.']))?;
+        } else {
+            row(rest, &mut record)?;
         }
         self.open = Some((record, line.text.to_string()));
         Ok(())
@@ -168,9 +170,10 @@ fn field(page: CodePage, label: &str, value: &str, record: &mut RecordFact) -> L
         (NameKind::Group, &["group", "grup"]),
     ];
     if let Ok(address) = address(value) {
-        match contains_any(label, &["owner", "besitzer", "propri"]) {
-            true => record.owner = record.owner.or(Some(address)),
-            false => record.addresses.push(address),
+        if contains_any(label, &["owner", "besitzer", "propri"]) {
+            record.owner = record.owner.or(Some(address));
+        } else {
+            record.addresses.push(address);
         }
     } else if contains_any(label, &["expir", "no. of", "number of"]) || value.contains(':') {
         return Err(LineIssue::left_out("a date in a regional format, or a counter"));

@@ -94,9 +94,10 @@ impl WinsScript {
         let tags = by_tag(command, arguments)?;
         let place = export.wins_server(line, machine)?;
         let is_off = |tag: &str| tags.get(tag) == Some(&"0");
-        let (own, partners) =
-            (by_key(&OF_SERVER, command, &tags)?, by_key(&OF_PARTNER, command, &tags)?);
-        let (at, server) = (export.cite(line), &mut export.servers[place]);
+        let own = by_key(&OF_SERVER, command, &tags)?;
+        let partners = by_key(&OF_PARTNER, command, &tags)?;
+        let at = export.cite(line);
+        let server = &mut export.servers[place];
         match command {
             "add name" => return add_name(line, machine, &tags, export),
             "set backuppath" => return Err(LineIssue::IRRELEVANT),

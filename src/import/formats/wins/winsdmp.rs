@@ -43,7 +43,10 @@ struct Radixes {
 fn infer_radixes(text: &str, export: &mut Export) -> Radixes {
     let has_letter =
         |word: &str| number_in::<u32>(word, 16).is_ok() && word.parse::<u32>().is_err();
-    let (mut decimal, mut hexadecimal, mut matters, mut lettered_version) = (0, 0, false, false);
+    let mut decimal = 0;
+    let mut hexadecimal = 0;
+    let mut matters = false;
+    let mut lettered_version = false;
     for (_, _, fields) in lines(text).filter_map(|line| split(line.text)) {
         let [suffix, _, _, _, high, low, ..] = fields[..] else { continue };
         decimal += usize::from(matches!(suffix.parse::<u8>(), Ok(27..=29 | 32 | 100..)));
@@ -65,7 +68,8 @@ fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineR
     else {
         return Err("fields are missing".into());
     };
-    let (kind, count) = (NameKind::from_code(fields::two_bits(kind)?), number::<usize>(count)?);
+    let kind = NameKind::from_code(fields::two_bits(kind)?);
+    let count = number::<usize>(count)?;
     let mut addresses = fields::addresses(listed)?;
     let has_members = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
     if has_members && count > 0 && count.checked_mul(2) == Some(addresses.len()) {
