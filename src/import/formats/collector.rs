@@ -24,7 +24,7 @@ const KINDS: [(&str, &str); 8] = [
 /// Accepts the rows too, because they quote error messages that are typical of other formats.
 pub(super) fn is_typical(line: &str) -> bool {
     let cells = Vec::from_iter(line.trim_start_matches('"').split("\",\"").take(4));
-    is_heading(line) || cells.len() == 3 && KINDS.iter().any(|it| it.0 == cells[0])
+    is_heading(line) || cells.len() == 3 && KINDS.iter().any(|&(kind, ..)| kind == cells[0])
 }
 
 fn is_heading(line: &str) -> bool {
@@ -33,8 +33,8 @@ fn is_heading(line: &str) -> bool {
 
 pub(super) fn read(text: &str, export: &mut Export) {
     for row in rows(text, is_heading, export) {
-        let kind = KINDS.iter().find(|it| row.cell("notcollected") == Some(it.0));
-        let is_name = |it: &&str| it.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c));
+        let kind = KINDS.iter().find(|&&(kind, ..)| row.cell("notcollected") == Some(kind));
+        let is_name = |text: &&str| text.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c));
         export.warnings.push(ExportWarning {
             at: export.cite(row.line),
             kind: ExportWarningKind::NotUnderstood,

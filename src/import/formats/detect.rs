@@ -176,7 +176,7 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
     let bytes = &*decompressed(bytes)?;
     if bytes.get(4..8) == Some(ESE_SIGNATURE) {
         return Err(FormatError::Database);
-    } else if ARCHIVE_SIGNATURES.iter().any(|it| bytes.starts_with(it)) {
+    } else if ARCHIVE_SIGNATURES.iter().any(|signature| bytes.starts_with(signature)) {
         return Err(FormatError::Packed);
     } else if bytes.starts_with(tdb::SIGNATURE) {
         tdb::read(bytes, &mut export).ok_or(FormatError::OtherTdb)?;
@@ -216,14 +216,17 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
         return Err(FormatError::TooLong);
     }
     let start = text.trim_end_matches('\0').chars().take(BINARY_SAMPLE_LEN);
-    if start.filter(|it| it.is_control() && !"\t\n\r\x08\x1B".contains(*it)).count()
+    if start.filter(|letter| letter.is_control() && !"\t\n\r\x08\x1B".contains(*letter)).count()
         > BINARY_SAMPLE_LEN / 32
     {
         return Err(FormatError::Binary);
     }
     let sample = Sample::of(&text);
     let scores = FORMATS.iter().rev().map(|format| (sample.score(format.2), format));
-    let ranked = winstorm_base::sorted_by_key(scores.filter(|it| it.0 > 0), |it| Reverse(it.0));
+    let ranked =
+        winstorm_base::sorted_by_key(scores.filter(|&(score, ..)| score > 0), |&(score, ..)| {
+            Reverse(score)
+        });
     for (score, format) in ranked.into_iter().take(ATTEMPTS_MAX) {
         let mut attempt = export.clone();
         parse(bytes, Cow::Borrowed(&text), *format, &mut attempt);

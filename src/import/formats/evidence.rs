@@ -33,10 +33,11 @@ impl Sample {
         let json = kea::whole_configuration(text);
         let text = json.as_deref().unwrap_or(text);
         let is_content = |line: &str| !line.starts_with(['#', ';']) || line.starts_with("#INCLUDE");
-        let content = Vec::from_iter(lines(text).filter(|it| is_content(it.text)).take(SAMPLE_LEN));
+        let content =
+            Vec::from_iter(lines(text).filter(|line| is_content(line.text)).take(SAMPLE_LEN));
         Sample {
-            lines: content.iter().map(|it| it.text.to_lowercase()).collect(),
-            end: content.last().map_or(0, |it| it.number),
+            lines: content.iter().map(|line| line.text.to_lowercase()).collect(),
+            end: content.last().map_or(0, |line| line.number),
             is_script: text.starts_with("#!"),
             is_kea: json.is_some(),
         }
@@ -50,10 +51,10 @@ impl Sample {
     /// program, a log or a document.
     pub(super) fn score(&self, is_typical: fn(&str) -> bool) -> usize {
         let (typical, others): (Vec<&str>, Vec<&str>) =
-            self.lines.iter().map(String::as_str).partition(|it| is_typical(it));
+            self.lines.iter().map(String::as_str).partition(|line| is_typical(line));
         // Many programs have a section `[global]`, but few have spaces in their keys.
         let is_of_samba = |line: &&str| {
-            let key = line.split_once('=').map_or("", |it| it.0.trim());
+            let key = line.split_once('=').map_or("", |(key, _)| key.trim());
             key.contains(' ') || is_among(key, "interfaces security realm include")
         };
         let is_other_ini =
@@ -61,7 +62,7 @@ impl Sample {
         if self.is_script || typical.is_empty() || is_other_ini {
             return 0;
         }
-        let foreign = others.iter().filter(|it| is_foreign(it)).count();
+        let foreign = others.iter().filter(|line| is_foreign(line)).count();
         if foreign >= typical.len() && foreign * 20 > self.lines.len() { 0 } else { typical.len() }
     }
 
@@ -79,12 +80,13 @@ impl Sample {
             return export.format == kea::FORMAT;
         }
         // An unsupported setting has the syntax of the format, so it is no evidence against it.
-        let failed = export.warnings.iter().filter(|it| {
-            it.kind == ExportWarningKind::NotUnderstood
-                && it.why != UNSUPPORTED
-                && (1..=self.end).contains(&it.at.line)
+        let failed = export.warnings.iter().filter(|warning| {
+            warning.kind == ExportWarningKind::NotUnderstood
+                && warning.why != UNSUPPORTED
+                && (1..=self.end).contains(&warning.at.line)
         });
-        let (failed, len) = (failed.count(), self.lines.len());
+        let failed = failed.count();
+        let len = self.lines.len();
         if score * 2 >= len {
             return len <= SHORT_FILE_LEN || failed * 4 <= len * 3;
         }
@@ -95,16 +97,16 @@ impl Sample {
 }
 
 fn has_facts(export: &Export) -> bool {
-    let is_described = |it: &DhcpServerFact| {
-        it.server.is_some()
-            || it.scopes.len() + it.reservations.len() > 0
-            || it.options != OptionFacts::default()
+    let is_described = |server: &DhcpServerFact| {
+        server.server.is_some()
+            || server.scopes.len() + server.reservations.len() > 0
+            || server.options != OptionFacts::default()
     };
     let blank = Export {
         code_page: export.code_page,
         file: export.file.clone(),
         format: export.format,
-        dhcp: export.dhcp.iter().filter(|it| !is_described(it)).cloned().collect(),
+        dhcp: export.dhcp.iter().filter(|server| !is_described(server)).cloned().collect(),
         warnings: export.warnings.clone(),
         ..Export::default()
     };

@@ -55,7 +55,7 @@ pub(super) fn is_typical(line: &str) -> bool {
         let mut words = rest.split_whitespace();
         let is_command = |word: &str| is_among(word, VERBS) || is_among(word, "scope v4");
         let is_server = |word: &str| word.starts_with('\\') || fields::address(word).is_ok();
-        words.next().is_some_and(|it| is_server(it) || is_command(it))
+        words.next().is_some_and(|word| is_server(word) || is_command(word))
             || words.next().is_some_and(is_command)
     };
     let rest = line.strip_prefix("wins server").or(line.strip_prefix("dhcp server"));
@@ -70,7 +70,9 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.each_line(text, &['#'], |line, export| context.line(line, export));
     context.shown.close(export);
     context.script.finish(export);
-    export.dhcp.iter_mut().for_each(|server| server.software = Some("windows"));
+    for server in &mut export.dhcp {
+        server.software = Some("windows");
+    }
 }
 
 fn finds_no_service(line: &str) -> bool {
@@ -85,7 +87,7 @@ fn without_prompt(line: &str) -> &str {
         }
         None => fields::is_prompt(line),
     };
-    line.split_once('>').filter(|it| is_prompt(it.0)).map_or(line, |(_, rest)| rest.trim())
+    line.split_once('>').filter(|(start, _)| is_prompt(start)).map_or(line, |(_, rest)| rest.trim())
 }
 
 impl NetshContext {
@@ -160,11 +162,13 @@ impl NetshContext {
             [verb, object, arguments @ ..] => (verb, object, arguments),
             [_] => return Err("incomplete command".into()),
         };
-        let (command, server) = (format!("{verb} {object}").to_lowercase(), self.server.as_ref());
+        let command = format!("{verb} {object}").to_lowercase();
+        let server = self.server.as_ref();
         self.is_dhcp |= is_among(object, "scope optionvalue");
-        match self.is_dhcp {
-            true => netsh_dhcp::command(line, server, self.scope, &command, arguments, export),
-            false => self.script.command(line, server, &command, arguments, export),
+        if self.is_dhcp {
+            netsh_dhcp::command(line, server, self.scope, &command, arguments, export)
+        } else {
+            self.script.command(line, server, &command, arguments, export)
         }
     }
 }

@@ -28,9 +28,9 @@ pub fn read_or_describe(name: &str, bytes: &[u8], code_page: CodePage) -> Export
         let bytes = decompressed(bytes).unwrap_or_default();
         let bytes = unify_encoding(&bytes, code_page);
         let text = decode_text(&bytes, code_page);
-        for line in lines(&text).filter(|it| mentions_wins(it.text)).take(MENTIONS_MAX) {
+        for line in lines(&text).filter(|line| mentions_wins(line.text)).take(MENTIONS_MAX) {
             let words = line.text.split(|c: char| !c.is_ascii_digit() && c != '.');
-            let found = words.filter_map(|it| it.trim_matches('.').parse::<Ipv4Addr>().ok());
+            let found = words.filter_map(|word| word.trim_matches('.').parse::<Ipv4Addr>().ok());
             let found = Vec::from_iter(found.take(ADDRESSES_MAX));
             export.warnings.push(ExportWarning {
                 at: export.cite(line),
