@@ -10,25 +10,42 @@ use winstorm_base::SortedMap;
 
 impl ImportedNetwork {
     pub(super) fn apply_name_caches(&mut self, exports: &[Export]) {
+        let counters = self.apply_wins_counters(exports);
+        self.apply_cached_names(exports, &counters);
+    }
+
+    /// Applies the clients' counters, and returns for each client whether they show use of WINS.
+    fn apply_wins_counters(&mut self, exports: &[Export]) -> SortedMap<Ipv4Addr, bool> {
         let mut counters = SortedMap::new();
-        for client in exports.iter().flat_map(|it| &it.clients) {
-            let address = client.addresses.first().map(|it| self.primary_address(it.0));
-            let address = address.filter(|&it| is_usable(it) && self.is_taken(it));
-            let Some((address, uses_wins)) = address.zip(client.uses_wins) else { continue };
+        for client in exports.iter().flat_map(|export| &export.clients) {
+            let Some(&(address, _)) = client.addresses.first() else { continue };
+            let Some(uses_wins) = client.uses_wins else { continue };
+            let address = self.primary_address(address);
+            if !is_usable(address) || !self.is_taken(address) {
+                continue;
+            }
             counters.insert(address, uses_wins);
             self.machine(address).queries_wins |= uses_wins;
             if uses_wins && self.assume_wins_server(address, None).is_none() {
                 let by = self.machine(address).settings_at.clone().unwrap_or_default();
-                let (taken, other) =
-                    ((&"no WINS server" as _, &by), (&"uses WINS" as _, &client.at));
+                let taken = (&"no WINS server" as _, &by);
+                let other = (&"uses WINS" as _, &client.at);
                 self.findings.add_conflict(address, taken, other);
             }
         }
-        let answers = exports.iter().flat_map(|it| &it.answers);
-        let answers = answers.filter_map(|it| Some((&it.at, *it.addresses.first()?)));
+        counters
+    }
+
+    /// Assumes that a client uses WINS if it has cached a name from another subnet, unless its
+    /// `counters` show otherwise.
+    fn apply_cached_names(&mut self, exports: &[Export], counters: &SortedMap<Ipv4Addr, bool>) {
+        let answers = exports.iter().flat_map(|export| &export.answers);
+        let answers = answers.filter_map(|answer| Some((&answer.at, *answer.addresses.first()?)));
         let answers = SortedMap::from_iter(answers);
         // Captured lookups have no line numbers.
-        for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.at.line > 0) {
+        for lookup in
+            exports.iter().flat_map(|export| &export.lookups).filter(|lookup| lookup.at.line > 0)
+        {
             let client = self.primary_address(lookup.client);
             let Some(&holder) = answers.get(&lookup.at) else { continue };
             let is_near = match self.subnet_of(client) {
@@ -38,9 +55,9 @@ impl ImportedNetwork {
             if !self.is_taken(client) || is_near || counters.get(&client) == Some(&false) {
                 continue;
             }
+            let server = self.assume_wins_server(client, None);
             // A database shows which names are registered.
-            let server = self.assume_wins_server(client, None).filter(|_| !self.has_database);
-            if server.is_some() && self.is_taken(holder) {
+            if server.is_some() && !self.has_database && self.is_taken(holder) {
                 self.assume_wins_server(holder, server);
             }
         }
@@ -63,7 +80,7 @@ impl ImportedNetwork {
             return host.owner;
         }
         let leased =
-            self.scope_at(address).and_then(|it| it.options.wins.as_ref()?.first().copied());
+            self.scope_at(address).and_then(|scope| scope.options.wins.as_ref()?.first().copied());
         let known = leased.or(likely).or(self.live_servers().next());
         let server = known.unwrap_or_else(|| self.add_placeholder_host("wins"));
         if known.is_none() {

@@ -17,22 +17,22 @@ impl ImportedNetwork {
         clients: impl Iterator<Item = &'a ClientFact> + Clone,
     ) {
         // Captures, which have no line numbers, show one client per address.
-        let is_listed = |it: &ClientFact| it.at.line > 0;
+        let is_listed = |client: &ClientFact| client.at.line > 0;
         let mut users = SortedMap::<Ipv4Addr, SortedSet<_>>::new();
-        for client in clients.clone().filter(|it| is_listed(it)) {
+        for client in clients.clone().filter(|client| is_listed(client)) {
             let Some(name) = &client.name else { continue };
             for (address, _) in client.addresses.iter().skip(1) {
                 users.entry(*address).or_default().insert(name);
             }
         }
         users.retain(|_, names| names.len() > 1);
-        self.findings.guesses.extend(users.iter().map(|(address, names)| {
-            format!(
+        for (address, names) in &users {
+            self.findings.guesses.push(format!(
                 "{} computers have the additional address {address}; it is assumed to be on a \
                  virtual network inside each of them, and is left out",
                 names.len()
-            )
-        }));
+            ));
+        }
         let mut owners = SortedMap::<Ipv4Addr, (&String, &Citation)>::new();
         for original in clients {
             let Some(name) = original.name.as_ref().filter(|_| is_listed(original)) else {
@@ -43,12 +43,13 @@ impl ImportedNetwork {
             for (place, &(address, subnet)) in original.addresses.iter().enumerate() {
                 if place > 0 && users.contains_key(&address) {
                     for servers in client.options.wins.iter_mut().chain(&mut client.options.dns) {
-                        servers.retain(|&it| subnet.is_none_or(|subnet| !subnet.contains(it)));
+                        servers
+                            .retain(|&server| subnet.is_none_or(|subnet| !subnet.contains(server)));
                     }
                     continue;
                 }
                 let listed = owners.get(&address).map(|&(name, at)| (name.clone(), at.clone()));
-                let other = listed.filter(|it| !self.is_same_name(&it.0, name));
+                let other = listed.filter(|(owner, _)| !self.is_same_name(owner, name));
                 match other.or_else(|| self.other_computer(address, name)) {
                     Some((other, by)) => _ = self.findings.conflicts.insert(format!(
                         "{address} is {other} in {by} (used), but {name} in {}; they are kept as \
@@ -69,16 +70,20 @@ impl ImportedNetwork {
     /// Compares two host names as NetBIOS does, by their first 15 characters.
     fn is_same_name(&self, a: &str, b: &str) -> bool {
         let name = |text| computer_name(text, self.code_page);
-        a == b || name(a).is_some_and(|it| Some(it) == name(b))
+        a == b || name(a).is_some_and(|first| Some(first) == name(b))
     }
 
     /// Returns the name and the source of the computer that has registered `address`, unless that
     /// computer also has the name `name`.
     fn other_computer(&self, address: Ipv4Addr, name: &str) -> Option<(String, Citation)> {
         let host = self.machines.get(&self.primary_address(address))?;
-        let (own, other) = (computer_name(name, self.code_page)?, host.computer?);
-        let has = |base: &[u8]| host.names_of_kind(false).find(|it| it.base() == base).copied();
-        let held = has(other.base()).filter(|_| has(own.base()).is_none())?;
+        let own = computer_name(name, self.code_page)?;
+        let other = host.computer?;
+        let has = |base: &[u8]| host.names_of_kind(false).find(|held| held.base() == base).copied();
+        if has(own.base()).is_some() {
+            return None;
+        }
+        let held = has(other.base())?;
         let (_, at) = self.holders.get(&(held, host.scope.clone()))?;
         Some((other.text_in(self.code_page), at.clone()))
     }

@@ -37,8 +37,12 @@ impl ImportedNetwork {
         let mut network = ImportedNetwork::default();
         network.code_page = code_page;
         network.has_database = exports.iter().any(Export::is_database);
-        exports.iter().flat_map(|it| &it.records).for_each(|it| network.merge_record(it.clone()));
-        exports.iter().flat_map(|it| &it.zones).for_each(|it| network.add_zone(it));
+        for record in exports.iter().flat_map(|export| &export.records) {
+            network.merge_record(record.clone());
+        }
+        for zone in exports.iter().flat_map(|export| &export.zones) {
+            network.add_zone(zone);
+        }
         network.compare_zone_exports(exports);
         network.add_machines(exports);
         network.add_host_files(exports);
@@ -60,10 +64,10 @@ impl ImportedNetwork {
         network.name_hosts_from_dns();
         network.assign_ids();
         network.add_demands(exports);
-        let files = exports.iter().flat_map(|it| &it.lookups).map(|it| &it.at.file);
+        let files = exports.iter().flat_map(|export| &export.lookups).map(|lookup| &lookup.at.file);
         network.captures =
-            files.filter_map(|it| it.rsplit(['/', '\\']).next()).map(String::from).collect();
-        network.captures.retain(|it| !it.trim().is_empty());
+            files.filter_map(|path| path.rsplit(['/', '\\']).next()).map(String::from).collect();
+        network.captures.retain(|name| !name.trim().is_empty());
         network.find_stale_records();
         network.compare_dhcp_partners(exports);
         network.report_unsimulated_dhcp();
@@ -75,22 +79,26 @@ impl ImportedNetwork {
 
     fn add_machines(&mut self, exports: &[Export]) {
         // A server is identified by the address that its partners know, even if it has others.
-        let homes = exports.iter().filter_map(|it| it.database_of.as_ref());
-        for home in homes.filter(|it| matches!(it, MachineRef::Address(_))) {
+        let homes = exports.iter().filter_map(|export| export.database_of.as_ref());
+        for home in homes.filter(|home| matches!(home, MachineRef::Address(_))) {
             self.locate(Some(home), "wins");
         }
         self.add_registrants();
         self.choose_computer_names();
-        let identified = || exports.iter().filter(|it| !it.is_unidentified_smb_conf());
-        let clients = || identified().flat_map(|it| &it.clients);
-        self.add_distinct_clients(clients().filter(|it| !it.addresses.is_empty()));
+        let identified = || exports.iter().filter(|export| !export.is_unidentified_smb_conf());
+        let clients = || identified().flat_map(|export| &export.clients);
+        self.add_distinct_clients(clients().filter(|client| !client.addresses.is_empty()));
         self.add_answers(exports);
         self.choose_computer_names();
         self.add_dhcp_servers(exports);
         // Clients without an address are matched by name.
-        clients().filter(|it| it.addresses.is_empty()).for_each(|it| self.add_client(it));
-        if !self.has_database && exports.iter().all(|it| it.format != Export::CAPTURE) {
-            self.hosts_of_zones().iter().for_each(|it| self.add_client(it));
+        for client in clients().filter(|client| client.addresses.is_empty()) {
+            self.add_client(client);
+        }
+        if !self.has_database && exports.iter().all(|export| export.format != Export::CAPTURE) {
+            for host in &self.hosts_of_zones() {
+                self.add_client(host);
+            }
         }
         self.find_shared_addresses();
     }

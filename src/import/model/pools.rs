@@ -22,7 +22,7 @@ impl ImportedNetwork {
         });
         let mut known: SortedMap<_, Vec<ScopeFact>> = SortedMap::new();
         for (index, fact) in exports.iter().flat_map(|export| &export.dhcp).enumerate() {
-            for scope in fact.scopes.iter().filter(|it| it.kind != ScopeKind::Lan) {
+            for scope in fact.scopes.iter().filter(|scope| scope.kind != ScopeKind::Lan) {
                 // A second export of the same server repeats its pools.
                 let alike =
                     known.entry((&fact.server, scope.subnet.network(), &scope.name)).or_default();
@@ -33,7 +33,9 @@ impl ImportedNetwork {
                 alike.push(bare);
                 let mut scope = scope.clone();
                 if scope.kind == ScopeKind::Unplaced || !self.is_apart(&scope) {
-                    let Some(subnet) = invented.find(|it| self.is_vacant(*it)) else { return };
+                    let Some(subnet) = invented.find(|subnet| self.is_vacant(*subnet)) else {
+                        return;
+                    };
                     let why = match scope.kind {
                         ScopeKind::Unplaced => "no source gives the subnet of this pool".into(),
                         _ => format!("this pool shares {} with other computers", scope.subnet),
@@ -43,7 +45,9 @@ impl ImportedNetwork {
                          reach no other computer",
                         scope.at
                     ));
-                    (scope.options.router, scope.ranges, scope.excluded) = Default::default();
+                    scope.options.router = None;
+                    scope.ranges.clear();
+                    scope.excluded.clear();
                     move_scope(&mut scope, subnet);
                 }
                 scope.ranges = subtract_ranges(&scope.ranges, &std::mem::take(&mut scope.excluded));
@@ -57,13 +61,14 @@ impl ImportedNetwork {
 
     /// Returns `true` if the subnet of `scope` contains nothing but the clients of the scope.
     fn is_apart(&self, scope: &ScopeFact) -> bool {
-        let is_leased =
-            |it: &Ipv4Addr| scope.ranges.iter().any(|(first, last)| (first..=last).contains(&it));
+        let is_leased = |address: &Ipv4Addr| {
+            scope.ranges.iter().any(|(first, last)| (first..=last).contains(&address))
+        };
         let mut servers = scope.options.wins.iter().flatten();
-        scope.ranges.first().is_some_and(|it| is_usable(it.0))
+        scope.ranges.first().is_some_and(|&(first, _)| is_usable(first))
             && self.overlapping(scope.subnet).next().is_none()
             && self.machines_on(scope.subnet).all(|(address, _)| is_leased(address))
-            && !servers.any(|it| scope.subnet.contains(*it))
+            && !servers.any(|server| scope.subnet.contains(*server))
     }
 
     fn is_vacant(&self, subnet: Prefix) -> bool {
@@ -74,14 +79,21 @@ impl ImportedNetwork {
 /// Moves `scope` to `subnet`. Its ranges keep their offsets as far as they fit; if none is left, the
 /// scope leases the whole subnet.
 pub(crate) fn move_scope(scope: &mut ScopeFact, subnet: Prefix) {
-    let (start, last) = (subnet.network().to_bits(), !subnet.mask() - 1);
-    let offset = |it: Ipv4Addr| it.to_bits() & !scope.subnet.mask();
-    let offsets = scope.ranges.iter().map(|it| (offset(it.0), offset(it.1).min(last)));
-    let mut offsets = Vec::from_iter(offsets.filter(|(first, last)| first <= last));
-    if offsets.is_empty() {
-        offsets.push((2, last));
+    // The offset just below the broadcast address.
+    let offset_max = !subnet.mask() - 1;
+    let old_offset = |address: Ipv4Addr| address.to_bits() & !scope.subnet.mask();
+    let new_address = |offset: u32| Ipv4Addr::from_bits(subnet.network().to_bits() + offset);
+    let mut ranges = Vec::new();
+    for &(first, last) in &scope.ranges {
+        let first = old_offset(first);
+        let last = old_offset(last).min(offset_max);
+        if first <= last {
+            ranges.push((new_address(first), new_address(last)));
+        }
     }
-    scope.ranges =
-        offsets.iter().map(|it| ((start + it.0).into(), (start + it.1).into())).collect();
+    if ranges.is_empty() {
+        ranges.push((new_address(2), new_address(offset_max)));
+    }
+    scope.ranges = ranges;
     scope.subnet = subnet;
 }

@@ -18,20 +18,23 @@ impl ImportedNetwork {
     fn name_server(&self, name: &str) -> Option<Ipv4Addr> {
         let mut splits = name.match_indices('.').map(|(at, _)| (&name[..at], &name[at + 1..]));
         let record = splits.find_map(|(own, zone)| self.zones.get(zone)?.records.get(own));
-        let mut all =
-            Vec::from_iter(record.iter().flat_map(|it| &it.1).filter_map(|it| it.parse().ok()));
+        let mut all = Vec::from_iter(
+            record.iter().flat_map(|(_, values)| values).filter_map(|value| value.parse().ok()),
+        );
         if all.is_empty() {
             all.push(match MachineRef::of(name)? {
                 MachineRef::Address(address) => address,
                 MachineRef::Name(name) => self.address_of(&name)?,
             });
         }
-        let all = all.into_iter().filter(|it| is_usable(*it) && !is_public_resolver(*it));
-        all.map(|it| self.primary_address(it)).min_by_key(|it| !self.dns_servers.contains(it))
+        let all =
+            all.into_iter().filter(|address| is_usable(*address) && !is_public_resolver(*address));
+        all.map(|address| self.primary_address(address))
+            .min_by_key(|address| !self.dns_servers.contains(address))
     }
 
     fn servers_in(&self, fact: &ZoneFact) -> Vec<Ipv4Addr> {
-        fact.servers.iter().filter_map(|it| self.name_server(it)).collect()
+        fact.servers.iter().filter_map(|name| self.name_server(name)).collect()
     }
 
     /// Sets the servers of each zone, and adds the primary servers that no client asks. `by_domain`
@@ -41,12 +44,13 @@ impl ImportedNetwork {
         exports: &[Export],
         by_domain: &SortedMap<String, Ipv4Addr>,
     ) {
-        let facts = || exports.iter().flat_map(|it| &it.zones);
+        let facts = || exports.iter().flat_map(|export| &export.zones);
         if self.dns_servers.is_empty()
             && facts().next().is_some()
-            && facts().all(|it| it.name == GLOBAL_NAMES || self.servers_in(it).is_empty())
+            && facts().all(|fact| fact.name == GLOBAL_NAMES || self.servers_in(fact).is_empty())
         {
-            let primary = facts().flat_map(|it| &it.servers).find_map(|it| MachineRef::of(it));
+            let primary =
+                facts().flat_map(|fact| &fact.servers).find_map(|name| MachineRef::of(name));
             self.dns_servers = vec![self.locate(primary.as_ref(), "dns")];
         }
         for fact in facts() {
@@ -59,38 +63,42 @@ impl ImportedNetwork {
                 None => self.global_names_servers.extend(servers),
             }
         }
-        let primaries = self.zones.values().filter_map(|it| it.servers.first().copied());
+        let primaries = self.zones.values().filter_map(|zone| zone.servers.first().copied());
         let primaries = unique_in_order(primaries);
         for &primary in &primaries {
             self.locate(Some(&MachineRef::Address(primary)), "dns");
         }
         let all = unique_in_order([&self.dns_servers[..], &primaries].concat().into_iter());
-        let Some(&usual) = all.iter().min_by_key(|it| !primaries.contains(it)) else { return };
-        let listed = SortedSet::from_iter(self.zones.values().flat_map(|it| it.servers.clone()));
-        let can_be_primary =
-            |it: &Ipv4Addr| primaries.contains(it) || !listed.is_empty() && !listed.contains(it);
+        let Some(&usual) = all.iter().min_by_key(|server| !primaries.contains(server)) else {
+            return;
+        };
+        let listed =
+            SortedSet::from_iter(self.zones.values().flat_map(|zone| zone.servers.clone()));
+        let can_be_primary = |server: &Ipv4Addr| {
+            primaries.contains(server) || !listed.is_empty() && !listed.contains(server)
+        };
         let adapters = &self.adapters;
-        for (name, zone) in self.zones.iter_mut().filter(|it| it.1.servers.is_empty()) {
-            let asked = by_domain.get(name).map(|it| *adapters.get(it).unwrap_or(it));
+        for (name, zone) in self.zones.iter_mut().filter(|(_, zone)| zone.servers.is_empty()) {
+            let asked = by_domain.get(name).map(|server| *adapters.get(server).unwrap_or(server));
             zone.servers.push(asked.filter(can_be_primary).unwrap_or(usual));
             zone.is_server_guessed = true;
         }
-        let unplaced = facts().filter(|it| {
-            it.servers.iter().any(|it| !it.starts_with("localhost"))
-                && self.zones.get(&it.name).is_some_and(|it| it.is_server_guessed)
+        let unplaced = facts().filter(|fact| {
+            fact.servers.iter().any(|name| !name.starts_with("localhost"))
+                && self.zones.get(&fact.name).is_some_and(|zone| zone.is_server_guessed)
         });
-        let unplaced = SortedSet::from_iter(unplaced.map(|it| &it.name));
+        let unplaced = SortedSet::from_iter(unplaced.map(|fact| &fact.name));
         if !unplaced.is_empty() {
             self.findings.unchecked.push((
                 format!("whether the clients' DNS servers hold {}", abbreviate_list(unplaced)),
                 "import the zone that has the addresses of the name servers",
             ));
         }
-        self.dns_servers = sorted_by_key(all, |it| !self.is_primary_dns(*it));
+        self.dns_servers = sorted_by_key(all, |server| !self.is_primary_dns(*server));
     }
 
     pub(super) fn is_primary_dns(&self, server: Ipv4Addr) -> bool {
-        self.zones.values().any(|it| it.servers.first() == Some(&server))
+        self.zones.values().any(|zone| zone.servers.first() == Some(&server))
     }
 
     /// Determines the program on each DNS server, and removes what only Windows would use.
@@ -102,49 +110,57 @@ impl ImportedNetwork {
         // An export describes the first server that it names. The key `None` has the others, such
         // as named.conf.
         let mut shown: SortedMap<Option<Ipv4Addr>, SortedSet<&'static str>> = SortedMap::new();
-        for fact in exports.iter().flat_map(|it| &it.zones) {
-            let of_zone = self.zones.get(&fact.name).into_iter().flat_map(|it| it.servers.clone());
+        for fact in exports.iter().flat_map(|export| &export.zones) {
+            let of_zone =
+                self.zones.get(&fact.name).into_iter().flat_map(|zone| zone.servers.clone());
             let mut servers = self.servers_in(fact).into_iter().chain(of_zone);
             if let Some(software) = fact.software {
-                let server = servers.find(|it| self.dns_servers.contains(it));
+                let server = servers.find(|server| self.dns_servers.contains(server));
                 shown.entry(server).or_default().insert(software);
             }
         }
-        let is_all_shown = self.dns_servers.iter().all(|it| shown.contains_key(&Some(*it)));
+        let is_all_shown = self.dns_servers.iter().all(|server| shown.contains_key(&Some(*server)));
         for server in self.dns_servers.clone() {
-            let held = || self.zones.values().filter(|it| it.servers.contains(&server));
+            let held = || self.zones.values().filter(|zone| zone.servers.contains(&server));
             let is_shown = shown.contains_key(&Some(server));
             // A server without evidence of its own probably runs what its primary servers run.
             let models = match held().next() {
                 _ if is_shown => vec![server],
-                Some(_) => held().map(|it| it.servers[0]).collect(),
+                Some(_) => held().map(|zone| zone.servers[0]).collect(),
                 None => self.dns_servers.clone(),
             };
             let keys = models.into_iter().map(Some);
             let keys = keys.chain((!is_shown || is_all_shown).then_some(None));
             let mut kinds =
-                SortedSet::from_iter(keys.filter_map(|it| shown.get(&it)).flatten().copied());
+                SortedSet::from_iter(keys.filter_map(|key| shown.get(&key)).flatten().copied());
             let excludes_windows = self.machines[&server].profile == Some("samba")
                 || matches!(self.dhcp_platform(server), Some(Platform::Unix | Platform::Appliance));
             let is_linux = !is_shown && excludes_windows;
-            kinds.retain(|it| !is_linux || *it != "windows");
+            kinds.retain(|kind| !is_linux || *kind != "windows");
             // Among several kinds, assume one without GlobalNames, unless clients depend on WINS
             // lookup.
             let uses_wins = asks_wins == Some(server)
-                || held().any(|it| it.wins.is_some() && (!is_linux || it.servers[0] == server));
-            let strictest = kinds.iter().copied().min_by_key(|it| *it == "windows");
-            let software = uses_wins.then_some("windows").or(strictest);
-            let why = match kinds.iter().any(|it| Some(*it) != software) {
-                true => Some("the sources show several kinds of DNS server"),
-                false if software.is_some() => None,
-                false => {
-                    Some("no source shows it; import named.conf or an export of the DNS server")
-                }
-            };
-            self.machine(server).guessed.extend(why.map(|it| ("dns_server.software", it)));
+                || held()
+                    .any(|zone| zone.wins.is_some() && (!is_linux || zone.servers[0] == server));
+            let strictest = kinds.iter().copied().min_by_key(|kind| *kind == "windows");
+            let software = if uses_wins { Some("windows") } else { strictest };
+            let guessed = &mut self.machine(server).guessed;
+            if kinds.iter().any(|&kind| Some(kind) != software) {
+                let why = "the sources show several kinds of DNS server";
+                guessed.insert("dns_server.software", why);
+            } else if software.is_none() {
+                let why = "no source shows it; import named.conf or an export of the DNS server";
+                guessed.insert("dns_server.software", why);
+            }
             self.dns_software.insert(server, software.unwrap_or("other"));
         }
-        if self.dns_software.values().all(|it| *it != "windows")
+        self.drop_unused_global_names();
+        self.add_internet_caveat();
+    }
+
+    /// Removes the GlobalNames zone if no DNS server runs Windows.
+    fn drop_unused_global_names(&mut self) {
+        if self.dns_software.values().all(|software| *software != "windows")
             && !std::mem::take(&mut self.global_names).is_empty()
         {
             self.findings.caveats.push(
@@ -153,7 +169,11 @@ impl ImportedNetwork {
                     .into(),
             );
         }
-        if self.machines.values().any(|it| it.profile == Some("samba")) {
+    }
+
+    /// Warns that the lookup times of Linux clients depend on whether DNS reaches the Internet.
+    fn add_internet_caveat(&mut self) {
+        if self.machines.values().any(|host| host.profile == Some("samba")) {
             self.findings.caveats.push(
                 "no source shows whether DNS reaches the Internet; if not, each unknown short name \
                  costs a Linux client 10 s (set `dns_server.reaches_internet = false`)"
@@ -164,15 +184,18 @@ impl ImportedNetwork {
 
     fn supports_global_names(&self, server: Ipv4Addr) -> bool {
         self.dns_software[&server] == "windows"
-            && self.machines[&server].profile.is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
+            && self.machines[&server]
+                .profile
+                .is_some_and(|profile| MODERN_SERVER_PROFILES.contains(&profile))
     }
 
     /// Returns `true` if the sources show that every server that holds a zone supports GlobalNames.
     pub(crate) fn can_have_global_names(&self) -> bool {
-        let holds_zone = |it: &&Ipv4Addr| self.zones.values().any(|zone| zone.servers.contains(it));
-        self.dns_servers.iter().filter(holds_zone).all(|it| {
-            self.supports_global_names(*it)
-                && !self.machines[it].guessed.contains_key("dns_server.software")
+        let holds_zone =
+            |server: &&Ipv4Addr| self.zones.values().any(|zone| zone.servers.contains(server));
+        self.dns_servers.iter().filter(holds_zone).all(|server| {
+            self.supports_global_names(*server)
+                && !self.machines[server].guessed.contains_key("dns_server.software")
         })
     }
 
@@ -185,7 +208,7 @@ impl ImportedNetwork {
     /// Returns `true` if the scenario lists the records of `zone` on the DNS server `server`, which
     /// is then the primary or a replica that may answer differently.
     pub(crate) fn holds(&self, server: Ipv4Addr, zone: &ImportedZone) -> bool {
-        let kind = |it| (self.dns_software[&it], self.supports_global_names(it));
+        let kind = |host| (self.dns_software[&host], self.supports_global_names(host));
         let primary = zone.servers[0];
         server == primary || kind(server) != kind(primary) && zone.servers.contains(&server)
     }
@@ -193,7 +216,7 @@ impl ImportedNetwork {
     /// Returns `true` if the scenario lists the records of another server's zone on `host`.
     pub(crate) fn is_secondary_dns(&self, host: Ipv4Addr) -> bool {
         self.dns_software.contains_key(&host)
-            && self.zones_on(host).any(|it| it.1.servers[0] != host)
+            && self.zones_on(host).any(|(_, zone)| zone.servers[0] != host)
     }
 
     /// Returns the zones whose records the scenario lists on `server`, in the scenario's order.
@@ -201,26 +224,30 @@ impl ImportedNetwork {
         &self,
         server: Ipv4Addr,
     ) -> impl Iterator<Item = (&String, &ImportedZone)> {
-        self.zones.iter().filter(move |it| self.holds(server, it.1))
+        self.zones.iter().filter(move |(_, zone)| self.holds(server, zone))
     }
 
     /// Returns how `server` reaches the zones that [`Self::zones_on`] does not return.
     pub(crate) fn forwarding_of(&self, server: Ipv4Addr) -> Forwarding<'_> {
         let has_zones = self.zones_on(server).next().is_some();
         let lacks_global_names = self.may_lack_global_names(server) && !has_zones;
-        let others = self.zones.iter().filter(|it| !self.holds(server, it.1));
+        let others = self.zones.iter().filter(|(_, zone)| !self.holds(server, zone));
         let all = Vec::from_iter(others.map(|(name, zone)| {
             let is_replica = zone.servers.contains(&server);
             let is_guessed = lacks_global_names || !is_replica && (zone.has_file || has_zones);
             (Forwarder { to: zone.servers[0], is_replica, is_guessed }, name)
         }));
-        let is_guessed = all.iter().any(|it| it.0.is_guessed);
-        let is_replica = all.iter().any(|it| it.0.is_replica && !it.0.is_guessed);
-        match all.first().map(|it| it.0.to).filter(|to| all.iter().all(|it| it.0.to == *to)) {
-            Some(to) if !(has_zones || is_guessed && is_replica) => {
-                Forwarding::All(Forwarder { to, is_replica, is_guessed })
-            }
-            _ => Forwarding::ByZone(all),
+        let forwarders = || all.iter().map(|(forwarder, _)| forwarder);
+        let is_guessed = forwarders().any(|forwarder| forwarder.is_guessed);
+        let is_replica =
+            forwarders().any(|forwarder| forwarder.is_replica && !forwarder.is_guessed);
+        if let Some(&Forwarder { to, .. }) = forwarders().next()
+            && forwarders().all(|forwarder| forwarder.to == to)
+            && !(has_zones || is_guessed && is_replica)
+        {
+            Forwarding::All(Forwarder { to, is_replica, is_guessed })
+        } else {
+            Forwarding::ByZone(all)
         }
     }
 
