@@ -11,7 +11,7 @@ use super::site::{Goal, Host, Scope, Site, host_path};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of, unique_in_order};
 use winstorm_dhcp::model::DhcpSoftware;
-use winstorm_dhcp::model::keys::{ScopeKeys, scope_key};
+use winstorm_dhcp::model::keys::{ScopeKeys, ServerKeys, server_key};
 use winstorm_dns::model::{ResolverKeys, resolver_key};
 use winstorm_dns::{NameSource, ResolverProfile};
 use winstorm_language::Keys;
@@ -261,7 +261,7 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
                         let is_affected = other.server == scope.server
                             && (other.is_clustered || other.number == scope.number);
                         if is_affected && other.lease > LEASE {
-                            long_leases.insert((&other.server, other.number));
+                            long_leases.insert(lease_path(site, other));
                         }
                     }
                 }
@@ -279,13 +279,19 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
     steps
         .extend(for_hosts.into_iter().filter_map(|(change, hosts)| host_step(site, change, hosts)));
     overrides.push(steps_override(site, goal, steps));
-    for (server, number) in long_leases {
-        let path = host_path(server, &scope_key(number, ScopeKeys::LEASE));
+    for path in long_leases {
         overrides.push(format!("{path}={}", quoted(&LEASE.to_exact_string())));
     }
     let end = (SimTime::ZERO + site.plan.duration).max(goal.since + END_AFTER);
     overrides.push(format!("duration={}", time_text(end)));
     overrides
+}
+
+/// Returns the path of the `lease` of `scope`, which its server may inherit from a template.
+fn lease_path(site: &Site, scope: &Scope) -> String {
+    let scopes = host_path(&scope.server, &server_key(ServerKeys::SCOPES));
+    let scopes = site.plan.source.defining_path(&scopes).expect("the scope was read from there");
+    format!("{scopes}.{}.{}", scope.number, ScopeKeys::LEASE)
 }
 
 /// A step of the fixed scenario.

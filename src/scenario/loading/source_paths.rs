@@ -18,7 +18,14 @@ impl ScenarioSource {
     /// Returns the override that removes the key at `path`, or `None` if the scenario does not set
     /// the key. An inherited key is removed from the template.
     pub fn removal_of(&self, path: &str) -> Option<String> {
-        Some(path_of(&self.find(path)?.0) + "=")
+        Some(self.defining_path(path)? + "=")
+    }
+
+    /// Returns the path at which the scenario sets the key at `path`: that of a template, if a host
+    /// inherits the key.
+    pub fn defining_path(&self, path: &str) -> Option<String> {
+        let (keys, _) = self.find(path)?;
+        Some(path_of(&keys))
     }
 
     /// Returns the key of the innermost `host` entry that covers the host `name`.
