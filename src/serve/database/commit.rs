@@ -259,7 +259,9 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let open = |name: &str| StoreFile::open(&folder.path().join(name)).expect("a file");
         let (file, journal) = (open("db"), open("db.journal"));
-        let store = WinsStore::open_journaled(file, journal, &StoreOptions::default());
+        // Every served database has an ID.
+        let options = StoreOptions { id: Some(1), ..StoreOptions::default() };
+        let store = WinsStore::open_journaled(file, journal, &options);
         let mut store = store.expect("a database");
         let mut changes = CommitBatch::default();
         for n in 1..=500 {

@@ -98,8 +98,12 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
     const PATHS: [&str; 6] = ["\"/dev/", "\"/proc/", "\"/sys/", "\"/tmp", "\"/etc/", "\"/bin/"];
     let (mut problems, mut guarded) = (Vec::new(), 0);
     // These modules are not part of the Windows build.
-    const UNIX_ONLY: [&str; 4] =
-        ["cli/admin.rs", "serve/backups.rs", "serve/control/socket.rs", "serve/hook.rs"];
+    const UNIX_ONLY: [&str; 4] = [
+        "cli/server/admin.rs",
+        "serve/database/backups.rs",
+        "serve/control/socket.rs",
+        "serve/monitoring/hook.rs",
+    ];
     for (file, text) in sources("src") {
         if UNIX_ONLY.contains(&file.as_str()) || file.starts_with("external/linux/") {
             continue;
@@ -107,7 +111,7 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
         let has_alternative = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");
         // Only `serve` uses these files, and it works without the paths that they try. The import
         // crate opens no files; its paths are those of the imported computers.
-        let may_try = ["serve/sockets.rs", "serve/settings.rs"].contains(&file.as_str())
+        let may_try = ["serve/network/sockets.rs", "serve/settings.rs"].contains(&file.as_str())
             || file.starts_with("import/");
         let mut is_guarded = false;
         for line in text.lines() {
