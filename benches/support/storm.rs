@@ -179,6 +179,12 @@ impl Rig {
     }
 }
 
+impl Default for Storm {
+    fn default() -> Storm {
+        Storm::new()
+    }
+}
+
 impl Storm {
     /// Creates a started server with an empty database.
     pub fn new() -> Storm {

@@ -2,6 +2,7 @@
 
 mod cli;
 mod command_names;
+#[cfg(target_os = "linux")]
 mod file_safety;
 mod main_jobs;
 mod old_metric_names;

@@ -67,6 +67,7 @@ fn bad_files_are_reported() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "`serve` needs Linux")]
 fn a_recording_of_serve_is_audited_with_its_answers() {
     let folder = Folder::new();
     let recording = folder.path().join("recording").display().to_string();

@@ -6,6 +6,7 @@ use crate::support::program::{CommandExt, output_of, winstorm};
 use winstorm_import_fixtures::scenarios::{assert_contains_all, databases};
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "`serve` needs Linux")]
 fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
     let (folder, [own, partner, stranger, client]) =
         (Folder::new(), [241, 242, 243, 244].map(address));

@@ -57,6 +57,7 @@ impl Folder {
         self.store.clone()
     }
     /// Writes an executable shell script with the body `text` and returns its path.
+    #[cfg(unix)]
     pub(crate) fn script(&self, text: &str) -> String {
         use std::os::unix::fs::PermissionsExt;
         let path = self.path().join("script.sh");
