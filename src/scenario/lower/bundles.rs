@@ -46,7 +46,7 @@ impl PlanBuilder<'_> {
             for entry in table.entries.iter().filter(|e| is_shared(e)) {
                 if parts().next().is_some() && !parts().any(|part| inherits(part, table, entry)) {
                     let message = format!("`{}` applies to none of these {key}s", entry.key);
-                    let repeats = parts().any(|part| part.get("every").is_some());
+                    let repeats = parts().any(|part| part.get(FaultKeys::EVERY).is_some());
                     let why = match entry.key.as_str() {
                         "until" if !repeats => "none of them repeats; add `every`",
                         _ => "each of them overrides this key",
