@@ -26,6 +26,8 @@ const TRIALS_MIN: usize = 2;
 const DEPTH_MAX: usize = 3;
 /// The number of other seeds with which a setting that was found by trial is confirmed.
 const OTHER_SEEDS: u64 = 2;
+/// The number of runs needed to run a changed scenario and then investigate its failure.
+const RUNS_PER_INVESTIGATION: usize = 2;
 /// The length in bytes of the longest value that the summary of a cause repeats.
 const VALUE_MAX: usize = 60;
 
@@ -78,6 +80,38 @@ struct Fix {
     effect: String,
 }
 
+/// A run of the scenario with overrides.
+struct Attempt {
+    plan: Arc<Plan>,
+    result: RunResult,
+}
+
+/// A candidate that was tried and is not a fix by itself.
+struct Insufficient<'a> {
+    /// The cause that the candidate was meant to remove.
+    cause: &'a Cause,
+    candidate: Vec<String>,
+    /// The candidate together with the overrides on top of which it was tried.
+    overrides: Vec<String>,
+    attempt: Attempt,
+}
+
+/// The outcome of trying the candidates of some causes.
+struct Repair {
+    /// The further causes that the candidates have uncovered.
+    uncovered: Vec<Cause>,
+    fix: Option<Fix>,
+}
+
+/// A `--set` option that can be undone.
+struct ReversibleOption<'a> {
+    /// The option's argument, as in `path=value`.
+    text: &'a str,
+    path: &'a str,
+    /// The override that undoes the option.
+    inverse: String,
+}
+
 /// The search for a fix, with its budget.
 pub(super) struct Trials<'a> {
     diagnosis: &'a Diagnosis<'a>,
@@ -100,19 +134,21 @@ impl<'a> Trials<'a> {
         findings: &mut Findings,
         is_involved: &dyn Fn(&str) -> bool,
     ) -> Result<Vec<String>, DiagnosisError> {
-        let (diagnosis, causes, mut remarks) = (self.diagnosis, &mut findings.causes, Vec::new());
-        let (further, mut fix) = self.repair(causes, &[], 1)?;
+        let diagnosis = self.diagnosis;
+        let causes = &mut findings.causes;
+        let mut remarks = Vec::new();
+        let Repair { uncovered, mut fix } = self.repair(causes, &[], 1)?;
         // What changed in the period comes first, and then the setting that can be corrected.
         let is_corrected = |cause: &Cause| {
             let all = candidates(cause, diagnosis.plan);
             cause.kind != CauseKind::Event
-                && fix.as_ref().is_some_and(|it| all.contains(&it.overrides))
+                && fix.as_ref().is_some_and(|fix| all.contains(&fix.overrides))
         };
         if let Some(index) = causes.iter().position(is_corrected) {
             causes[..=index].rotate_right(1);
             sort_by_key(causes, |cause| !diagnosis.is_change_in_period(cause));
         }
-        causes.extend(further);
+        causes.extend(uncovered);
         // An invariant must hold with any settings, so changing one only hides the violation.
         if diagnosis.violation.invariant.is_none() {
             if fix.is_none() {
@@ -128,7 +164,8 @@ impl<'a> Trials<'a> {
             if evades(&overrides, causes, diagnosis.plan) {
                 effect += " (a workaround, which does not correct the cause at its origin)";
             }
-            (findings.fix, findings.fix_effect) = (overrides, effect);
+            findings.fix = overrides;
+            findings.fix_effect = effect;
         } else if self.untried > 0 {
             let count = pluralize(self.untried as u64, "change");
             let more = if self.diagnosis.is_quick { "; `why` tries more" } else { "" };
@@ -144,93 +181,120 @@ impl<'a> Trials<'a> {
         causes: &[Cause],
         applied: &[String],
         depth: usize,
-    ) -> Result<(Vec<Cause>, Option<Fix>), DiagnosisError> {
-        let (diagnosis, mut insufficient) = (self.diagnosis, Vec::new());
+    ) -> Result<Repair, DiagnosisError> {
+        let diagnosis = self.diagnosis;
+        let mut insufficient = Vec::new();
         let mut best: Option<Fix> = None;
         for cause in causes {
             for candidate in candidates(cause, diagnosis.plan) {
                 let kept = applied.iter().filter(|old| !is_replaced(old, &candidate));
                 let overrides = Vec::from_iter(kept.chain(&candidate).cloned());
-                if best.as_ref().is_some_and(|it| it.overrides.len() <= overrides.len()) {
+                if best.as_ref().is_some_and(|best| best.overrides.len() <= overrides.len()) {
                     continue;
                 }
-                let Some((plan, result)) = self.attempt(&overrides)? else { continue };
-                if let Some(effect) = diagnosis.effect_of(&plan, &result) {
+                let Some(attempt) = self.attempt(&overrides)? else { continue };
+                if let Some(effect) = diagnosis.effect_of(&attempt.plan, &attempt.result) {
                     best = Some(Fix { overrides, effect });
                 } else if depth < DEPTH_MAX && cause.candidates.contains(&candidate) {
                     // Removing a setting is a blind guess, which often creates a cause of its own.
-                    insufficient.push((cause, candidate, overrides, plan, result));
+                    insufficient.push(Insufficient { cause, candidate, overrides, attempt });
                 }
             }
         }
         if best.is_some() {
-            return Ok((Vec::new(), best));
+            return Ok(Repair { uncovered: Vec::new(), fix: best });
         }
+        self.look_behind_candidates(insufficient, causes, depth)
+    }
+
+    /// Investigates the runs of the `insufficient` candidates of `causes`, and tries to repair the
+    /// causes that they uncover. If that yields no fix, at most one uncovered cause is returned.
+    fn look_behind_candidates(
+        &mut self,
+        insufficient: Vec<Insufficient<'_>>,
+        causes: &[Cause],
+        depth: usize,
+    ) -> Result<Repair, DiagnosisError> {
+        let diagnosis = self.diagnosis;
         let is_same = |a: &Cause, b: &Cause| (a.code, &a.host) == (b.code, &b.host);
         let mut unconfirmed = Vec::new();
-        for (cause, candidate, overrides, plan, result) in insufficient {
-            let Some(next) = diagnosis.of_other_run(&plan, &result) else { continue };
-            let mut next = if self.spend() { next.causes()?.causes } else { break };
-            let is_changed = |it: &BlamedSetting| {
-                let [old, new] = [diagnosis.plan, &plan].map(|plan| plan.source.get(&it.path));
-                old.map(write_value) != new.map(write_value)
-            };
+        for Insufficient { cause, candidate, overrides, attempt } in insufficient {
+            let Attempt { plan, result } = attempt;
+            let Some(next_diagnosis) = diagnosis.of_other_run(&plan, &result) else { continue };
+            if !self.spend() {
+                break;
+            }
+            let mut next = next_diagnosis.causes()?.causes;
             if next.iter().any(|other| is_same(other, cause)) {
                 continue;
             }
             // A cause that blames the change itself, or the failure of a host to which the change
             // points, does not exist in the original run.
-            let values = candidate.iter().filter_map(|it| Some(it.split_once('=')?.1));
+            let is_changed = |setting: &BlamedSetting| {
+                let old = diagnosis.plan.source.get(&setting.path);
+                let new = plan.source.get(&setting.path);
+                old.map(write_value) != new.map(write_value)
+            };
+            let assignments = candidate.iter().filter_map(|change| change.split_once('='));
             let is_pointed_to = |other: &Cause| {
                 other.kind == CauseKind::Event
-                    && values.clone().any(|value| lists(value, &other.host))
+                    && assignments.clone().any(|(_, value)| lists(value, &other.host))
             };
             next.retain(|other| !other.settings.iter().any(is_changed) && !is_pointed_to(other));
-            let (further, fix) = self.repair(&next, &overrides, depth + 1)?;
+            let Repair { uncovered, fix } = self.repair(&next, &overrides, depth + 1)?;
             let condition = format!("with {}", overrides.join(" and "));
-            next.iter_mut().for_each(|other| mark_as_hypothetical(other, &condition, causes));
-            next.extend(further);
+            for other in &mut next {
+                mark_as_hypothetical(other, &condition, causes);
+            }
+            next.extend(uncovered);
             next.retain(|other| !causes.iter().any(|known| is_same(known, other)));
             if let Some(fix) = fix {
                 // If the later changes suffice, the candidate has itself created the later causes.
                 let mut later = fix.overrides.clone();
-                later.retain(|it| !candidate.contains(it));
-                let alone = self.attempt(&later)?;
-                return Ok(match alone.and_then(|it| diagnosis.effect_of(&it.0, &it.1)) {
-                    Some(effect) => (Vec::new(), Some(Fix { overrides: later, effect })),
-                    None => (next, Some(fix)),
-                });
+                later.retain(|change| !candidate.contains(change));
+                if let Some(alone) = self.attempt(&later)?
+                    && let Some(effect) = diagnosis.effect_of(&alone.plan, &alone.result)
+                {
+                    let fix = Fix { overrides: later, effect };
+                    return Ok(Repair { uncovered: Vec::new(), fix: Some(fix) });
+                }
+                return Ok(Repair { uncovered: next, fix: Some(fix) });
             }
             next.retain(|other| causes.iter().all(|known| known.code != other.code));
             if unconfirmed.is_empty() {
                 unconfirmed.extend(next.into_iter().next());
             }
         }
-        Ok((unconfirmed, None))
+        Ok(Repair { uncovered: unconfirmed, fix: None })
     }
 
     /// Adds the causes that a fault hides: those for which the expectation fails just as soon
     /// without the faults that `causes` blame for stopping a host or a packet. All other faults
     /// remain, because the expectation may presuppose them, as that of a failover does.
     fn look_behind_faults(&mut self, causes: &mut Vec<Cause>) -> Result<(), DiagnosisError> {
-        let (diagnosis, faults) = (self.diagnosis, &self.diagnosis.result.faults);
-        let mut known = 0;
+        let diagnosis = self.diagnosis;
+        let faults = &diagnosis.result.faults;
+        let mut skipped_before = 0;
         for _ in 1..DEPTH_MAX {
             let is_blamed = |&index: &usize| {
-                causes.iter().any(|it| it.fault.as_ref() == Some(&faults[index].name))
+                causes.iter().any(|cause| cause.fault.as_ref() == Some(&faults[index].name))
             };
             let skipped = Vec::from_iter((0..faults.len()).filter(is_blamed));
-            if skipped.len() == known || self.left < 2 {
+            if skipped.len() == skipped_before || self.left < RUNS_PER_INVESTIGATION {
                 break;
             }
-            (known, self.left) = (skipped.len(), self.left - 2);
-            let labels = SortedSet::from_iter(skipped.iter().map(|&it| &faults[it].name));
-            let condition =
-                format!("without {}", abbreviate_list(labels.iter().map(|it| format!("`{it}`"))));
+            skipped_before = skipped.len();
+            self.left -= RUNS_PER_INVESTIGATION;
+            let labels = SortedSet::from_iter(skipped.iter().map(|&index| &faults[index].name));
+            let condition = format!(
+                "without {}",
+                abbreviate_list(labels.iter().map(|label| format!("`{label}`")))
+            );
             let options = RunOptions { skipped: skipped.clone(), ..RunOptions::default() };
             let result = diagnosis.rerun(options)?;
             let other = diagnosis.of_other_run(diagnosis.plan, &result);
-            let Some(mut other) = other.filter(|it| diagnosis.is_as_soon(it.violation)) else {
+            let Some(mut other) = other.filter(|other| diagnosis.is_as_soon(other.violation))
+            else {
                 break;
             };
             other.skipped = skipped;
@@ -257,42 +321,30 @@ impl<'a> Trials<'a> {
         remarks: &mut Vec<String>,
     ) -> Result<Option<Fix>, DiagnosisError> {
         let diagnosis = self.diagnosis;
-        let source = &diagnosis.plan.source;
         if changes.is_empty() || self.left <= 2 * OTHER_SEEDS as usize {
             self.untried += changes.len();
             return Ok(None);
         }
         // Any change can avert a race, so a setting is to blame only if the seed is not.
-        if !self.with_other_seeds(diagnosis.plan, |it| diagnosis.violation_in(it).is_some())? {
+        if !self.with_other_seeds(diagnosis.plan, |run| diagnosis.violation_in(run).is_some())? {
             remarks.push("the failure does not occur with every seed".into());
             return Ok(None);
         }
         let mut tried = 0;
         for Change { overrides, description, paths } in changes {
-            let Some((plan, result)) = self.attempt(&overrides)? else { continue };
+            let Some(Attempt { plan, result }) = self.attempt(&overrides)? else { continue };
             tried += 1;
-            let effect = diagnosis.effect_of(&plan, &result);
-            let Some(effect) = effect.filter(|_| diagnosis.is_as_active(&result)) else { continue };
-            if !self.with_other_seeds(&plan, |it| diagnosis.passes_in(it))? {
+            let Some(effect) = diagnosis.effect_of(&plan, &result) else { continue };
+            if !diagnosis.is_as_active(&result)
+                || !self.with_other_seeds(&plan, |run| diagnosis.passes_in(run))?
+            {
                 continue;
             }
-            if !causes.iter().flat_map(|it| &it.settings).any(|it| paths.contains(&it.path)) {
-                let host = match &keys_of(&paths[0])[..] {
-                    [top, name, ..] if top == ScenarioKeys::HOST => name.clone(),
-                    _ => String::new(),
-                };
-                let summary = format!("Found by trial: the failure does not occur {description}.");
-                let mut cause = Cause::new("trial.setting", CauseKind::Setting, host, summary);
-                cause.settings.extend(paths.into_iter().filter_map(|path| {
-                    let (value, origin) = (source.get(&path)?, source.origin_of(&path)?);
-                    Some(BlamedSetting {
-                        path,
-                        value: Some(write_value(value)),
-                        origin: vec![origin],
-                    })
-                }));
+            let mut blamed = causes.iter().flat_map(|cause| &cause.settings);
+            if !blamed.any(|setting| paths.contains(&setting.path)) {
+                let cause = cause_found_by_trial(diagnosis.plan, paths, &description);
                 // A fault or step that is merely necessary is often just the occasion of a failure.
-                let diagnosed = causes.iter().take_while(|it| !it.is_found_by_trial());
+                let diagnosed = causes.iter().take_while(|cause| !cause.is_found_by_trial());
                 causes.insert(diagnosed.count(), cause);
             }
             return Ok(Some(Fix { overrides, effect }));
@@ -320,17 +372,19 @@ impl<'a> Trials<'a> {
         Ok(true)
     }
 
-    /// Runs the scenario with `overrides`. Returns `None` if they are invalid or the budget is spent.
-    fn attempt(
-        &mut self,
-        overrides: &[String],
-    ) -> Result<Option<(Arc<Plan>, RunResult)>, DiagnosisError> {
-        let loaded = self.spend().then(|| self.diagnosis.plan.with_overrides(overrides).ok());
-        let Some(plan) = loaded.flatten().map(Arc::new) else { return Ok(None) };
+    /// Runs the scenario with `overrides`, unless they are invalid or the budget is spent.
+    fn attempt(&mut self, overrides: &[String]) -> Result<Option<Attempt>, DiagnosisError> {
+        if !self.spend() {
+            return Ok(None);
+        }
+        let Ok(plan) = self.diagnosis.plan.with_overrides(overrides) else { return Ok(None) };
+        let plan = Arc::new(plan);
         let result = self.diagnosis.run_plan(&plan, RunOptions::default())?;
-        Ok(Some((plan, result)))
+        Ok(Some(Attempt { plan, result }))
     }
 
+    /// Takes one run from the budget. If none is left, counts the change as untried instead and
+    /// returns `false`.
     fn spend(&mut self) -> bool {
         let has_budget = self.left > 0;
         if has_budget {
@@ -342,13 +396,39 @@ impl<'a> Trials<'a> {
     }
 }
 
+/// Returns a cause that blames the settings at `paths`; see [`Change`] for the arguments.
+fn cause_found_by_trial(plan: &Plan, paths: Vec<String>, description: &str) -> Cause {
+    let host = match &keys_of(&paths[0])[..] {
+        [top, name, ..] if top == ScenarioKeys::HOST => name.clone(),
+        _ => String::new(),
+    };
+    let summary = format!("Found by trial: the failure does not occur {description}.");
+    let mut cause = Cause::new("trial.setting", CauseKind::Setting, host, summary);
+    for path in paths {
+        if let Some(item) = plan.source.get(&path)
+            && let Some(origin) = plan.source.origin_of(&path)
+        {
+            let value = Some(write_value(item));
+            cause.settings.push(BlamedSetting { path, value, origin: vec![origin] });
+        }
+    }
+    cause
+}
+
+/// Returns the path of each of `overrides`, which have the form `path=value`.
+fn changed_paths(overrides: &[String]) -> impl Iterator<Item = &str> {
+    overrides.iter().filter_map(|change| change.split_once('=')).map(|(path, _)| path)
+}
+
 /// Returns whether undoing an option would be better than `fix`: if a profile from the command line
 /// is to blame, or if `fix` changes the identity of a host that is not to blame.
 fn is_workaround(fix: &Fix, causes: &[Cause]) -> bool {
     let blamed = || causes.iter().flat_map(|cause| &cause.settings);
-    let mut changed = fix.overrides.iter().filter_map(|it| it.split_once('='));
-    blamed().any(|it| matches!(it.origin[..], [Origin::Profile { .. }, Origin::CommandLine]))
-        || changed.any(|(path, _)| has_any(path, &FIXTURES) && blamed().all(|it| it.path != path))
+    let blames_profile_option = blamed()
+        .any(|setting| matches!(setting.origin[..], [Origin::Profile { .. }, Origin::CommandLine]));
+    let is_unblamed_fixture =
+        |path: &str| has_any(path, &FIXTURES) && blamed().all(|setting| setting.path != path);
+    blames_profile_option || changed_paths(&fix.overrides).any(is_unblamed_fixture)
 }
 
 /// Returns whether the fix `overrides` leaves the origin of the diagnosed causes alone: if it
@@ -356,20 +436,19 @@ fn is_workaround(fix: &Fix, causes: &[Cause]) -> bool {
 /// file that only a trial blames.
 fn evades(overrides: &[String], causes: &[Cause], plan: &Plan) -> bool {
     let (by_trial, diagnosed): (Vec<_>, Vec<_>) =
-        causes.iter().partition(|it| it.is_found_by_trial());
-    let changed =
-        Vec::from_iter(overrides.iter().filter_map(|it| Some(keys_of(it.split_once('=')?.0))));
+        causes.iter().partition(|cause| cause.is_found_by_trial());
+    let changed = Vec::from_iter(changed_paths(overrides).map(keys_of));
     let is_changed = |cause: &&Cause| {
-        let mut blamed = cause.settings.iter().map(|it| keys_of(&it.path));
-        blamed.any(|keys| changed.iter().any(|it| it.get(2..) == keys.get(2..)))
+        let mut blamed = cause.settings.iter().map(|setting| keys_of(&setting.path));
+        blamed.any(|keys| changed.iter().any(|changed| changed.get(2..) == keys.get(2..)))
     };
     let is_bystander = |keys: &Vec<String>| {
         let [top, name, ..] = &keys[..] else { return false };
         let is_member = |host| plan.group_of(host).template == *name;
-        let mut origins = diagnosed.iter().filter_map(|it| plan.host(&it.host));
+        let mut origins = diagnosed.iter().filter_map(|cause| plan.host(&cause.host));
         top == ScenarioKeys::HOST && plan.host(name).is_none() && !origins.any(is_member)
     };
-    diagnosed.iter().any(|it| it.fault.is_none())
+    diagnosed.iter().any(|cause| cause.fault.is_none())
         && !diagnosed.iter().any(is_changed)
         && !plan.source.overrides().iter().any(|old| is_replaced(old, overrides))
         && (by_trial.iter().any(is_changed) || changed.iter().all(is_bystander))
@@ -380,7 +459,8 @@ fn lists(value: &str, host: &str) -> bool {
     !host.is_empty() && value.split(['[', ']', ',', '"', '\'', ' ']).any(|item| item == host)
 }
 
-/// Marks `cause` as a finding of a run that differs by `condition` from the one with the `known` causes.
+/// Marks `cause` as a finding of a run that differs by `condition` from the one with the `known`
+/// causes.
 fn mark_as_hypothetical(cause: &mut Cause, condition: &str, known: &[Cause]) {
     let is_new = known.iter().all(|other| other.code != cause.code);
     let finding = if is_new { "another cause" } else { "the same kind of cause elsewhere" };
@@ -407,61 +487,87 @@ fn candidates(cause: &Cause, plan: &Plan) -> Vec<Vec<String>> {
         let template = &plan.group_of(plan.host(name)?).template;
         Some(format!("{}.{rest}", path_of(&[ScenarioKeys::HOST.into(), template.clone()])))
     };
-    let widened = cause.candidates.iter().map(|candidate| {
-        Vec::from_iter(candidate.iter().map(|it| for_template(it).unwrap_or_else(|| it.clone())))
-    });
-    let paths = cause.settings.iter().map(|it| &it.path);
-    let removable = paths.filter(|path| !is_experiment(path) && !has_any(path, &FIXTURES));
-    let removals = removable.filter_map(|path| plan.source.removal_of(path));
     let mut all = Vec::new();
-    for candidate in
-        cause.candidates.iter().cloned().chain(widened).chain(removals.map(|it| vec![it]))
-    {
+    let mut add = |candidate: Vec<String>| {
         if !all.contains(&candidate) {
             all.push(candidate);
         }
+    };
+    for candidate in &cause.candidates {
+        add(candidate.clone());
+    }
+    for candidate in &cause.candidates {
+        let widened =
+            candidate.iter().map(|change| for_template(change).unwrap_or_else(|| change.clone()));
+        add(widened.collect());
+    }
+    for BlamedSetting { path, .. } in &cause.settings {
+        if !is_experiment(path)
+            && !has_any(path, &FIXTURES)
+            && let Some(removal) = plan.source.removal_of(path)
+        {
+            add(vec![removal]);
+        }
     }
     all
+}
+
+/// Returns the change that undoes all of `options`.
+fn reversal_of(options: &[ReversibleOption<'_>]) -> Change {
+    let shown = options.iter().map(|ReversibleOption { text, path, .. }| {
+        if text.len() - path.len() <= VALUE_MAX {
+            format!("--set {text}")
+        } else {
+            format!("--set {path}=...")
+        }
+    });
+    Change {
+        overrides: options.iter().map(|option| option.inverse.clone()).collect(),
+        description: format!("without {}", abbreviate_list(shown)),
+        paths: options.iter().map(|option| option.path.into()).collect(),
+    }
 }
 
 impl Diagnosis<'_> {
     /// Describes what a run of the changed scenario `plan` achieves. Returns `None` unless the
     /// failed expectation passes, still tests as much as before, and no other verdict is worse.
     pub(super) fn effect_of(&self, plan: &Plan, result: &RunResult) -> Option<String> {
-        let subjects =
-            |plan: &Plan| Vec::from_iter(plan.expects.iter().map(|it| it.condition.about.len()));
+        let subjects = |plan: &Plan| {
+            Vec::from_iter(plan.expects.iter().map(|expect| expect.condition.about.len()))
+        };
         let (before, after) = (subjects(self.plan), subjects(plan));
         let keeps_subjects = before.len() == after.len()
             && before.iter().zip(&after).all(|(before, after)| before <= after)
             && self.plan.hosts.len() <= plan.hosts.len();
         // A change may shift the lookups of a workload, and with them their number.
         // If the change restores the workload of the file, that workload sets the number.
-        let [old, new] =
-            [&**self.plan, plan].map(|it| it.source.get(ScenarioKeys::WORKLOAD).map(write_value));
+        let [old, new] = [&**self.plan, plan]
+            .map(|plan| plan.source.get(ScenarioKeys::WORKLOAD).map(write_value));
         let least = self.result.evaluated_lookups;
         let least = if old == new { least } else { least.min(1) };
         let keeps_lookups = result.evaluated_lookups * 10 >= least * 9;
         let is_no_worse = |now: &ExpectationResult| {
-            let earlier = self.result.expectations.iter().filter(|it| it.name == now.name);
-            now.verdict <= earlier.map(|it| it.verdict).max().unwrap_or(Verdict::Pass)
+            let earlier = self.result.expectations.iter().filter(|before| before.name == now.name);
+            now.verdict <= earlier.map(|before| before.verdict).max().unwrap_or(Verdict::Pass)
         };
         let is_sound =
             keeps_subjects && keeps_lookups && result.expectations.iter().all(is_no_worse);
         if !is_sound || !self.passes_in(result) {
             return None;
         }
-        let open = result.expectations.iter().filter(|it| it.verdict != Verdict::Pass);
-        Some(match abbreviate_list(open.map(|it| format!("`{}`", it.title()))) {
-            open if open.is_empty() => "the run passes".into(),
-            open => format!("this expectation passes, but {open} still cannot be met"),
-        })
+        let open = result.expectations.iter().filter(|outcome| outcome.verdict != Verdict::Pass);
+        let titles = abbreviate_list(open.map(|outcome| format!("`{}`", outcome.title())));
+        if titles.is_empty() {
+            return Some("the run passes".into());
+        }
+        Some(format!("this expectation passes, but {titles} still cannot be met"))
     }
 
     /// Returns whether the expectation under diagnosis passes in the run `other`.
     pub(super) fn passes_in(&self, other: &RunResult) -> bool {
         // A built-in invariant has a result only if it is violated.
         let is_absent_pass = self.violation.invariant.is_some();
-        self.outcome_in(other).map_or(is_absent_pass, |it| it.verdict == Verdict::Pass)
+        self.outcome_in(other).map_or(is_absent_pass, |outcome| outcome.verdict == Verdict::Pass)
     }
 
     /// Returns `false` if a headline activity of the failed run is missing from `other`, or if
@@ -470,7 +576,10 @@ impl Diagnosis<'_> {
     fn is_as_active(&self, other: &RunResult) -> bool {
         let catalogue = &self.result.catalogue;
         let value = |run: &RunResult, metric: &MetricDefinition| {
-            run.metrics.iter().find(|it| it.name == metric.name).map(|it| it.max)
+            run.metrics
+                .iter()
+                .find(|measured| measured.name == metric.name)
+                .map(|measured| measured.max)
         };
         // A lookup that fails at once is neither slow nor stale.
         let keeps_lookups = value(other, &FAILED) <= value(self.result, &FAILED)
@@ -478,46 +587,42 @@ impl Diagnosis<'_> {
         keeps_lookups
             && self.result.metrics.iter().all(|before| {
                 let is_activity = catalogue.prominence(&before.name) == Prominence::Headline
-                    && catalogue.find(&before.name).is_some_and(|it| it.better != Better::Less);
-                let mut after = other.metrics.iter().filter(|it| it.name == before.name);
-                !is_activity || before.max <= 0.0 || after.any(|it| it.max > 0.0)
+                    && catalogue
+                        .find(&before.name)
+                        .is_some_and(|metric| metric.better != Better::Less);
+                let mut after = other.metrics.iter().filter(|metric| metric.name == before.name);
+                !is_activity || before.max <= 0.0 || after.any(|metric| metric.max > 0.0)
             })
     }
 
     /// Returns the changes that undo each `--set` option, latest first, and then all of them.
     fn reversals(&self) -> Vec<Change> {
-        let options = self.plan.source.overrides().iter().filter_map(|old| {
+        let mut options = Vec::new();
+        for text in self.plan.source.overrides() {
+            let Some((path, _)) = text.split_once('=') else { continue };
             // An option that changes the load is as likely a cause as one that changes a host.
-            let is_load = |path: &str| path.starts_with("workload.");
-            let path =
-                Some(old.split_once('=')?.0).filter(|it| is_load(it) || !is_experiment(it))?;
-            Some((old, path, self.plan.inverse_of(old)?))
-        });
-        let options = Vec::from_iter(options);
-        let choices = options.chunks(1).rev().chain((options.len() > 1).then_some(&options[..]));
-        let change = |chosen: &[(&String, &str, String)]| {
-            let shown = chosen.iter().map(|&(old, path, _)| match old.len() - path.len() {
-                ..=VALUE_MAX => format!("--set {old}"),
-                _ => format!("--set {path}=..."),
-            });
-            Change {
-                overrides: chosen.iter().map(|it| it.2.clone()).collect(),
-                description: format!("without {}", abbreviate_list(shown)),
-                paths: chosen.iter().map(|it| it.1.into()).collect(),
+            let is_suspect = path.starts_with("workload.") || !is_experiment(path);
+            if is_suspect && let Some(inverse) = self.plan.inverse_of(text) {
+                options.push(ReversibleOption { text, path, inverse });
             }
-        };
-        choices.map(change).collect()
+        }
+        let mut changes = Vec::from_iter(options.chunks(1).rev().map(reversal_of));
+        if options.len() > 1 {
+            changes.push(reversal_of(&options));
+        }
+        changes
     }
 
     /// Returns the changes that each remove or invert one setting, starting with the settings of
     /// the hosts and objects for which `is_involved` holds.
     fn removals(&self, causes: &[Cause], is_involved: &dyn Fn(&str) -> bool) -> Vec<Change> {
-        let is_diagnosed = causes.iter().any(|it| !it.is_found_by_trial());
+        let is_diagnosed = causes.iter().any(|cause| !cause.is_found_by_trial());
         let mut settings = self.plan.source.settings();
         settings.retain(|(keys, item)| self.may_change(keys, item, is_diagnosed));
         sort_by_key(&mut settings, |(keys, _)| !keys.iter().skip(1).any(|key| is_involved(key)));
         let change = |(keys, item): (Vec<String>, &Item)| {
-            let (path, old) = (path_of(&keys), write_value(item));
+            let path = path_of(&keys);
+            let old = write_value(item);
             let (value, description) = match item.value {
                 Toml::Switch(on) => ((!on).to_string(), format!("with {path} = {}", !on)),
                 _ if old.len() > VALUE_MAX => (String::new(), format!("without {path}")),
@@ -549,7 +654,7 @@ impl Diagnosis<'_> {
             // A list may name the subjects of the condition. Only lookups can be counted to show
             // that the subjects remain.
             (_, Toml::List(_)) => {
-                self.expectation().is_some_and(|it| it.condition.is_about_lookups())
+                self.expectation().is_some_and(|expect| expect.condition.is_about_lookups())
             }
             // A key directly in a top-level table is the whole definition of something.
             _ => keys.len() > 2,
