@@ -22,8 +22,10 @@ struct Waiting {
     /// The time from which events count.
     since: SimTime,
     count: u64,
-    /// The time of the latest event that counted, and the value of `count` before that time.
-    latest: (SimTime, u64),
+    /// The time of the latest event that counted.
+    latest: SimTime,
+    /// The value of `count` before the time `latest`.
+    count_before_latest: u64,
     firing: Option<Firing>,
 }
 
@@ -39,31 +41,41 @@ impl Rehearsal {
     pub(crate) fn new(plan: Arc<Plan>, entries: &[(EntryRef, SimTime)]) -> Rehearsal {
         let waiting = Vec::from_iter(entries.iter().map(|&(entry, since)| {
             let trigger = plan.trigger_of(entry).expect("the entry has a trigger").clone();
-            Waiting { entry, trigger, since, count: 0, latest: (SimTime::ZERO, 0), firing: None }
+            Waiting {
+                entry,
+                trigger,
+                since,
+                count: 0,
+                latest: SimTime::ZERO,
+                count_before_latest: 0,
+                firing: None,
+            }
         }));
         Rehearsal { plan, waiting, wire: None }
     }
 
     /// Returns the triggers that fired first, or all of them if none has fired.
     pub(crate) fn finish(self) -> Vec<(EntryRef, Firing)> {
-        let time_of = |it: &Waiting| match it.firing {
+        let time_of = |waiter: &Waiting| match waiter.firing {
             Some(Firing::At { time, .. }) => Some(time),
             _ => None,
         };
         let first = self.waiting.iter().filter_map(time_of).min();
-        let known = self.waiting.iter().filter(|it| time_of(it) == first);
-        known.map(|it| (it.entry, it.firing.unwrap_or(Firing::Never(it.count)))).collect()
+        let known = self.waiting.iter().filter(|waiter| time_of(waiter) == first);
+        known
+            .map(|waiter| (waiter.entry, waiter.firing.unwrap_or(Firing::Never(waiter.count))))
+            .collect()
     }
 }
 
 impl EventMonitor for Rehearsal {
     fn begin(&mut self, world: &mut World, observers: &mut RunObservers) {
-        let needs_wire = self.waiting.iter().any(|it| it.condition().is_none());
+        let needs_wire = self.waiting.iter().any(|waiter| waiter.condition().is_none());
         self.wire = needs_wire.then(|| WireWatch::start(self.plan.clone(), world));
         let conditions = self
             .waiting
             .iter()
-            .filter_map(|it| Some((&self.plan.awaited[it.condition()?], it.since)));
+            .filter_map(|waiter| Some((&self.plan.awaited[waiter.condition()?], waiter.since)));
         observers.evaluator = Evaluator::of_triggers(self.plan.clone(), conditions);
     }
 
@@ -73,16 +85,20 @@ impl EventMonitor for Rehearsal {
         world: &World,
         observers: &RunObservers,
     ) -> bool {
-        let (Rehearsal { plan, waiting, wire }, now) = (self, dispatched.event.time);
+        let Rehearsal { plan, waiting, wire } = self;
+        let now = dispatched.event.time;
         if let Some(wire) = wire {
             wire.drain(world, &mut |event| {
-                let counting =
-                    waiting.iter_mut().filter(|it| it.since <= now && it.firing.is_none());
-                counting.filter(|it| it.awaits(&event, plan)).for_each(|it| it.count_one(now));
+                for waiter in waiting.iter_mut() {
+                    let is_counting = waiter.since <= now && waiter.firing.is_none();
+                    if is_counting && waiter.awaits(&event, plan) {
+                        waiter.count_one(now);
+                    }
+                }
             });
         }
         check_conditions(waiting, &observers.evaluator, now);
-        waiting.iter().all(|it| it.firing.is_none())
+        waiting.iter().all(|waiter| waiter.firing.is_none())
     }
 
     fn end(&mut self, now: SimTime, observers: &RunObservers) {
@@ -91,11 +107,13 @@ impl EventMonitor for Rehearsal {
     }
 }
 
+/// Updates the triggers that wait for a condition. `evaluator` has the conditions in their order.
 fn check_conditions(waiting: &mut [Waiting], evaluator: &Evaluator, now: SimTime) {
-    for (index, one) in waiting.iter_mut().filter(|it| it.condition().is_some()).enumerate() {
+    let on_conditions = waiting.iter_mut().filter(|waiter| waiter.condition().is_some());
+    for (index, waiter) in on_conditions.enumerate() {
         let (count, time) = evaluator.times_true(index, now);
-        one.count = count;
-        one.firing = (count >= one.trigger.nth).then_some(Firing::At { time, preceding: 0 });
+        waiter.count = count;
+        waiter.firing = (count >= waiter.trigger.nth).then_some(Firing::At { time, preceding: 0 });
     }
 }
 
@@ -110,24 +128,26 @@ impl Waiting {
     fn awaits(&self, event: &WireEvent<'_>, plan: &Plan) -> bool {
         match (&self.trigger.event, event) {
             (AwaitedEvent::Message(wanted), WireEvent::Sent(message)) => {
-                wanted.ends.matches(ActorId(message.from.0), message.to.map(|it| ActorId(it.0)))
+                wanted.ends.matches(ActorId(message.from.0), message.to.map(|host| ActorId(host.0)))
                     && wanted.kind.is_none_or(|kind| message.kind(plan) == kind)
             }
             (AwaitedEvent::DiskWrite { on, kind }, WireEvent::Written(host, written, _)) => {
                 on.as_ref().is_none_or(|on| on.contains(host))
-                    && kind.is_none_or(|it| it == *written)
+                    && kind.is_none_or(|kind| kind == *written)
             }
             _ => false,
         }
     }
 
     fn count_one(&mut self, now: SimTime) {
-        if self.latest.0 != now {
-            self.latest = (now, self.count);
+        if self.latest != now {
+            self.latest = now;
+            self.count_before_latest = self.count;
         }
         self.count += 1;
         if self.count == self.trigger.nth {
-            self.firing = Some(Firing::At { time: now, preceding: self.count - 1 - self.latest.1 });
+            let preceding = self.count - 1 - self.count_before_latest;
+            self.firing = Some(Firing::At { time: now, preceding });
         }
     }
 }
