@@ -118,9 +118,23 @@ struct HostHarm {
     method: LookupOutcome,
 }
 
+/// The lookups of one name by one host, over all kinds of program.
+struct HostOutcome {
+    host: HostId,
+    /// The effect on the first of `programs`.
+    effect: Option<PairEffect>,
+    /// The outcome for each kind of program, worst first. Never empty.
+    programs: Vec<ProgramOutcome>,
+    /// Whether any program looked up the name before the change.
+    has_asked: bool,
+    /// Whether the last lookup of any program before the change found no address.
+    is_failing: bool,
+}
+
 impl ImpactHistory {
     pub(crate) fn new(plan: &Plan) -> Option<ImpactHistory> {
-        let (since, mut needs) = (plan.impact_since?, SortedMap::<_, TrackedName>::new());
+        let since = plan.impact_since?;
+        let mut needs = SortedMap::<_, TrackedName>::new();
         // Register every wanted name up front, so that a name that is never looked up is not
         // reported as healthy.
         for WorkloadPlan { workload, is_estimated, observed_in, .. } in &plan.workloads {
@@ -133,12 +147,14 @@ impl ImpactHistory {
             for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
                 let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
                 let others = names.filter(|name| {
-                    hosts.iter().any(|it| host(it).computer != name.text_in(plan.code_page))
+                    hosts.iter().any(|id| host(id).computer != name.text_in(plan.code_page))
                 });
                 let group = host(&hosts[0]).group;
                 for &name in others {
                     let known = &mut needs.entry((group, name)).or_default().evidence;
-                    *known = known.take().into_iter().chain([evidence.clone()]).min();
+                    if known.as_ref().is_none_or(|known| evidence < *known) {
+                        *known = Some(evidence.clone());
+                    }
                 }
             }
         }
@@ -157,10 +173,11 @@ impl ImpactHistory {
     ) {
         if ended.lookup.ended < self.since {
             for host in [ended.lookup.client, ended.lookup.target].map(HostId) {
-                match lacks_address(host) {
-                    true => self.without_address.insert(host),
-                    false => self.without_address.remove(&host),
-                };
+                if lacks_address(host) {
+                    self.without_address.insert(host);
+                } else {
+                    self.without_address.remove(&host);
+                }
             }
         }
     }
@@ -173,10 +190,13 @@ impl ImpactHistory {
             let lookup = Lookup { answer: LookupResult::Failed, ..ended.lookup };
             return self.looked_up(plan, &CompletedLookup { lookup, found: &[], ..*ended });
         }
-        let (lookup, name) = (&ended.lookup, ended.name);
+        let lookup = &ended.lookup;
+        let name = ended.name;
         let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
         if !EVALUATED_RESULTS.contains(&lookup.answer) {
-            need.programs.values_mut().for_each(|it| it.is_evaluated = false);
+            for program in need.programs.values_mut() {
+                program.is_evaluated = false;
+            }
             return;
         }
         let need = need.of_program(ended.program, lookup.started >= self.since);
@@ -186,21 +206,22 @@ impl ImpactHistory {
         // names, only the address identifies the target.
         let is_by_address =
             lookup.target as usize >= plan.hosts.len() && !name.suffix().is_domain_suffix();
-        match lookup.started < self.since {
-            true => need.record_before(ended, is_by_address),
-            false => need.record_after(ended),
+        if lookup.started < self.since {
+            need.record_before(ended, is_by_address);
+        } else {
+            need.record_after(ended);
         }
     }
 
+    /// Returns the impact of the change in a run that ends at `end`.
     pub(crate) fn end(self, plan: &Plan, end: SimTime) -> Impact {
         let entries =
             SortedMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
-        let (since_ns, caveats) = (self.since.0, plan.impact_caveats.clone());
         let is_estimated = crate::verdicts::caveats::has_estimated_workload(plan);
         let hosts_without_address = self.without_address.len() as u64;
         let mut impact = Impact {
-            since_ns,
-            caveats,
+            since_ns: self.since.0,
+            caveats: plan.impact_caveats.clone(),
             is_estimated,
             unread: plan.impact_unread.clone(),
             has_unweighed_guesses: !plan.impact_guesses.is_empty(),
@@ -212,70 +233,88 @@ impl ImpactHistory {
             let caveat = "the run is too short: caches or leases may hide failures until";
             impact.caveats.push(format!("{caveat} {visible}"));
         }
-        let (mut cut_off, mut touched) = (SortedSet::new(), SortedSet::new());
+        let mut cut_off = SortedSet::new();
+        let mut touched = SortedSet::new();
         for ((group, name), TrackedName { evidence, programs }) in self.needs {
             let mut programs = Vec::from_iter(programs.into_values());
             for tracked in &mut programs {
-                sort_by_key(&mut tracked.hosts.all, |it| it.host);
+                sort_by_key(&mut tracked.hosts.all, |own| own.host);
                 tracked.assume_recoveries();
             }
-            sort_by_key(&mut programs, |it| it.harm().unwrap_or(Unaffected));
+            sort_by_key(&mut programs, |program| program.harm().unwrap_or(Unaffected));
             // Programs share caches, so one may always find the answer that another has fetched.
-            let is_judged = programs.iter().any(|it| it.is_evaluated)
-                && programs.iter().all(|it| it.is_evaluated || it.has_late_lookup);
+            let is_judged = programs.iter().any(|program| program.is_evaluated)
+                && programs.iter().all(|program| program.is_evaluated || program.has_late_lookup);
             let need = NameNeed {
                 who: plan.groups[group.index()].name.clone(),
                 of: entries[&group].len() as u64,
                 name: name.to_string(),
                 is_of_domain: name.suffix().is_domain_suffix(),
-                before: programs.first().map(|it| it.before.clone()).unwrap_or_default(),
-                after: programs.first().map(|it| it.after.clone()).unwrap_or_default(),
+                before: programs.first().map(|program| program.before.clone()).unwrap_or_default(),
+                after: programs.first().map(|program| program.after.clone()).unwrap_or_default(),
                 is_judged,
                 worst: worst_effect(plan, &programs),
                 evidence: evidence.unwrap_or_default(),
                 uncertain: Vec::new(),
             };
-            let mut outcomes = Vec::new();
-            for tracked in programs {
-                let is_uninformative = need.harm() == Some(NotAsked) && !tracked.is_evaluated
-                    || tracked.harm() == Some(FailedBefore) && tracked.before.always_failed();
-                impact.lookups += if is_uninformative { 0 } else { tracked.after.asked };
-                let is_resolving = tracked.is_resolving;
-                outcomes.extend(
-                    tracked
-                        .hosts
-                        .all
-                        .into_iter()
-                        .map(|own| (own.effect(impact.needs.len(), is_resolving, end), own)),
-                );
-            }
-            sort_by_key(&mut outcomes, |(_, own)| {
-                (own.host, own.harm.map_or(Unaffected, |it| it.harm), own.outcome.after.is_none())
-            });
-            let mut outcomes = outcomes.into_iter().peekable();
-            while let Some(&(effect, TrackedHost { host, .. })) = outcomes.peek() {
-                let (mut programs, mut has_asked, mut is_failing) = (Vec::new(), false, false);
-                while let Some((_, own)) = outcomes.next_if(|it| it.1.host == host) {
-                    has_asked |= own.baseline.asked > 0;
-                    is_failing |= own.baseline.is_failing;
-                    programs
-                        .push(ProgramOutcome { harm: own.harm.map(|it| it.harm), ..own.outcome });
+            for tracked in &programs {
+                let is_uninformative = (need.harm() == Some(NotAsked) && !tracked.is_evaluated)
+                    || (tracked.harm() == Some(FailedBefore) && tracked.before.always_failed());
+                if !is_uninformative {
+                    impact.lookups += tracked.after.asked;
                 }
+            }
+            for outcome in outcomes_by_host(programs, impact.needs.len(), end) {
+                let HostOutcome { host, effect, programs, has_asked, is_failing } = outcome;
                 impact.health.pairs += u64::from(has_asked);
                 impact.health.failing_pairs += u64::from(is_failing);
                 let ProgramOutcome { before, after, harm, .. } = programs[0].clone();
-                touched.extend(harm.filter(|it| *it <= Slower).map(|_| host));
-                cut_off.extend(harm.filter(|it| *it <= Elsewhere).map(|_| host));
+                if harm.is_some_and(|harm| harm <= Slower) {
+                    touched.insert(host);
+                }
+                if harm.is_some_and(|harm| harm <= Elsewhere) {
+                    cut_off.insert(host);
+                }
                 let uncertain = Vec::new();
                 let outcome =
                     PairOutcome { before, after, harm, uncertain, is_judged, programs, effect };
                 impact.pairs.insert((plan.name_of(host).into(), name), outcome);
             }
-            impact.needs.extend(need.harm().map(|_| need));
+            if need.harm().is_some() {
+                impact.needs.push(need);
+            }
         }
         let slowed = (touched.len() - cut_off.len()) as u64;
         Impact { cut_off: cut_off.len() as u64, slowed, ..impact }
     }
+}
+
+/// Regroups the lookups of one name by host, in a run that ends at `end`. `need` is the index of
+/// the name's row in [`Impact::needs`].
+fn outcomes_by_host(programs: Vec<TrackedNeed>, need: usize, end: SimTime) -> Vec<HostOutcome> {
+    let mut all = Vec::new();
+    for tracked in programs {
+        for own in tracked.hosts.all {
+            all.push((own.effect(need, tracked.is_resolving, end), own));
+        }
+    }
+    sort_by_key(&mut all, |(_, own)| {
+        (own.host, own.harm.map_or(Unaffected, |harmed| harmed.harm), own.outcome.after.is_none())
+    });
+    let mut all = all.into_iter().peekable();
+    let mut outcomes = Vec::new();
+    while let Some(&(effect, TrackedHost { host, .. })) = all.peek() {
+        let mut outcome =
+            HostOutcome { host, effect, programs: Vec::new(), has_asked: false, is_failing: false };
+        while let Some((_, own)) = all.next_if(|(_, own)| own.host == host) {
+            outcome.has_asked |= own.baseline.asked > 0;
+            outcome.is_failing |= own.baseline.is_failing;
+            let harm = own.harm.map(|harmed| harmed.harm);
+            outcome.programs.push(ProgramOutcome { harm, ..own.outcome });
+        }
+        outcomes.push(outcome);
+    }
+    outcomes
 }
 
 fn uncached_latency_ns(ended: &CompletedLookup<'_>) -> Option<u64> {
@@ -283,16 +322,18 @@ fn uncached_latency_ns(ended: &CompletedLookup<'_>) -> Option<u64> {
 }
 
 impl TrackedName {
-    /// Returns the lookups of `program`. A program that first asks after the change is compared with
-    /// another one that resolved the name before the change.
+    /// Returns the lookups of `program`. A program that first asks after the change is compared
+    /// with another one that resolved the name before the change.
     fn of_program(&mut self, program: CallerKind, is_after: bool) -> &mut TrackedNeed {
         let key = program as u8;
         if is_after && !self.programs.contains_key(&key) {
-            let other = self.programs.values().find(|it| it.before.missed < it.before.asked);
-            let (before, known_addresses) =
-                other.map(|it| (it.before.clone(), it.known_addresses.clone())).unwrap_or_default();
-            self.programs
-                .insert(key, TrackedNeed { before, known_addresses, ..Default::default() });
+            let other = self.programs.values().find(|need| need.before.missed < need.before.asked);
+            let mut need = TrackedNeed::default();
+            if let Some(other) = other {
+                need.before = other.before.clone();
+                need.known_addresses = other.known_addresses.clone();
+            }
+            self.programs.insert(key, need);
         }
         self.programs.entry(key).or_default()
     }
@@ -300,7 +341,8 @@ impl TrackedName {
 
 impl TrackedNeed {
     fn record_before(&mut self, ended: &CompletedLookup<'_>, is_by_address: bool) {
-        let (before, is_right) = (&mut self.before, ended.lookup.answer == LookupResult::Right);
+        let before = &mut self.before;
+        let is_right = ended.lookup.answer == LookupResult::Right;
         let took = uncached_latency_ns(ended);
         before.asked += 1;
         before.missed += u64::from(!is_right);
@@ -323,11 +365,14 @@ impl TrackedNeed {
             past.other_source =
                 (ended.lookup.answer == LookupResult::Wrong).then_some(ended.method);
         }
-        self.known_addresses.extend(ended.found.iter().filter(|_| is_right && is_by_address));
+        if is_right && is_by_address {
+            self.known_addresses.extend(ended.found);
+        }
     }
 
     fn record_after(&mut self, ended: &CompletedLookup<'_>) {
-        let (at, took) = (ended.lookup.started, uncached_latency_ns(ended));
+        let at = ended.lookup.started;
+        let took = uncached_latency_ns(ended);
         // A correct answer with a new address, obtained by the same method as before, means that
         // the target has moved.
         if ended.lookup.answer == LookupResult::Right
@@ -337,7 +382,7 @@ impl TrackedNeed {
             self.known_addresses.extend(ended.found);
         }
         let is_same = self.known_addresses.is_empty()
-            || ended.found.iter().any(|it| self.known_addresses.contains(it));
+            || ended.found.iter().any(|address| self.known_addresses.contains(address));
         let missed = match ended.lookup.answer {
             LookupResult::Right if is_same => None,
             LookupResult::Failed => Some(NotFound),
@@ -346,14 +391,15 @@ impl TrackedNeed {
         self.after.asked += 1;
         self.after.missed += u64::from(missed.is_some());
         if took > self.after.took_ns {
-            (self.after.took_ns, self.after.way) = (took, ended.method.description().into());
+            self.after.took_ns = took;
+            self.after.way = ended.method.description().into();
         }
         let host = self.hosts.client_of(ended);
         ended.found.clone_into(host.outcome.after.get_or_insert_default());
         let past = &mut host.baseline;
-        let slower = (took
-            >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICEABLE.nanos()))
-        .then_some(Slower);
+        let usual_ns = past.took_ns.or(self.before.took_ns).unwrap_or(0);
+        let is_slower = took.is_some_and(|took| took >= usual_ns + NOTICEABLE.nanos());
+        let slower = is_slower.then_some(Slower);
         let (lost, harm) = if !past.other_addresses.is_empty() {
             let lost = past.compare_with_other_addresses(ended);
             (lost, lost.or(slower).or(missed.and(Some(FailedBefore))))
@@ -362,15 +408,17 @@ impl TrackedNeed {
         } else {
             (missed, missed.or(slower))
         };
-        let has_failed = harm.is_some_and(|it| it <= Elsewhere);
+        let has_failed = harm.is_some_and(|harm| harm <= Elsewhere);
         self.is_resolving =
             !has_failed && (self.is_resolving || missed.is_none() && took.is_some());
-        if has_failed || slower.is_some() || host.times.is_some() {
+        if has_failed || is_slower || host.times.is_some() {
             host.times.get_or_insert_default().record(ended, has_failed);
         }
+        // `ImpactKind` is ordered from the worst effect to the mildest.
         match (&mut host.harm, harm) {
             (Some(own), _) if lost.is_none() && own.harm <= Elsewhere => {
-                (own.harm, self.healed) = (Interrupted, at)
+                own.harm = Interrupted;
+                self.healed = at;
             }
             (Some(own), None) if own.harm == FailedBefore => host.harm = None,
             (Some(own), Some(harm))
@@ -393,10 +441,12 @@ impl TrackedNeed {
     /// has failed since they recovered.
     fn assume_recoveries(&mut self) {
         let healed = self.harmed().filter(|(_, own)| own.harm == Interrupted).count();
-        let harms = self.hosts.all.iter_mut().filter_map(|it| it.harm.as_mut());
-        let mut missing = Vec::from_iter(harms.filter(|it| it.harm <= Elsewhere));
+        let harms = self.hosts.all.iter_mut().filter_map(|host| host.harm.as_mut());
+        let missing = Vec::from_iter(harms.filter(|own| own.harm <= Elsewhere));
         if missing.len() < healed && missing.iter().all(|own| own.last < self.healed) {
-            missing.iter_mut().for_each(|own| own.harm = Interrupted);
+            for own in missing {
+                own.harm = Interrupted;
+            }
         }
     }
 
@@ -412,23 +462,23 @@ impl TrackedNeed {
 impl TrackedHosts {
     /// Returns the entry of the client of `ended`, and creates it if necessary.
     fn client_of(&mut self, ended: &CompletedLookup<'_>) -> &mut TrackedHost {
-        let (TrackedHosts { all, index }, host) = (self, HostId(ended.lookup.client));
+        let TrackedHosts { all, index } = self;
+        let host = HostId(ended.lookup.client);
         let hash = index.hash(&u128::from(host.0).to_le_bytes(), &[]);
-        let place =
-            index.find(hash, |place| all[place as usize].host == host).unwrap_or_else(|| {
-                let (program, place) = (ended.program, all.len() as u32);
-                let outcome =
-                    ProgramOutcome { program, before: Vec::new(), after: None, harm: None };
-                all.push(TrackedHost {
-                    host,
-                    baseline: HostBaseline::default(),
-                    harm: None,
-                    outcome,
-                    times: None,
-                });
-                index.insert(hash, place);
-                place
-            });
+        if let Some(place) = index.find(hash, |place| all[place as usize].host == host) {
+            return &mut all[place as usize];
+        }
+        let place = all.len() as u32;
+        let outcome =
+            ProgramOutcome { program: ended.program, before: Vec::new(), after: None, harm: None };
+        all.push(TrackedHost {
+            host,
+            baseline: HostBaseline::default(),
+            harm: None,
+            outcome,
+            times: None,
+        });
+        index.insert(hash, place);
         &mut all[place as usize]
     }
 }
@@ -436,7 +486,8 @@ impl TrackedHosts {
 impl TrackedHost {
     /// Returns the effect on this host in a run that ends at `end`; see [`PairEffect`].
     fn effect(&self, need: usize, is_resolving: bool, end: SimTime) -> Option<PairEffect> {
-        let (harm, times) = (self.harm?.harm, self.times.as_ref()?);
+        let harm = self.harm?.harm;
+        let times = self.times.as_ref()?;
         let silent_ns = times.failing_until.map(|last| end.0.saturating_sub(last.0));
         let (harm, duration_ns) = match (harm, silent_ns) {
             (NotFound | Elsewhere, Some(silent)) if !is_resolving || silent <= times.failed_ns => {
@@ -452,7 +503,7 @@ impl TrackedHost {
 
 impl HarmTimes {
     fn record(&mut self, ended: &CompletedLookup<'_>, has_failed: bool) {
-        let (started, ended) = (ended.lookup.started, ended.lookup.ended);
+        let Lookup { started, ended, .. } = ended.lookup;
         self.slowest_ns = self.slowest_ns.max(ended.since(started).nanos());
         if has_failed {
             self.failed_ns += ended.0.saturating_sub(self.failing_until.unwrap_or(started).0);
@@ -466,13 +517,13 @@ impl HostBaseline {
     fn compare_with_other_addresses(&mut self, ended: &CompletedLookup<'_>) -> Option<ImpactKind> {
         // If the same source now gives the owner's address, its record has been corrected.
         if ended.lookup.answer == LookupResult::Right
-            && self.other_source.is_none_or(|it| it == ended.method)
+            && self.other_source.is_none_or(|source| source == ended.method)
         {
             self.other_addresses = ended.found.to_vec();
         }
         match ended.found {
             [] => Some(NotFound),
-            found if found.iter().any(|it| self.other_addresses.contains(it)) => None,
+            found if found.iter().any(|address| self.other_addresses.contains(address)) => None,
             _ => Some(Elsewhere),
         }
     }
@@ -485,11 +536,15 @@ fn worst_effect(plan: &Plan, programs: &[TrackedNeed]) -> Option<AdverseEffect> 
         || programs.iter().flat_map(TrackedNeed::harmed).filter(|(_, own)| own.harm == harm);
     let (_, latest) = harmed().max_by_key(|(_, own)| own.last)?;
     let hosts = SortedSet::from_iter(harmed().map(|(host, _)| host));
-    let few = hosts.iter().filter(|_| hosts.len() <= NAMED_MAX);
+    let named = if hosts.len() <= NAMED_MAX {
+        hosts.iter().map(|host| plan.name_of(*host).into()).collect()
+    } else {
+        Vec::new()
+    };
     Some(AdverseEffect {
         harm,
         hosts: hosts.len() as u64,
-        named: few.map(|host| plan.name_of(*host).into()).collect(),
+        named,
         first_ns: harmed().map(|(_, own)| own.first.0).fold(u64::MAX, u64::min),
         last_ns: latest.last.0,
         way: latest.method.description().into(),
