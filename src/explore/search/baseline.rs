@@ -1,8 +1,8 @@
 //! The scenarios to which a search adds its faults.
 //!
-//! A baseline is a self-contained document with all overrides applied and all invariants enabled. An
-//! added fault must not move the scenario's own deadlines or be withheld by a swarm, so `heal` becomes
-//! a fixed time, and a swarm's faults are either removed or written out as they were drawn.
+//! A baseline is a self-contained document with all overrides applied and all invariants enabled.
+//! An added fault must not move the scenario's own deadlines or be withheld by a swarm, so `heal`
+//! becomes a fixed time, and a swarm's faults are either removed or written out as they were drawn.
 
 use crate::pool::catch_panic;
 use crate::run::{RunOptions, run};
@@ -59,8 +59,17 @@ pub(super) struct Document {
     scenario: ScenarioNode,
     /// The loader of the original, to whose path the names of other files are relative.
     loader: Loader,
-    /// The scenario's own faults as inline tables, and the text of all its other keys.
-    parts: (Vec<String>, String),
+    /// The scenario's own faults as inline tables.
+    fault_entries: Vec<String>,
+    /// The text of all the scenario's other keys.
+    text_without_faults: String,
+}
+
+/// The baselines of a scenario.
+pub(super) struct Baselines {
+    pub documents: Vec<Document>,
+    /// The number of runs that finding the baselines took.
+    pub runs: u64,
 }
 
 impl Document {
@@ -74,14 +83,13 @@ impl Document {
             impact.unset(&[ImpactKeys::GUESS]);
         }
         scenario.set(ScenarioKeys::SEED, NodeForm::Bare(seed.to_string()));
-        let original =
-            Document { description: String::new(), scenario, loader, parts: Default::default() };
-        let original = original.changed("", |_| ());
-        let checked = original.changed("", |it| append(it, ScenarioKeys::EXPECT, ALL_INVARIANTS));
-        let checks_all = |it: &ScenarioNode| {
-            it.children.len() == 2
-                && it.get(ExpectKindKeys::ALWAYS).is_some()
-                && it.get("invariants_hold").map(inline) == Some("true".into())
+        let original = Document::new("", scenario, loader);
+        let checked =
+            original.changed("", |scenario| append(scenario, ScenarioKeys::EXPECT, ALL_INVARIANTS));
+        let checks_all = |expect: &ScenarioNode| {
+            expect.children.len() == 2
+                && expect.get(ExpectKindKeys::ALWAYS).is_some()
+                && expect.get("invariants_hold").map(inline) == Some("true".into())
         };
         // The expectation is an error in a scenario to which no invariant applies.
         let is_checked = original.scenario.children_of(ScenarioKeys::EXPECT).iter().any(checks_all);
@@ -90,75 +98,90 @@ impl Document {
 
     /// Returns this scenario with another seed.
     pub(super) fn with_seed(&self, seed: u64) -> Document {
-        self.changed("", |it| _ = it.set(ScenarioKeys::SEED, NodeForm::Bare(seed.to_string())))
+        self.changed("", |scenario| {
+            scenario.set(ScenarioKeys::SEED, NodeForm::Bare(seed.to_string()));
+        })
     }
 
-    /// Returns the baselines of this scenario and the number of runs that finding them took. Adds to
-    /// `notes` what the baselines leave out.
+    /// Returns the baselines of this scenario, and adds to `notes` what they leave out.
     pub(super) fn baselines(
         &self,
         notes: &mut Vec<String>,
         stopped: &dyn Fn() -> bool,
-    ) -> Result<(Vec<Document>, u64), SearchError> {
+    ) -> Result<Baselines, SearchError> {
         let original = self.changed("", |scenario| {
             if let Some(swarm) = scenario.get_mut(ScenarioKeys::SWARM) {
                 swarm.unset(&[SwarmKeys::BEYOND]);
                 swarm.set(SwarmKeys::ODDS, NodeForm::Text("100%".into()));
             }
         });
-        let is_heal = |it: &ScenarioNode| {
-            matches!(it.kind, Kind::Moment) && it.text().map(str::trim) == Some("heal")
+        let is_heal = |node: &ScenarioNode| {
+            matches!(node.kind, Kind::Moment) && node.text().map(str::trim) == Some("heal")
         };
         if original.scenario.get(ScenarioKeys::SWARM).is_none()
             && original.scenario.paths(is_heal).is_empty()
         {
-            return Ok((vec![original], 0));
+            return Ok(Baselines { documents: vec![original], runs: 0 });
         }
-        let (plan, mut drawn) = (Arc::new(original.load(&[])?), DrawnActions::default());
+        let plan = Arc::new(original.load(&[])?);
+        let mut drawn = DrawnActions::default();
         guarded(stopped, |progress| {
             run("", &plan, RunOptions { drawn: Some(&mut drawn), ..polling(progress) })
         })?
         .map_err(SearchError::Internal)?;
-        let own = drawn.faults.iter().filter(|it| !plan.faults[it.fault.index()].is_manual());
-        let last_heal = own.map(|it| it.until.unwrap_or(it.from)).max();
-        let heal = plan.swarm.as_ref().map(|it| it.heal_at).or(last_heal).unwrap_or(SimTime::MAX);
+        let own = drawn
+            .faults
+            .iter()
+            .filter(|occurrence| !plan.faults[occurrence.fault.index()].is_manual());
+        let last_heal = own.map(|fault| fault.until.unwrap_or(fault.from)).max();
+        let heal =
+            plan.swarm.as_ref().map(|swarm| swarm.heal_at).or(last_heal).unwrap_or(SimTime::MAX);
         let pinned = original.changed("", |scenario| {
             scenario.unset(&[ScenarioKeys::SWARM]);
-            scenario.change_all(&mut |it| {
-                if is_heal(it) {
-                    it.form = time_form(heal.0);
+            scenario.change_all(&mut |node| {
+                if is_heal(node) {
+                    node.form = time_form(heal.0);
                 }
             });
         });
-        let mut all = vec![pinned];
-        if plan.swarm.is_some() {
-            let quiet = all[0].changed("without the swarm's random faults", |scenario| {
-                scenario.unset(&[ScenarioKeys::FAULT])
-            });
-            let entries = fixed_faults(&original.scenario, &plan, &drawn);
-            let busy = (!entries.is_empty()).then(|| {
-                all[0].changed("with the random faults of all the swarm's families", |it| {
-                    it.set(ScenarioKeys::FAULT, NodeForm::List).children = entries;
-                })
-            });
-            all = [quiet].into_iter().chain(busy).collect();
+        if plan.swarm.is_none() {
+            let documents = vec![pinned.without_invalid_expectations(notes)];
+            return Ok(Baselines { documents, runs: 1 });
         }
-        Ok((all.into_iter().map(|it| it.without_invalid_expectations(notes)).collect(), 1))
+        let quiet = pinned.changed("without the swarm's random faults", |scenario| {
+            scenario.unset(&[ScenarioKeys::FAULT])
+        });
+        let mut documents = vec![quiet.without_invalid_expectations(notes)];
+        let entries = fixed_faults(&original.scenario, &plan, &drawn);
+        if !entries.is_empty() {
+            let busy =
+                pinned.changed("with the random faults of all the swarm's families", |scenario| {
+                    scenario.set(ScenarioKeys::FAULT, NodeForm::List).children = entries;
+                });
+            documents.push(busy.without_invalid_expectations(notes));
+        }
+        Ok(Baselines { documents, runs: 1 })
     }
 
-    /// Returns this scenario without the faults that are events, or `None` if it has none. A fault that
-    /// lasts for the whole run describes the network, and is kept. `plan` is the plan of this scenario.
+    /// Returns this scenario without the faults that are events, or `None` if it has none. A fault
+    /// that lasts for the whole run describes the network, and is kept. `plan` is the plan of this
+    /// scenario.
     pub(super) fn without_faults(&self, plan: &Plan) -> Option<Document> {
         let is_event = |fault: &FaultPlan| {
             !matches!(fault.schedule, FaultSchedule::At(SimTime::ZERO))
                 || fault.trigger.is_some()
                 || fault.lasts.is_some()
         };
-        let events = plan.faults.iter().enumerate().filter(|it| is_event(it.1));
+        let events = plan.faults.iter().enumerate().filter(|(_, fault)| is_event(fault));
         let list = self.scenario.index_of(ScenarioKeys::FAULT)?;
         let paths = Vec::from_iter(events.map(|(index, _)| [list, index]));
-        let quiet = || self.changed("without the scenario's faults", |it| _ = it.cut(&paths));
-        (!paths.is_empty()).then(|| quiet().without_invalid_expectations(&mut Vec::new()))
+        if paths.is_empty() {
+            return None;
+        }
+        let quiet = self.changed("without the scenario's faults", |scenario| {
+            scenario.cut(&paths);
+        });
+        Some(quiet.without_invalid_expectations(&mut Vec::new()))
     }
 
     /// Returns this scenario with the assumed lookups `workload`, given as an inline table.
@@ -183,15 +206,15 @@ impl Document {
         if added.iter().any(|added| added.is_step) {
             return toml_of(&self.with_faults(added));
         }
-        let faults = self.parts.0.iter().chain(added.iter().map(|it| &it.entry));
+        let faults = self.fault_entries.iter().chain(added.iter().map(|fault| &fault.entry));
         let faults = Vec::from_iter(faults.map(String::as_str)).join(", ");
-        format!("{} = [{faults}]\n{}", ScenarioKeys::FAULT, self.parts.1)
+        format!("{} = [{faults}]\n{}", ScenarioKeys::FAULT, self.text_without_faults)
     }
 
     /// Returns the plan of the scenario with the faults `added`, which become its last faults.
     pub(super) fn load(&self, added: &[AddedFault]) -> Result<Plan, SearchError> {
         let loaded = self.loader.load(&self.text(added), &[], &[]);
-        loaded.map(|it| it.plan).map_err(|errors| SearchError::Internal(errors.to_string()))
+        loaded.map(|loaded| loaded.plan).map_err(|errors| SearchError::Internal(errors.to_string()))
     }
 
     /// Returns the scenario with the faults `added`.
@@ -219,17 +242,23 @@ impl Document {
         scenario
     }
 
+    /// Returns a copy of this scenario with `change` applied and a new `description`.
     fn changed(&self, description: &str, change: impl FnOnce(&mut ScenarioNode)) -> Document {
         let mut scenario = self.scenario.clone();
         change(&mut scenario);
-        let faults = scenario.children_of(ScenarioKeys::FAULT).iter().map(inline).collect();
+        Document::new(description, scenario, self.loader.clone())
+    }
+
+    fn new(description: &str, scenario: ScenarioNode, loader: Loader) -> Document {
+        let fault_entries = scenario.children_of(ScenarioKeys::FAULT).iter().map(inline).collect();
         let mut rest = scenario.clone();
         rest.unset(&[ScenarioKeys::FAULT]);
         Document {
             description: description.into(),
             scenario,
-            loader: self.loader.clone(),
-            parts: (faults, toml_of(&rest)),
+            loader,
+            fault_entries,
+            text_without_faults: toml_of(&rest),
         }
     }
 
@@ -245,10 +274,11 @@ impl Document {
         };
         let all = self.scenario.children_of(ScenarioKeys::EXPECT).iter().cloned();
         let (valid, invalid): (Vec<_>, Vec<_>) =
-            all.partition(|it| with(vec![it.clone()]).load(&[]).is_ok());
+            all.partition(|expect| with(vec![expect.clone()]).load(&[]).is_ok());
         for expect in invalid {
             let name = ExpectKindKeys::KEYS.iter().find_map(|key| expect.get(key.name)?.text());
-            let (name, run) = (name.unwrap_or_default(), format!("the run {}", self.description));
+            let name = name.unwrap_or_default();
+            let run = format!("the run {}", self.description);
             notes.push(format!(
                 "`{name}` is not checked: it refers to a fault that {} does not have.",
                 run.trim()
@@ -260,13 +290,16 @@ impl Document {
 
 /// Returns an entry for each fault that occurred in a run of the swarm `scenario`.
 fn fixed_faults(scenario: &ScenarioNode, plan: &Plan, drawn: &DrawnActions) -> Vec<ScenarioNode> {
-    let (mut entries, mut labeled) = (Vec::new(), vec![false; plan.faults.len()]);
-    for it in &drawn.faults {
-        let fault = &plan.faults[it.fault.index()];
+    let mut entries = Vec::new();
+    let mut labeled = vec![false; plan.faults.len()];
+    for occurrence in &drawn.faults {
+        let index = occurrence.fault.index();
+        let fault = &plan.faults[index];
         // A target such as `owner-of GROUP` may have matched no host.
-        if fault.what.hosts.is_none() || !it.hosts.is_empty() {
-            let mut entry = fault_entry(scenario, plan, it);
-            if fault.has_own_label && !std::mem::replace(&mut labeled[it.fault.index()], true) {
+        if fault.what.hosts.is_none() || !occurrence.hosts.is_empty() {
+            let mut entry = fault_entry(scenario, plan, occurrence);
+            if fault.has_own_label && !labeled[index] {
+                labeled[index] = true;
                 entry.set(FaultKeys::LABEL, NodeForm::Text(fault.label.clone()));
             }
             entries.push(entry);
@@ -282,8 +315,8 @@ fn append(scenario: &mut ScenarioNode, key: &str, entry: &str) {
     list.children.extend(ScenarioNode::read(&list.vocabulary, "", &entry, list.kind).children);
 }
 
-/// Calls `run` with a progress callback that ends the run when `stopped` returns `true`. The inner error
-/// describes a panic or a run that could not finish.
+/// Calls `run` with a progress callback that ends the run when `stopped` returns `true`. The inner
+/// error describes a panic or a run that could not finish.
 pub(super) fn guarded<T, E: ToString>(
     stopped: &dyn Fn() -> bool,
     run: impl FnOnce(&mut dyn FnMut(SimTime) -> bool) -> Result<T, E>,
@@ -294,10 +327,10 @@ pub(super) fn guarded<T, E: ToString>(
         !is_stopped
     };
     let outcome = catch_panic(|| run(&mut progress));
-    match is_stopped {
-        true => Err(SearchError::Stopped),
-        false => Ok(outcome.and_then(|it| it.map_err(|error| error.to_string()))),
+    if is_stopped {
+        return Err(SearchError::Stopped);
     }
+    Ok(outcome.and_then(|result| result.map_err(|error| error.to_string())))
 }
 
 /// Returns the options of a run that calls `progress` and records its coverage.

@@ -1,6 +1,6 @@
 //! Derives the jobs of a search from its baselines, and runs them.
 
-use super::baseline::{Document, SearchError, guarded, polling};
+use super::baseline::{Baselines, Document, SearchError, guarded, polling};
 use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
 use super::outages::{add_long_outages, add_repeated_steps, add_single_points, round_down};
 use super::point::{Part, Point, PointFault};
@@ -26,7 +26,7 @@ use winstorm_scenario::metrics::studies::sweep::distinct;
 use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
 use winstorm_scenario::{EntryRef, FaultRef, PerformsLookups, Plan, SweepPlan, Trigger};
 
-/// The number of second faults that are tried with each first fault, unless the search is exhaustive.
+/// The number of second faults tried with each first fault, unless the search is exhaustive.
 const SECOND_FAULTS: usize = 8;
 
 /// The number of seeds of a swarm from which points are derived.
@@ -34,6 +34,7 @@ const SWARM_SEEDS: u64 = 8;
 /// The lowest seed that a scenario file cannot hold, because TOML integers are signed.
 const SEED_END: u64 = 1 << 63;
 
+/// A callback that is polled to decide whether to give up.
 type Stopped<'a> = &'a (dyn Fn() -> bool + Sync);
 
 /// The options that determine the jobs of a search.
@@ -62,16 +63,32 @@ pub struct Search {
     outline: SearchOutline,
     /// The runs of [`SearchOutline::baselines`].
     baselines: Vec<BaselineRun>,
-    /// The index of the baseline of the single points of failure, and its run with an impact analysis
-    /// that starts when they fail.
-    reference: Option<(usize, RunResult)>,
-    /// The point of each single-fault job, with its index in [`SearchOutline::classes`].
-    jobs: Vec<(usize, Point)>,
+    /// `None` if the scenario has no single points of failure to try.
+    reference: Option<ReferenceRun>,
+    /// The single-fault jobs, by job number.
+    jobs: Vec<Job>,
     files: Vec<PathBuf>,
     /// The coverage of the runs without an added fault.
     coverage: Coverage,
 }
 
+/// A job that adds one fault.
+#[derive(Copy, Clone)]
+struct Job {
+    /// The index of the point's class in [`SearchOutline::classes`].
+    class: usize,
+    point: Point,
+}
+
+/// The run with which the single points of failure are compared.
+struct ReferenceRun {
+    /// The index of the baseline of the single points of failure.
+    baseline: usize,
+    /// The run of that baseline, with an impact analysis that starts when the points fail.
+    result: RunResult,
+}
+
+/// A run without an added fault.
 struct BaselineRun {
     document: Document,
     plan: Arc<Plan>,
@@ -88,6 +105,13 @@ struct Trial {
     plan: Arc<Plan>,
     /// The result, or the description of a panic or stall.
     outcome: Result<RunResult, String>,
+}
+
+/// A failure of a trial that its baseline does not have.
+struct NewFailure {
+    /// The index in [`RunResult::expectations`].
+    index: usize,
+    is_bug: bool,
 }
 
 /// A failure that the added faults do not excuse.
@@ -110,59 +134,26 @@ impl Search {
         options: SearchOptions,
         stopped: Stopped<'_>,
     ) -> Result<Search, SearchError> {
-        let Plan { title, duration, files, expects, .. } = &loaded.plan;
-        let seed = options.seed.unwrap_or(loaded.plan.seed);
-        let mut notes =
-            Vec::from_iter(loaded.plan.program_identities(None).iter().map(ToString::to_string));
-        if loaded.plan.triggers().count() + 1 + usize::from(options.tries_pairs)
-            > Trigger::COUNT_MAX
-        {
-            return Err(SearchError::TooManyTriggers);
+        let mut search = Search::new(loaded, options)?;
+        let original = Document::of(loaded, search.outline.seed);
+        let Baselines { mut documents, runs } =
+            original.baselines(&mut search.outline.notes, stopped)?;
+        search.outline.preparation_runs = runs;
+        if options.only_single_points {
+            documents.truncate(1);
         }
-        if seed >= SEED_END {
-            return Err(SearchError::SeedTooLarge);
-        }
-        let outage = options.outage.min(SimDuration(round_down(duration.0 / 4).max(1)));
-        if outage < options.outage && !options.only_single_points {
-            notes.push(format!(
-                "A short outage lasts {outage}, because the run is too short for {}.",
-                options.outage
-            ));
-        }
-        let original = Document::of(loaded, seed);
-        let (documents, preparation_runs) = original.baselines(&mut notes, stopped)?;
-        let unreached = titles(expects.iter().map(|it| it.title())).into_iter().zip(expects);
-        let unreached = unreached.filter(|it| it.1.is_for_some_run()).map(|it| it.0).collect();
-        let (title, duration_ns) = (title.clone(), duration.0);
-        let mut search = Search {
-            options: SearchOptions { outage, ..options },
-            outline: SearchOutline {
-                title,
-                seed,
-                duration_ns,
-                preparation_runs,
-                unreached,
-                notes,
-                ..Default::default()
-            },
-            baselines: Vec::new(),
-            reference: None,
-            jobs: Vec::new(),
-            files: files[1..].to_vec(),
-            coverage: Coverage::default(),
-        };
-        let (mut classes, mut first) = (Vec::new(), None);
-        for document in
-            documents.into_iter().take(if options.only_single_points { 1 } else { usize::MAX })
-        {
+        let mut classes = Vec::new();
+        let mut first_baseline_times = None;
+        for document in documents {
             let Recorder { classes: mut own, lookups, last_boot, .. } =
                 search.add_baseline(document, Scope::All, stopped)?;
             let index = search.baselines.len() - 1;
             search.ensure_passes(index, stopped)?;
             search.note_unchecked(index);
-            first.get_or_insert((lookups.items.get(lookups.items.len() / 4).copied(), last_boot));
+            let first_quarter = lookups.items.get(lookups.items.len() / 4).copied();
+            first_baseline_times.get_or_insert((first_quarter, last_boot));
             let BaselineRun { plan, instants, .. } = &search.baselines[index];
-            add_long_outages(plan, instants, outage, &mut own);
+            add_long_outages(plan, instants, search.options.outage, &mut own);
             add_repeated_steps(plan, &mut own);
             if !options.only_single_points {
                 classes.extend(own.choose().into_iter().map(|class| (index, class)));
@@ -181,7 +172,7 @@ impl Search {
                 "The scenario's guesses are taken as written; their alternatives are not tried.";
             search.outline.notes.push(note.into());
         }
-        let (first_quarter, last_boot) = first.expect("there is a baseline");
+        let (first_quarter, last_boot) = first_baseline_times.expect("there is a baseline");
         classes.extend(search.single_points(first_quarter, last_boot, stopped)?);
         if classes.is_empty() {
             let more =
@@ -189,6 +180,7 @@ impl Search {
             return Err(SearchError::NoPoints(more));
         }
         search.plan_jobs(classes);
+        search.complete_outline();
         Ok(search)
     }
 
@@ -213,7 +205,7 @@ impl Search {
     /// Panics if the search has no such job.
     pub fn run_job(&self, job: u64, stopped: Stopped<'_>) -> Result<SearchResults, SearchError> {
         assert!(job < self.outline.single_jobs + self.outline.pair_jobs, "no job {job}");
-        let (class, first) = self.jobs[(job % self.outline.single_jobs) as usize];
+        let Job { class, point: first } = self.jobs[(job % self.outline.single_jobs) as usize];
         let baseline = self.outline.classes[class].baseline;
         let mut results = SearchResults { jobs: 1, ..SearchResults::default() };
         if job >= self.outline.single_jobs {
@@ -221,8 +213,9 @@ impl Search {
             return Ok(results);
         }
         let trial = self.run_trial(baseline, &[first], None, stopped)?;
-        if let (PointFault::Outage(part, None), Ok(failed), Some((_, reference))) =
-            (first.fault, &trial.outcome, &self.reference)
+        if let PointFault::Outage(part, None) = first.fault
+            && let Ok(failed) = &trial.outcome
+            && let Some(ReferenceRun { result: reference, .. }) = &self.reference
         {
             let (kind, name) = part.named(&trial.plan);
             results.single_points.push(SinglePoint::between(job, (kind, &name), reference, failed));
@@ -232,21 +225,18 @@ impl Search {
         Ok(results)
     }
 
-    /// Returns the text of the scenario that the single-fault job `job` runs. The files that it names
-    /// are relative to the original scenario.
+    /// Returns the text of the scenario that the single-fault job `job` runs. The files that it
+    /// names are relative to the original scenario.
     ///
     /// # Panics
     ///
     /// Panics if the search has no such job.
     pub fn job_text(&self, job: u64) -> String {
-        let (class, point) = self.jobs[job as usize];
+        let Job { class, point } = self.jobs[job as usize];
         let BaselineRun { document, plan, .. } =
             &self.baselines[self.outline.classes[class].baseline];
-        pretty_toml_of(&document.with_faults(&[point.added_fault(
-            document,
-            plan,
-            self.options.outage,
-        )]))
+        let fault = point.added_fault(document, plan, self.options.outage);
+        pretty_toml_of(&document.with_faults(&[fault]))
     }
 
     /// Returns the other files that the scenario reads.
@@ -263,21 +253,68 @@ impl Search {
     ) -> String {
         let BaselineRun { document, plan, .. } = &self.baselines[reproduction.baseline];
         let name = plan.files[0].file_name().unwrap_or_default().display();
-        let mut lines = vec![
-            format!("Found by a search of {name} {}", document.description).trim().to_string()
-                + ".",
-        ];
-        lines.extend(
-            reproduction.faults.iter().map(|it| format!("Added fault: {}.", it.description)),
-        );
+        let origin = format!("Found by a search of {name} {}", document.description);
+        let mut lines = vec![format!("{}.", origin.trim())];
+        for fault in &reproduction.faults {
+            lines.push(format!("Added fault: {}.", fault.description));
+        }
         lines.push(format!("Fails: {}.", reproduction.violated));
         lines.push(format!("Seen: {}.", reproduction.detail));
-        lines.extend(reproduction.cause.iter().map(|cause| format!("Cause: {cause}")));
-        let left_out = reproduction.excused.iter().map(|&index| plan.expects[index].title());
-        lines.extend(left_out.map(|title| format!("Left out, because it fails too: \"{title}\".")));
+        if let Some(cause) = &reproduction.cause {
+            lines.push(format!("Cause: {cause}"));
+        }
+        for &index in &reproduction.excused {
+            let title = plan.expects[index].title();
+            lines.push(format!("Left out, because it fails too: \"{title}\"."));
+        }
         let head =
             String::from_iter(lines.iter().map(|line| comment(&escape_controls(line)) + "\n"));
         head + &pretty_toml_of(&document.reproducing(reproduction, &self.files, rename))
+    }
+
+    /// Checks `options` against the scenario, and creates a search without baselines or jobs.
+    fn new(loaded: &SweepPlan, options: SearchOptions) -> Result<Search, SearchError> {
+        let Plan { title, duration, files, expects, .. } = &loaded.plan;
+        let seed = options.seed.unwrap_or(loaded.plan.seed);
+        let mut notes =
+            Vec::from_iter(loaded.plan.program_identities(None).iter().map(ToString::to_string));
+        let added_triggers = if options.tries_pairs { 2 } else { 1 };
+        if loaded.plan.triggers().count() + added_triggers > Trigger::COUNT_MAX {
+            return Err(SearchError::TooManyTriggers);
+        }
+        if seed >= SEED_END {
+            return Err(SearchError::SeedTooLarge);
+        }
+        let outage = options.outage.min(SimDuration(round_down(duration.0 / 4).max(1)));
+        if outage < options.outage && !options.only_single_points {
+            notes.push(format!(
+                "A short outage lasts {outage}, because the run is too short for {}.",
+                options.outage
+            ));
+        }
+        let expect_titles = titles(expects.iter().map(|expect| expect.title()));
+        let mut unreached = Vec::new();
+        for (expect, title) in expects.iter().zip(expect_titles) {
+            if expect.is_for_some_run() {
+                unreached.push(title);
+            }
+        }
+        Ok(Search {
+            options: SearchOptions { outage, ..options },
+            outline: SearchOutline {
+                title: title.clone(),
+                seed,
+                duration_ns: duration.0,
+                unreached,
+                notes,
+                ..Default::default()
+            },
+            baselines: Vec::new(),
+            reference: None,
+            jobs: Vec::new(),
+            files: files[1..].to_vec(),
+            coverage: Coverage::default(),
+        })
     }
 
     /// Runs `document` as a further baseline, and returns the record of its points.
@@ -290,11 +327,11 @@ impl Search {
         let plan = Arc::new(document.load(&[])?);
         let mut recorder =
             Recorder::new(plan.clone(), self.options.is_exhaustive, self.options.outage, scope);
-        let result = guarded(stopped, |it| {
-            run_watched(&plan, polling(it), Firings::new(), Some(&mut recorder))
+        let result = guarded(stopped, |progress| {
+            run_watched(&plan, polling(progress), Firings::new(), Some(&mut recorder))
         })?;
-        let (result, instants) =
-            (result.map_err(SearchError::Internal)?, std::mem::take(&mut recorder.instants));
+        let result = result.map_err(SearchError::Internal)?;
+        let instants = std::mem::take(&mut recorder.instants);
         self.outline.preparation_runs += 1;
         self.outline
             .baselines
@@ -306,44 +343,36 @@ impl Search {
         Ok(recorder)
     }
 
-    /// Fails if the baseline at `index` fails. A baseline that the search has derived from a swarm may
-    /// miss expectations that are not about safety or recovery; those are then not checked.
+    /// Fails if the baseline at `index` fails. A baseline that the search has derived from a swarm
+    /// may miss expectations that are not about safety or recovery; those are then not checked.
     fn ensure_passes(&self, index: usize, stopped: Stopped<'_>) -> Result<(), SearchError> {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
         let is_original = document.description.is_empty();
-        let failures = failures(result).filter(|&it| {
-            is_original
-                || is_bug(
-                    &result.expectations[it],
-                    plan.expects.get(it).map(|it| &**it),
-                    SimTime::ZERO,
-                    plan,
-                )
+        let failures = failures(result).filter(|&failure| {
+            let expect = plan.expects.get(failure).map(|expect| &**expect);
+            is_original || is_bug(&result.expectations[failure], expect, SimTime::ZERO, plan)
         });
-        if let Some(failure) = first_of(failures, result) {
-            let trial = Trial {
-                faults: Vec::new(),
-                healed: SimTime::ZERO,
-                plan: plan.clone(),
-                outcome: Ok(result.clone()),
-            };
-            let Finding { reproduction, .. } = trial.finding(0, index, failure, stopped)?;
-            let folder = plan.files[0].parent().unwrap_or(Path::new(""));
-            let mut same =
-                |file: &Path| file.strip_prefix(folder).unwrap_or(file).display().to_string();
-            let (text, baseline) =
-                (self.scenario_text(&reproduction, &mut same), document.description.clone());
-            return Err(SearchError::FailsAlready {
-                reproduction: Box::new(reproduction),
-                baseline,
-                text,
-            });
-        }
-        Ok(())
+        let Some(failure) = first_of(failures, result) else { return Ok(()) };
+        let trial = Trial {
+            faults: Vec::new(),
+            healed: SimTime::ZERO,
+            plan: plan.clone(),
+            outcome: Ok(result.clone()),
+        };
+        let Finding { reproduction, .. } = trial.finding(0, index, failure, stopped)?;
+        let folder = plan.files[0].parent().unwrap_or(Path::new(""));
+        let mut relative_name =
+            |file: &Path| file.strip_prefix(folder).unwrap_or(file).display().to_string();
+        let text = self.scenario_text(&reproduction, &mut relative_name);
+        Err(SearchError::FailsAlready {
+            reproduction: Box::new(reproduction),
+            baseline: document.description.clone(),
+            text,
+        })
     }
 
-    /// Adds a note on each expectation that does not pass, and each trigger that does not fire, in the
-    /// baseline at `index`.
+    /// Adds a note on each expectation that does not pass, and each trigger that does not fire, in
+    /// the baseline at `index`.
     fn note_unchecked(&mut self, index: usize) {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
         let run = if document.description.is_empty() {
@@ -351,19 +380,23 @@ impl Search {
         } else {
             &document.description
         };
-        let open = plan.expects.iter().zip(&result.expectations);
-        let open =
-            open.filter(|(expect, it)| it.verdict != Verdict::Pass && !expect.is_for_some_run());
-        let notes = open.map(|(_, it)| {
-            format!("`{}` does not pass in the run {run}: {}.", it.title(), it.describe())
-        });
-        self.outline.notes.extend(notes);
-        let unfired = result.warnings.iter().filter(|it| it.contains(NEVER_OCCURRED));
-        self.outline.notes.extend(unfired.map(|it| format!("In the run {run}, {it}.")));
+        let notes = &mut self.outline.notes;
+        for (expect, outcome) in plan.expects.iter().zip(&result.expectations) {
+            if outcome.verdict != Verdict::Pass && !expect.is_for_some_run() {
+                let title = outcome.title();
+                let detail = outcome.describe();
+                notes.push(format!("`{title}` does not pass in the run {run}: {detail}."));
+            }
+        }
+        for warning in &result.warnings {
+            if warning.contains(NEVER_OCCURRED) {
+                notes.push(format!("In the run {run}, {warning}."));
+            }
+        }
     }
 
-    /// Adds baselines for further seeds of the swarm `original`, and returns their classes of disk writes.
-    /// Whether a lost or torn write matters depends most on the faults that surround it.
+    /// Adds baselines for further seeds of the swarm `original`, and returns their classes of disk
+    /// writes. Whether a lost or torn write matters depends most on the faults that surround it.
     fn further_seeds(
         &mut self,
         original: &Document,
@@ -374,17 +407,16 @@ impl Search {
         self.ensure_passes(self.baselines.len() - 1, stopped)?;
         self.baselines.pop();
         self.outline.baselines.pop();
-        let (first, mut classes) = (self.outline.seed, Vec::new());
-        for seed in (1..SWARM_SEEDS).map(|more| (first + more) % SEED_END) {
-            let (mut documents, runs) =
+        let mut classes = Vec::new();
+        for offset in 1..SWARM_SEEDS {
+            let seed = (self.outline.seed + offset) % SEED_END;
+            let Baselines { mut documents, runs } =
                 original.with_seed(seed).baselines(&mut Vec::new(), stopped)?;
             let mut document = documents.pop().expect("there is a baseline");
             document.description += &format!(", and with seed {seed}");
             self.outline.preparation_runs += runs;
-            let (recorder, index) = (
-                self.add_baseline(document, Scope::WritesDuringFaults, stopped)?,
-                self.baselines.len() - 1,
-            );
+            let recorder = self.add_baseline(document, Scope::WritesDuringFaults, stopped)?;
+            let index = self.baselines.len() - 1;
             self.ensure_passes(index, stopped)?;
             classes.extend(recorder.classes.choose().into_iter().map(|class| (index, class)));
         }
@@ -395,9 +427,9 @@ impl Search {
         Ok(classes)
     }
 
-    /// Prepares the single points of failure, and returns their classes. `first_quarter` is the time
-    /// by which the scenario has performed a quarter of its lookups, if it has any, and `last_boot` is the
-    /// time at which its last host is powered on.
+    /// Prepares the single points of failure, and returns their classes. `first_quarter` is the
+    /// time by which the scenario has performed a quarter of its lookups, if it has any, and
+    /// `last_boot` is the time at which its last host is powered on.
     fn single_points(
         &mut self,
         first_quarter: Option<SimTime>,
@@ -407,12 +439,14 @@ impl Search {
         let BaselineRun { document, plan, .. } = &self.baselines[0];
         let settled =
             (last_boot.0 + plan.duration.0 / 8).clamp(plan.duration.0 / 4, plan.duration.0 / 2);
-        let at = SimTime(round_down(first_quarter.map_or(settled, |it| it.0.saturating_sub(1))));
+        let at =
+            SimTime(round_down(first_quarter.map_or(settled, |time| time.0.saturating_sub(1))));
         let mut classes =
             Classes::new(self.options.is_exhaustive || self.options.only_single_points);
         add_single_points(plan, at, &mut classes);
         let classes = classes.choose();
-        if classes.iter().all(|it| !matches!(it.key, ClassKey::SinglePoint(Part::Server(_)))) {
+        if classes.iter().all(|class| !matches!(class.key, ClassKey::SinglePoint(Part::Server(_))))
+        {
             self.outline
                 .notes
                 .push("The scenario has no servers, so only its network can fail.".into());
@@ -420,17 +454,23 @@ impl Search {
         if classes.is_empty() {
             return Ok(Vec::new());
         }
-        if plan.steps.iter().any(|it| it.at >= at && !it.action.facts.has::<PerformsLookups>()) {
+        if plan
+            .steps
+            .iter()
+            .any(|step| step.at >= at && !step.action.facts.has::<PerformsLookups>())
+        {
             let note = "The scenario's steps also occur after a permanent failure; `--set step=` removes them.";
             self.outline.notes.push(note.into());
         }
-        if classes.iter().any(|it| it.count > it.points.len() as u64) {
+        if classes.iter().any(|class| class.count > class.points.len() as u64) {
             let note = "Only a few of the potential browsers fail permanently; `--single-points` tries each.";
             self.outline.notes.push(note.into());
         }
         let mut changed = document.without_faults(plan);
-        let assumed = plan.plugins.setups().find_map(|it| it.assumed_lookups(plan));
-        if let Some(workload) = assumed.filter(|_| first_quarter.is_none()) {
+        let assumed = plan.plugins.setups().find_map(|setup| setup.assumed_lookups(plan));
+        if first_quarter.is_none()
+            && let Some(workload) = assumed
+        {
             changed = Some(changed.as_ref().unwrap_or(document).with_assumed_lookups(&workload));
             self.outline.assumes_lookups = true;
         }
@@ -439,16 +479,19 @@ impl Search {
             self.add_baseline(document, Scope::WritesDuringFaults, stopped)?;
         }
         let plan = Arc::new(self.with_impact(self.baselines[index].document.load(&[])?, at));
-        let reference =
-            guarded(stopped, |it| run_watched(&plan, polling(it), Firings::new(), None))?;
-        self.reference = Some((index, reference.map_err(SearchError::Internal)?));
+        let reference = guarded(stopped, |progress| {
+            run_watched(&plan, polling(progress), Firings::new(), None)
+        })?;
+        let result = reference.map_err(SearchError::Internal)?;
+        self.reference = Some(ReferenceRun { baseline: index, result });
         self.outline.preparation_runs += 1;
         self.outline.single_points_from_ns = at.0;
         Ok(classes.into_iter().map(|class| (index, class)).collect())
     }
 
-    /// Returns `plan` with the impact analysis of a permanent failure at the time `at`. Assumed lookups
-    /// ask for every host, so the loss of a server's own name would say nothing about the network.
+    /// Returns `plan` with the impact analysis of a permanent failure at the time `at`. Assumed
+    /// lookups ask for every host, so the loss of a server's own name would say nothing about the
+    /// network.
     fn with_impact(&self, plan: Plan, at: SimTime) -> Plan {
         Plan {
             impact_since: Some(at),
@@ -457,15 +500,17 @@ impl Search {
         }
     }
 
-    /// Orders the jobs in rounds: one point of every class, then a second point of every class, and so on.
-    /// The jobs of a swarm's further seeds alternate with the others.
+    /// Orders the jobs in rounds: one point of every class, then a second point of every class, and
+    /// so on. The jobs of a swarm's further seeds alternate with the others.
     fn plan_jobs(&mut self, mut classes: Vec<(usize, ChosenClass)>) {
         sort_by_key(&mut classes, |(baseline, class)| (class.key.rank(), *baseline));
-        let mut queues = [Vec::new(), Vec::new()];
+        let mut own_seed = Vec::new();
+        let mut further_seeds = Vec::new();
         for (index, (baseline, ChosenClass { key, count, points })) in
             classes.into_iter().enumerate()
         {
-            let (plan, planned) = (&self.baselines[baseline].plan, points.len() as u64);
+            let plan = &self.baselines[baseline].plan;
+            let planned = points.len() as u64;
             let (kind, description) = key.describe(plan);
             self.outline.classes.push(PointClass {
                 baseline,
@@ -474,25 +519,37 @@ impl Search {
                 points: count,
                 planned,
             });
-            let jobs = points
-                .into_iter()
-                .enumerate()
-                .map(|(nth, it)| (nth / key.per_round(), (index, it)));
-            queues[usize::from(plan.seed != self.outline.seed)].extend(jobs);
+            let queue =
+                if plan.seed == self.outline.seed { &mut own_seed } else { &mut further_seeds };
+            for (nth, point) in points.into_iter().enumerate() {
+                let round = nth / key.per_round();
+                queue.push((round, Job { class: index, point }));
+            }
         }
-        let in_rounds =
-            |queue| sorted_by_key(queue, |it: &(usize, _)| it.0).into_iter().enumerate();
-        let alternating = sorted_by_key(queues.into_iter().flat_map(in_rounds), |it| it.0);
-        self.jobs = alternating.into_iter().map(|(_, (_, job))| job).collect();
-        let (outline, options) = (&mut self.outline, self.options);
+        // Sorting by the position within each queue makes the two queues alternate.
+        let mut alternating = Vec::new();
+        for queue in [own_seed, further_seeds] {
+            let in_rounds = sorted_by_key(queue, |&(round, _)| round);
+            alternating.extend(in_rounds.into_iter().map(|(_, job)| job).enumerate());
+        }
+        let alternating = sorted_by_key(alternating, |&(position, _)| position);
+        self.jobs = alternating.into_iter().map(|(_, job)| job).collect();
+    }
+
+    /// Enters the number of planned jobs and the digest of the search in the outline.
+    fn complete_outline(&mut self) {
+        let options = self.options;
+        let outline = &mut self.outline;
         outline.single_jobs = self.jobs.len() as u64;
         if options.tries_pairs {
             // A second fault follows the first, which on average comes halfway through the run.
             let later =
                 if options.is_exhaustive { outline.single_jobs / 2 } else { SECOND_FAULTS as u64 };
-            (outline.pair_jobs, outline.runs_per_pair_job) = (outline.single_jobs, 1 + later);
+            outline.pair_jobs = outline.single_jobs;
+            outline.runs_per_pair_job = 1 + later;
         }
-        if options.is_exhaustive && outline.classes.iter().any(|it| it.planned < it.points) {
+        if options.is_exhaustive && outline.classes.iter().any(|class| class.planned < class.points)
+        {
             outline.notes.push(format!(
                 "Classes with more than {EXHAUSTIVE_MAX} points are sampled evenly."
             ));
@@ -515,15 +572,16 @@ impl Search {
         recorder: Option<&mut Option<Recorder>>,
         stopped: Stopped<'_>,
     ) -> Result<Trial, SearchError> {
-        let (BaselineRun { document, plan, .. }, outage) =
-            (&self.baselines[index], self.options.outage);
-        let faults = Vec::from_iter(points.iter().map(|it| it.added_fault(document, plan, outage)));
+        let BaselineRun { document, plan, .. } = &self.baselines[index];
+        let outage = self.options.outage;
+        let faults =
+            Vec::from_iter(points.iter().map(|point| point.added_fault(document, plan, outage)));
         let entries = (plan.faults.len() as u32..).map(FaultRef).map(EntryRef::Fault);
         let fault_points =
             points.iter().filter(|point| !matches!(point.fault, PointFault::RepeatedStep(_)));
         let fired = entries
             .zip(fault_points)
-            .filter_map(|(entry, it)| Some((entry, it.firing()?)))
+            .filter_map(|(entry, point)| Some((entry, point.firing()?)))
             .collect();
         let mut plan = document.load(&faults)?;
         if let [Point { at, fault: PointFault::Outage(_, None) }] = *points {
@@ -531,10 +589,12 @@ impl Search {
         }
         let plan = Arc::new(plan);
         let after = Scope::After(points[0].begins() + SimDuration(1));
-        let monitor =
-            recorder.map(|it| it.insert(Recorder::new(plan.clone(), false, outage, after)) as _);
-        let outcome = guarded(stopped, |it| run_watched(&plan, polling(it), fired, monitor))?;
-        let healed = points.iter().map(|it| it.healed(outage)).fold(SimTime::ZERO, SimTime::max);
+        let monitor = recorder
+            .map(|slot| slot.insert(Recorder::new(plan.clone(), false, outage, after)) as _);
+        let outcome =
+            guarded(stopped, |progress| run_watched(&plan, polling(progress), fired, monitor))?;
+        let healed =
+            points.iter().map(|point| point.healed(outage)).fold(SimTime::ZERO, SimTime::max);
         Ok(Trial { faults, healed, plan, outcome })
     }
 
@@ -550,25 +610,29 @@ impl Search {
         let mut recorder = None;
         let alone = self.run_trial(baseline, &[first], Some(&mut recorder), stopped)?;
         results.runs += 1;
+        let Some(recorder) = recorder else { return Ok(()) };
         // A fault that is a finding by itself needs no second one.
-        let Some(recorder) = recorder.filter(|_| self.survives(baseline, &alone)) else {
+        if !self.survives(baseline, &alone) {
             return Ok(());
-        };
+        }
         let mut seconds = Vec::from_iter(recorder.in_lineage());
         results.pairs = seconds.len() as u64;
         if !self.options.is_exhaustive {
             // The activity that the baseline lacks is the system's response to the first fault.
-            let (known, mut classes) = (&self.baselines[baseline].instants, SortedSet::new());
-            // Each event is a different moment for an interruption, so those of the recovery all stay.
+            let known = &self.baselines[baseline].instants;
+            let mut classes = SortedSet::new();
+            // Each event is a different moment for an interruption, so those of the recovery all
+            // stay.
             let recovery_ends = first.begins() + self.options.outage;
             seconds.retain(|(key, point)| match key {
                 ClassKey::Interruption(_) => point.at < recovery_ends,
                 _ => known.binary_search(&point.at).is_err() && classes.insert(*key),
             });
-            // Different jobs start with different classes, so that together they cover all of them.
+            // Different jobs start with different classes, so that together they cover them all.
             let count = seconds.len();
-            let chosen =
-                bisecting(count).take(SECOND_FAULTS).map(|it| (it + job as usize % count) % count);
+            let chosen = bisecting(count)
+                .take(SECOND_FAULTS)
+                .map(|index| (index + job as usize % count) % count);
             seconds = chosen.map(|index| seconds[index]).collect();
         }
         for (_, second) in seconds {
@@ -579,37 +643,40 @@ impl Search {
         Ok(())
     }
 
-    /// Returns the indices of the failures of `result` that the baseline does not have, each with
-    /// whether it is a bug.
-    fn new_failures(
-        &self,
-        baseline: usize,
-        trial: &Trial,
-        result: &RunResult,
-    ) -> Vec<(usize, bool)> {
-        let reference = self.reference.as_ref().filter(|it| it.0 == baseline);
-        let before = match reference
-            .filter(|_| trial.plan.impact_since != self.baselines[baseline].plan.impact_since)
+    /// Returns the failures of `result` that the baseline does not have.
+    fn new_failures(&self, baseline: usize, trial: &Trial, result: &RunResult) -> Vec<NewFailure> {
+        let baseline_run = &self.baselines[baseline];
+        let before = if let Some(reference) = &self.reference
+            && reference.baseline == baseline
+            && trial.plan.impact_since != baseline_run.plan.impact_since
         {
-            Some((_, result)) => result,
-            None => &self.baselines[baseline].result,
+            &reference.result
+        } else {
+            &baseline_run.result
         };
-        let [usual, own] = [before, result].map(titles_of);
-        let known = SortedSet::from_iter(failures(before).map(|it| &usual[it]));
-        let new = failures(result).filter(|&it| !known.contains(&&own[it]));
+        let titles_before = titles_of(before);
+        let titles_now = titles_of(result);
+        let known = SortedSet::from_iter(failures(before).map(|index| &titles_before[index]));
         let healed = if has_changed_course(before, result, &trial.plan) {
             SimTime::MAX
         } else {
             trial.healed
         };
-        let expect = |index: usize| trial.plan.expects.get(index).map(|it| &**it);
-        new.map(|it| (it, is_bug(&result.expectations[it], expect(it), healed, &trial.plan)))
-            .collect()
+        let mut new = Vec::new();
+        for index in failures(result) {
+            if !known.contains(&&titles_now[index]) {
+                let expect = trial.plan.expects.get(index).map(|expect| &**expect);
+                let is_bug = is_bug(&result.expectations[index], expect, healed, &trial.plan);
+                new.push(NewFailure { index, is_bug });
+            }
+        }
+        new
     }
 
+    /// Returns whether `trial` has finished without a new failure that is a bug.
     fn survives(&self, baseline: usize, trial: &Trial) -> bool {
-        let has_bug = |result| self.new_failures(baseline, trial, result).iter().any(|it| it.1);
-        trial.outcome.as_ref().is_ok_and(|result| !has_bug(result))
+        let Ok(result) = &trial.outcome else { return false };
+        !self.new_failures(baseline, trial, result).iter().any(|failure| failure.is_bug)
     }
 
     /// Returns the results of the single run `trial`.
@@ -633,11 +700,14 @@ impl Search {
                 return Ok(results);
             }
         };
-        (results.digest, results.coverage) = (result.digest, result.coverage.clone());
-        let reached = reached(&trial.plan, result).filter(|it| self.outline.unreached.contains(it));
+        results.digest = result.digest;
+        results.coverage = result.coverage.clone();
+        let reached =
+            reached(&trial.plan, result).filter(|title| self.outline.unreached.contains(title));
         results.reached.extend(reached.map(|title| (title, 1)));
         let failures = self.new_failures(baseline, trial, result);
-        let mut suspects = Vec::from_iter(failures.iter().filter(|it| it.1).map(|it| it.0));
+        let bugs = failures.iter().filter(|failure| failure.is_bug);
+        let mut suspects = Vec::from_iter(bugs.map(|failure| failure.index));
         // A documented failure must not hide a bug in the same run.
         while let Some(first) = first_of(suspects.iter().copied(), result) {
             let Finding { signature, reproduction, is_documented } =
@@ -654,7 +724,7 @@ impl Search {
             return Ok(results);
         }
         results.impact_runs = u64::from(!failures.is_empty());
-        for (index, _) in failures {
+        for NewFailure { index, .. } in failures {
             let failure = &result.expectations[index];
             let reproduction =
                 trial.reproduction(job, baseline, failure.title(), &failure.describe());
@@ -675,16 +745,15 @@ impl Trial {
         violated: String,
         detail: &str,
     ) -> Reproduction {
-        let (faults, detail, excused) = (self.faults.clone(), detail.into(), Vec::new());
         Reproduction {
             job,
             baseline,
-            faults,
+            faults: self.faults.clone(),
             violated,
-            detail,
+            detail: detail.into(),
             cause: None,
             is_internal: false,
-            excused,
+            excused: Vec::new(),
             runs: 1,
         }
     }
@@ -692,7 +761,7 @@ impl Trial {
     /// Returns the indices of the scenario's expectations that failed, except `index`.
     fn others(&self, index: usize) -> Vec<usize> {
         let all = self.outcome.iter().flat_map(failures);
-        all.filter(|&it| it != index && it < self.plan.expects.len()).collect()
+        all.filter(|&other| other != index && other < self.plan.expects.len()).collect()
     }
 
     /// Investigates the failure at `index`.
@@ -727,25 +796,31 @@ impl Trial {
 
 /// Returns the indices of the expectations and invariants that failed in `result`.
 fn failures(result: &RunResult) -> impl Iterator<Item = usize> {
-    (0..result.expectations.len()).filter(|&it| result.expectations[it].verdict == Verdict::Fail)
+    (0..result.expectations.len())
+        .filter(|&index| result.expectations[index].verdict == Verdict::Fail)
 }
 
 /// Returns the earliest violated invariant among `failures`, or else the earliest failure.
 fn first_of(failures: impl Iterator<Item = usize>, result: &RunResult) -> Option<usize> {
     let violation = |index: usize| result.expectations[index].violation.as_ref();
-    failures.min_by_key(|&index| violation(index).map(|it| (it.invariant.is_none(), it.at)))
+    failures.min_by_key(|&index| {
+        violation(index).map(|violation| (violation.invariant.is_none(), violation.at))
+    })
 }
 
-/// Returns the titles of the expectations that only some run has to reach, and that `result` has reached.
+/// Returns the titles of the expectations that only some run has to reach, and that `result` has
+/// reached.
 fn reached(plan: &Plan, result: &RunResult) -> impl Iterator<Item = String> {
     let all = plan.expects.iter().zip(&result.expectations).zip(titles_of(result));
-    all.filter(|((expect, it), _)| expect.is_for_some_run() && it.verdict == Verdict::Pass)
-        .map(|it| it.1)
+    all.filter(|((expect, outcome), _)| {
+        expect.is_for_some_run() && outcome.verdict == Verdict::Pass
+    })
+    .map(|(_, title)| title)
 }
 
 /// Returns a distinct title for each expectation of `result`.
 fn titles_of(result: &RunResult) -> Vec<String> {
-    titles(result.expectations.iter().map(|it| it.title()))
+    titles(result.expectations.iter().map(|outcome| outcome.title()))
 }
 
 /// Returns `all`, with a number added to each title that repeats an earlier one.
