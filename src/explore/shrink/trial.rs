@@ -152,10 +152,16 @@ impl Trial<'_> {
         let mut drawn = DrawnActions::default();
         let result = self.run(plan, seed, Some(&mut drawn))?;
         let first = result.first_failure().ok_or(Rejection::Passes)?;
-        let is_it = |one: &&ExpectationResult| one.verdict == Verdict::Fail && is_about(one, like);
-        let later = result.expectations.iter().find(is_it).filter(|_| !like.is_first);
-        let failure = later.unwrap_or(first);
-        let (fingerprint, wanted) = (Fingerprint::of(&result, failure), &like.fingerprint);
+        let is_wanted = |outcome: &&ExpectationResult| {
+            outcome.verdict == Verdict::Fail && is_about(outcome, like)
+        };
+        let failure = if like.is_first {
+            first
+        } else {
+            result.expectations.iter().find(is_wanted).unwrap_or(first)
+        };
+        let fingerprint = Fingerprint::of(&result, failure);
+        let wanted = &like.fingerprint;
         // Removing a fault that is unrelated to the failure can lower its phase.
         let faults_due = result.faults.len();
         let has_fewer = faults_due < like.faults_due;
@@ -166,15 +172,16 @@ impl Trial<'_> {
             return Err(Rejection::Another(fingerprint.to_string()));
         }
         let violation = failure.violation.as_ref();
-        let found = violation.map_or(&failure.detail, |it| &it.description).clone();
+        let found = violation.map_or(&failure.detail, |violation| &violation.description).clone();
         let lookup_result = violation.and_then(|violation| violation.lookup_result());
-        let violated_at = violation.map_or(SimTime::ZERO + result.sim_time, |it| it.at);
-        let (scenario, plan, is_first) = (scenario.clone(), plan.clone(), failure == first);
-        let failure = result.expectations.iter().position(|one| one == failure);
-        let run = Some(Arc::new((result, failure.expect("the failure is one of the results"))));
+        let violated_at =
+            violation.map_or(SimTime::ZERO + result.sim_time, |violation| violation.at);
+        let is_first = failure == first;
+        let index = result.expectations.iter().position(|outcome| outcome == failure);
+        let run = Some(Arc::new((result, index.expect("the failure is one of the results"))));
         Ok(Counterexample {
-            scenario,
-            plan,
+            scenario: scenario.clone(),
+            plan: plan.clone(),
             seed,
             drawn,
             faults_due,
@@ -188,35 +195,40 @@ impl Trial<'_> {
         })
     }
 
-    /// Returns what the investigators find in the run of `it`.
+    /// Returns what the investigators find in the run of `example`.
     ///
     /// # Errors
     ///
     /// Returns `Rejection::Stopped` if the budget runs out.
-    pub(super) fn investigate(&self, it: &Counterexample) -> Result<Findings, Rejection> {
-        let (result, failure) = &**it.run.as_ref().expect("the counterexample has been run");
+    pub(super) fn investigate(&self, example: &Counterexample) -> Result<Findings, Rejection> {
+        let (result, failure) = &**example.run.as_ref().expect("the counterexample has been run");
         let is_over = || self.is_over();
-        let diagnosis = Diagnosis::new(&it.plan, result, &result.expectations[*failure], &is_over);
+        let diagnosis =
+            Diagnosis::new(&example.plan, result, &result.expectations[*failure], &is_over);
         self.runs.fetch_add(1, Ordering::Relaxed);
-        diagnosis.map_or(Ok(Findings::default()), |it| it.causes().map_err(|_| Rejection::Stopped))
+        let Some(diagnosis) = diagnosis else { return Ok(Findings::default()) };
+        diagnosis.causes().map_err(|_| Rejection::Stopped)
     }
 
-    /// Returns what `why` finds for `it`, which takes many runs, or `None` if the budget runs out.
-    pub(super) fn explain(&self, it: &Counterexample) -> Option<Findings> {
-        let (result, failure) = &**it.run.as_ref().expect("the counterexample has been run");
+    /// Returns what `why` finds for `example`, which takes many runs, or `None` if the budget runs
+    /// out.
+    pub(super) fn explain(&self, example: &Counterexample) -> Option<Findings> {
+        let (result, failure) = &**example.run.as_ref().expect("the counterexample has been run");
         let is_over = || self.is_over();
-        let diagnosis = Diagnosis::new(&it.plan, result, &result.expectations[*failure], &is_over);
+        let diagnosis =
+            Diagnosis::new(&example.plan, result, &result.expectations[*failure], &is_over);
         Some(diagnosis?.why().ok()?.findings)
     }
 
-    /// Checks that `it` has the cause of the original failure.
-    fn check_cause(&self, it: &Counterexample) -> Result<(), Rejection> {
+    /// Checks that `example` has the cause of the original failure.
+    fn check_cause(&self, example: &Counterexample) -> Result<(), Rejection> {
         // An invariant or a control identifies a failure whose cause is unknown well enough.
-        let is_identified = it.property == PropertyKind::Invariant || self.correction().is_some();
+        let is_identified =
+            example.property == PropertyKind::Invariant || self.correction().is_some();
         if self.findings.causes.is_empty() && is_identified {
             return Ok(());
         }
-        let findings = self.investigate(it)?;
+        let findings = self.investigate(example)?;
         if is_same_cause(&findings, &self.findings) {
             return Ok(());
         }
@@ -224,23 +236,30 @@ impl Trial<'_> {
         Err(Rejection::AnotherCause(other.into()))
     }
 
-    /// Returns whether `it` fails in the same way, and for the same cause, with `seed`.
+    /// Returns whether `example` fails in the same way, and for the same cause, with `seed`.
     ///
     /// # Errors
     ///
     /// Returns `Rejection::Stopped` if the budget runs out.
-    pub(crate) fn fails_with(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
-        let checked = |found| match self.findings.causes.is_empty() {
-            true => Ok(found),
-            false => self.check_cause(&found).map(|()| found),
+    pub(crate) fn fails_with(
+        &self,
+        example: &Counterexample,
+        seed: u64,
+    ) -> Result<bool, Rejection> {
+        let checked = |found| {
+            if !self.findings.causes.is_empty() {
+                self.check_cause(&found)?;
+            }
+            Ok(found)
         };
-        match self.reproduce(&it.scenario, &it.plan, seed, it).and_then(checked) {
+        match self.reproduce(&example.scenario, &example.plan, seed, example).and_then(checked) {
             Err(Rejection::Stopped) => Err(Rejection::Stopped),
-            found => Ok(found.is_ok_and(|found| found.fingerprint == it.fingerprint)),
+            Err(_) => Ok(false),
+            Ok(found) => Ok(found.fingerprint == example.fingerprint),
         }
     }
 
-    /// Checks that the counterexample `it` fails for the same reason as `before`.
+    /// Checks that `example` fails for the same reason as `before`.
     ///
     /// An expectation on lookups can fail in several ways, so the lookups must have the same
     /// outcome. If a known cause or a control run verifies the reason, any outcome will do, but the
@@ -248,50 +267,60 @@ impl Trial<'_> {
     ///
     /// # Errors
     ///
-    /// Returns a rejection if the outcomes or causes differ, or if `it` also fails a control run.
+    /// Returns a rejection if the outcomes or causes differ, or if a control run also fails.
     pub(crate) fn check_controls(
         &self,
-        it: &Counterexample,
+        example: &Counterexample,
         before: &Counterexample,
     ) -> Result<(), Rejection> {
-        let is_setting = self.findings.causes.iter().any(|it| it.kind != CauseKind::Event);
-        if is_setting && fails_while_settling(it) && !fails_while_settling(before) {
+        let is_setting = self.findings.causes.iter().any(|cause| cause.kind != CauseKind::Event);
+        if is_setting && fails_while_settling(example) && !fails_while_settling(before) {
             return Err(Rejection::Unsettled);
         }
         // A failure that occurs with any seed is probably a misconfiguration.
         if !self.witnesses.is_empty() && self.correction().is_none() {
             // At an earlier time, the network may also not have settled yet.
-            let is_earlier = is_setting && it.violated_at < before.violated_at;
-            if is_earlier || !has_same_configuration(&it.scenario, &before.scenario, is_setting) {
+            let is_earlier = is_setting && example.violated_at < before.violated_at;
+            if is_earlier
+                || !has_same_configuration(&example.scenario, &before.scenario, is_setting)
+            {
                 return Err(Rejection::Reconfigured);
             }
         }
-        let (now, then) = (it.lookup_result, before.lookup_result);
+        let (now, then) = (example.lookup_result, before.lookup_result);
         let is_alike = now == then || self.can_verify() && now.is_some() == then.is_some();
-        if it.property != PropertyKind::Invariant && !is_alike {
-            return Err(Rejection::Another(it.found.clone()));
+        if example.property != PropertyKind::Invariant && !is_alike {
+            return Err(Rejection::Another(example.found.clone()));
         }
-        self.controls.iter().try_for_each(|control| match self.passes(it, control)? {
-            true => Ok(()),
-            false => Err(Rejection::Trivial(control.describe())),
-        })?;
-        self.check_cause(it)?;
-        self.witnesses.iter().try_for_each(|&seed| match self.is_witness(it, seed)? {
-            true => Ok(()),
-            false => Err(Rejection::TooFewSeeds),
-        })
+        for control in &self.controls {
+            if !self.passes(example, control)? {
+                return Err(Rejection::Trivial(control.describe()));
+            }
+        }
+        self.check_cause(example)?;
+        for &seed in &self.witnesses {
+            if !self.is_witness(example, seed)? {
+                return Err(Rejection::TooFewSeeds);
+            }
+        }
+        Ok(())
     }
 
-    /// Chooses [`Trial::witnesses`] if the original counterexample `it` has a known cause that
+    /// Chooses [`Trial::witnesses`] if the original counterexample `example` has a known cause that
     /// hardly depends on the seed.
     ///
     /// # Errors
     ///
     /// Returns `Rejection::Stopped` if the budget runs out.
-    pub(super) fn choose_witnesses(&mut self, it: &Counterexample) -> Result<(), Rejection> {
+    pub(super) fn choose_witnesses(&mut self, example: &Counterexample) -> Result<(), Rejection> {
+        if self.findings.causes.is_empty() {
+            return Ok(());
+        }
         let mut seeds = Vec::new();
-        for seed in (1..=WITNESS_SEEDS).filter(|_| !self.findings.causes.is_empty()) {
-            seeds.extend(self.is_witness(it, seed)?.then_some(seed));
+        for seed in 1..=WITNESS_SEEDS {
+            if self.is_witness(example, seed)? {
+                seeds.push(seed);
+            }
         }
         if seeds.len() as u64 >= WITNESS_SEEDS - 1 {
             self.witnesses = seeds;
@@ -301,17 +330,22 @@ impl Trial<'_> {
 
     /// Returns the control that corrects the original's settings, if there is one.
     fn correction(&self) -> Option<&ControlRun> {
-        self.controls.iter().find(|it| matches!(it, ControlRun::Corrected(_)))
+        self.controls.iter().find(|control| matches!(control, ControlRun::Corrected(_)))
     }
 
-    fn is_witness(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
-        let reseeded = Counterexample { seed, ..it.clone() };
-        let mut is_witness = self.fails_with(it, seed)?;
+    /// Returns whether, with `seed`, `example` fails in the same way and the same controls cure it.
+    fn is_witness(&self, example: &Counterexample, seed: u64) -> Result<bool, Rejection> {
+        if !self.fails_with(example, seed)? {
+            return Ok(false);
+        }
+        let reseeded = Counterexample { seed, ..example.clone() };
         for control in &self.controls {
             let is_cure = !matches!(control, ControlRun::MoreTime(_) | ControlRun::OtherSeed);
-            is_witness = is_witness && (!is_cure || self.passes(&reseeded, control)?);
+            if is_cure && !self.passes(&reseeded, control)? {
+                return Ok(false);
+            }
         }
-        Ok(is_witness)
+        Ok(true)
     }
 
     /// Returns `true` if a known cause or a control shows whether a smaller scenario fails for the
@@ -320,7 +354,7 @@ impl Trial<'_> {
         !self.controls.is_empty() || !self.findings.causes.is_empty()
     }
 
-    /// Runs the counterexample `it` with the change `control` applied, and returns whether the
+    /// Runs the counterexample `example` with the change `control` applied, and returns whether the
     /// violated property now holds.
     ///
     /// # Errors
@@ -328,39 +362,35 @@ impl Trial<'_> {
     /// Returns a rejection if a run cannot be built or is aborted.
     pub(super) fn passes(
         &self,
-        it: &Counterexample,
+        example: &Counterexample,
         control: &ControlRun,
     ) -> Result<bool, Rejection> {
-        let plan = self.load(&mut match control {
-            ControlRun::Corrected(_) => it.scenario.control(),
-            ControlRun::MoreTime(more) => with_more_time(it.scenario.clone(), *more),
+        let mut scenario = match control {
+            ControlRun::Corrected(_) => example.scenario.control(),
+            ControlRun::MoreTime(more) => with_more_time(example.scenario.clone(), *more),
             ControlRun::NoFaults | ControlRun::NoSteps | ControlRun::OtherSeed => {
-                it.scenario.clone()
+                example.scenario.clone()
             }
-        });
-        let Ok(mut plan) = plan else { return Ok(false) };
-        // Keep the times of the faults, because expectations refer to them.
-        let faults =
-            plan.faults.iter_mut().filter(|fault| !fault.label.starts_with(BACKGROUND_LOSS_LABEL));
-        for fault in faults.filter(|_| *control == ControlRun::NoFaults) {
-            fault.what.begin = Box::new(|_, _| Undo::NOTHING);
+        };
+        let Ok(mut plan) = self.load(&mut scenario) else { return Ok(false) };
+        match control {
+            ControlRun::NoFaults => disable_faults(&mut plan),
+            ControlRun::NoSteps => disable_steps(&mut plan),
+            ControlRun::Corrected(_) | ControlRun::MoreTime(_) | ControlRun::OtherSeed => {}
         }
-        for step in plan.steps.iter_mut().filter(|_| *control == ControlRun::NoSteps) {
-            let facts = &step.action.facts;
-            if !facts.has::<PerformsLookups>() && !facts.has::<Boots>() {
-                step.action = Step::new(String::new(), |_| {});
-            }
-        }
-        let seeds =
-            if *control == ControlRun::OtherSeed { 1..=OTHER_SEEDS } else { it.seed..=it.seed };
+        let seeds = if *control == ControlRun::OtherSeed {
+            1..=OTHER_SEEDS
+        } else {
+            example.seed..=example.seed
+        };
         let plan = Arc::new(plan);
         for seed in seeds {
             let result = self.run(&plan, seed, None)?;
-            let mut own = result.expectations.iter().filter(|one| is_about(one, it));
+            let mut own = result.expectations.iter().filter(|one| is_about(one, example));
             // After a bug is fixed, its scenario should pass rather than violate the next
             // invariant.
             let mut violations = result.expectations.iter().flat_map(|one| &one.violation);
-            let is_clean = !it.is_first || violations.all(|one| one.invariant.is_none());
+            let is_clean = !example.is_first || violations.all(|one| one.invariant.is_none());
             if is_clean && own.all(|one| one.verdict == Verdict::Pass) {
                 return Ok(true);
             }
@@ -369,16 +399,35 @@ impl Trial<'_> {
     }
 }
 
-/// Returns `true` if `it` fails so soon after a host is powered on that the failure might end by
-/// itself, whatever the configuration is.
-fn fails_while_settling(it: &Counterexample) -> bool {
-    it.plan.hosts.iter().any(|host| {
+/// Applies [`ControlRun::NoFaults`]. The faults keep their times, to which expectations refer.
+fn disable_faults(plan: &mut Plan) {
+    for fault in &mut plan.faults {
+        if !fault.label.starts_with(BACKGROUND_LOSS_LABEL) {
+            fault.what.begin = Box::new(|_, _| Undo::NOTHING);
+        }
+    }
+}
+
+/// Applies [`ControlRun::NoSteps`].
+fn disable_steps(plan: &mut Plan) {
+    for step in &mut plan.steps {
+        let facts = &step.action.facts;
+        if !facts.has::<PerformsLookups>() && !facts.has::<Boots>() {
+            step.action = Step::new(String::new(), |_| {});
+        }
+    }
+}
+
+/// Returns `true` if `example` fails so soon after a host is powered on that the failure might end
+/// by itself, whatever the configuration is.
+fn fails_while_settling(example: &Counterexample) -> bool {
+    example.plan.hosts.iter().any(|host| {
         let (first, last) = match host.boot {
             Boot::Unspecified => (SimTime::ZERO, SimTime::ZERO),
             Boot::Between { low, high } => (low, high),
             Boot::ByWorkload(_) | Boot::Off => return false,
         };
-        (first..last + SETTLING_TIME).contains(&it.violated_at)
+        (first..last + SETTLING_TIME).contains(&example.violated_at)
     })
 }
 
@@ -394,8 +443,10 @@ fn with_more_time(mut scenario: ScenarioNode, more: u64) -> ScenarioNode {
         }
     };
     lengthen(&mut scenario, ScenarioKeys::DURATION);
-    let expectations =
-        scenario.get_mut(ScenarioKeys::EXPECT).into_iter().flat_map(|all| &mut all.children);
-    expectations.for_each(|goal| lengthen(goal, ExpectKeys::WITHIN));
+    if let Some(expectations) = scenario.get_mut(ScenarioKeys::EXPECT) {
+        for goal in &mut expectations.children {
+            lengthen(goal, ExpectKeys::WITHIN);
+        }
+    }
     scenario
 }
