@@ -20,6 +20,13 @@ use winstorm_sim::HostId;
 /// The caveat of the number of hosts that lose a name, if guesses or unread input may change it.
 const INCONCLUSIVE: &str = "inconclusive";
 
+/// The hosts of one scenario entry whose outcome for one name depends on a guess.
+#[derive(Default)]
+struct UncertainHosts<'a> {
+    members: Vec<&'a str>,
+    uncertain: SortedSet<Uncertainty>,
+}
+
 /// Simulates the alternatives of the guesses of `plan` with the seed of `result`, and marks the
 /// pairs and rows of the impact analysis whose outcome differs under an alternative.
 ///
@@ -58,7 +65,8 @@ pub fn weigh_guesses_with(
             Ok(other) if !has_change(&other, impact.since_ns) => continue,
             Ok(other) => Arc::new(other),
             Err(errors) => {
-                let why = errors.sorted().first().map(|it| it.message.clone()).unwrap_or_default();
+                let why =
+                    errors.sorted().first().map(|error| error.message.clone()).unwrap_or_default();
                 let (condition, source) = describe(plan, &chosen);
                 let what = format!("this plan cannot be simulated if {condition} ({why})");
                 impact.unread.push(Unread { what, remedy: format!("check {source}") });
@@ -76,12 +84,13 @@ pub fn weigh_guesses_with(
             return Ok(());
         }
         for (pair, outcome) in &mut impact.pairs {
-            let Some(other) = others.pairs.get(pair).and_then(|it| difference(outcome, it)) else {
-                continue;
-            };
+            let Some(alternative) = others.pairs.get(pair) else { continue };
+            let Some(other) = difference(outcome, alternative) else { continue };
+            let (host, name) = pair;
             let is_new = changed.insert(pair.clone());
             let mut concerned = chosen.clone();
-            concerned.retain(|it| plan.impact_guesses[it.0].concerns(hosts[&*pair.0], pair.1));
+            concerned
+                .retain(|&(guess, _)| plan.impact_guesses[guess].concerns(hosts[&**host], *name));
             if !concerned.is_empty() && (is_new || chosen.len() == 1) {
                 let (condition, settled_by) = describe(plan, &concerned);
                 outcome.uncertain.push(Uncertainty { other, condition, settled_by });
@@ -102,7 +111,7 @@ pub fn weigh_guesses_with(
 fn has_change(plan: &Plan, since_ns: u64) -> bool {
     let is_earlier = |fault: &FaultPlan| match fault.schedule {
         FaultSchedule::At(at) if fault.trigger.is_none() => {
-            at == SimTime::ZERO && fault.lasts.is_none_or(|it| it.high.nanos() < since_ns)
+            at == SimTime::ZERO && fault.lasts.is_none_or(|lasts| lasts.high.nanos() < since_ns)
         }
         _ => false,
     };
@@ -111,17 +120,25 @@ fn has_change(plan: &Plan, since_ns: u64) -> bool {
 
 /// Returns the alternatives of each run, in the form that [`Plan::with_alternatives`] takes.
 fn trials(plan: &Plan) -> Vec<Vec<(usize, usize)>> {
-    let guesses = || plan.impact_guesses.iter().enumerate();
-    let alone = guesses().flat_map(|(n, it)| (0..it.alternatives.len()).map(move |i| vec![(n, i)]));
-    let together = Vec::from_iter(guesses().map(|(n, _)| (n, 0)));
-    alone.chain((together.len() > 1).then_some(together)).collect()
+    let mut trials = Vec::new();
+    let mut first_alternatives = Vec::new();
+    for (index, guess) in plan.impact_guesses.iter().enumerate() {
+        for alternative in 0..guess.alternatives.len() {
+            trials.push(vec![(index, alternative)]);
+        }
+        first_alternatives.push((index, 0));
+    }
+    if first_alternatives.len() > 1 {
+        trials.push(first_alternatives);
+    }
+    trials
 }
 
 /// Returns the condition that the alternatives `chosen` stand for, and what would settle it.
 fn describe(plan: &Plan, chosen: &[(usize, usize)]) -> (String, String) {
     let guesses = || chosen.iter().map(|&(guess, index)| (&plan.impact_guesses[guess], index));
-    let conditions = Vec::from_iter(guesses().map(|(it, index)| &*it.conditions[index]));
-    let sources = winstorm_base::unique_in_order(guesses().map(|(it, _)| &*it.settled_by));
+    let conditions = Vec::from_iter(guesses().map(|(guess, index)| &*guess.conditions[index]));
+    let sources = winstorm_base::unique_in_order(guesses().map(|(guess, _)| &*guess.settled_by));
     (conditions.join(" and "), sources.join(" and "))
 }
 
@@ -130,42 +147,58 @@ fn describe(plan: &Plan, chosen: &[(usize, usize)]) -> (String, String) {
 /// An alternative under which the lookup did not work before the change says nothing about the
 /// change, and contradicts the lookup if that was observed.
 fn difference(likely: &PairOutcome, other: &PairOutcome) -> Option<ImpactKind> {
-    let state = other.final_state().filter(|it| *it != FailedBefore && !other.before.is_empty())?;
-    let likely = likely.final_state().map(|it| if it == FailedBefore { Unaffected } else { it });
-    (likely? != state).then_some(state)
+    let other_state = other.final_state()?;
+    if other_state == FailedBefore || other.before.is_empty() {
+        return None;
+    }
+    let likely_state = match likely.final_state()? {
+        FailedBefore => Unaffected,
+        state => state,
+    };
+    (likely_state != other_state).then_some(other_state)
 }
 
-/// Copies the uncertainties of the pairs to their rows. Pairs that most likely keep their name get a
-/// new row, unless an existing row describes the same hosts.
+/// Copies the uncertainties of the pairs to their rows. Pairs that most likely keep their name get
+/// a new row, unless an existing row describes the same hosts.
 fn mark_rows(plan: &Plan, impact: &mut Impact, hosts: &SortedMap<&str, HostId>) {
-    let is_lost = |harm: Option<ImpactKind>| harm.is_some_and(|it| it <= Elsewhere);
-    let mut alike: SortedMap<_, (Vec<&str>, SortedSet<Uncertainty>)> = SortedMap::new();
-    for ((host, name), outcome) in impact.pairs.iter().filter(|it| !it.1.uncertain.is_empty()) {
+    let is_lost = |harm: Option<ImpactKind>| harm.is_some_and(|harm| harm <= Elsewhere);
+    let mut alike: SortedMap<_, UncertainHosts<'_>> = SortedMap::new();
+    for ((host, name), outcome) in &impact.pairs {
+        if outcome.uncertain.is_empty() {
+            continue;
+        }
         let group = plan.hosts[hosts[&**host].index()].group;
-        let (members, uncertain) = alike.entry((group, *name, is_lost(outcome.harm))).or_default();
+        let UncertainHosts { members, uncertain } =
+            alike.entry((group, *name, is_lost(outcome.harm))).or_default();
         members.push(host);
         uncertain.extend(outcome.uncertain.iter().cloned());
     }
     let rows = impact.needs.iter().enumerate();
-    let rows = SortedMap::from_iter(rows.map(|(n, it)| ((it.who.clone(), it.name.clone()), n)));
+    let rows =
+        SortedMap::from_iter(rows.map(|(index, row)| ((row.who.clone(), row.name.clone()), index)));
     let sizes = SortedMap::from_iter(plan.by_group().map(|(_, all)| (all[0].group, all.len())));
-    for ((group, asked, loses_name), (members, uncertain)) in alike {
-        let (entry, mut name) = (&plan.groups[group.index()].name, asked.to_string());
+    for ((group, asked, loses_name), UncertainHosts { members, uncertain }) in alike {
+        let entry = &plan.groups[group.index()].name;
+        let mut name = asked.to_string();
         plan.code_page.decode_escapes(&mut name);
-        let (count, is_whole) = (members.len() as u64, members.len() == sizes[&group]);
-        let who = match members.len() {
-            _ if is_whole => entry.clone(),
-            ..=NAMED_MAX => members.join(", "),
-            _ => format!("{count} of {entry}"),
+        let count = members.len() as u64;
+        let is_whole = members.len() == sizes[&group];
+        let who = if is_whole {
+            entry.clone()
+        } else if members.len() <= NAMED_MAX {
+            members.join(", ")
+        } else {
+            format!("{count} of {entry}")
         };
-        let row = rows.get(&(entry.clone(), name.clone())).map(|&n| &mut impact.needs[n]);
-        match row
-            .filter(|row| loses_name || is_whole || !is_lost(row.harm()) && row.hosts() == count)
-        {
+        let describes_members = |row: &NameNeed| {
+            loses_name || is_whole || (!is_lost(row.harm()) && row.hosts() == count)
+        };
+        let row = rows.get(&(entry.clone(), name.clone())).map(|&index| &mut impact.needs[index]);
+        match row.filter(|row| describes_members(row)) {
             Some(row) if row.hosts() > count => {
-                row.add_uncertainties(uncertain.into_iter().map(|it| Uncertainty {
-                    condition: format!("{} (only for {who})", it.condition),
-                    ..it
+                row.add_uncertainties(uncertain.into_iter().map(|uncertainty| Uncertainty {
+                    condition: format!("{} (only for {who})", uncertainty.condition),
+                    ..uncertainty
                 }));
             }
             Some(row) => row.add_uncertainties(uncertain),
@@ -184,11 +217,11 @@ fn mark_rows(plan: &Plan, impact: &mut Impact, hosts: &SortedMap<&str, HostId>) 
 
 /// Adds a caveat to the number of hosts that lose a name, and to the expectations about it.
 fn mark_metric(plan: &Plan, result: &mut RunResult) {
-    if result.metrics.iter().any(|it| it.name == CUT_OFF.name) {
+    if result.metrics.iter().any(|metric| metric.name == CUT_OFF.name) {
         result.metric_caveats.entry(CUT_OFF.name.into()).or_insert(INCONCLUSIVE.into());
     }
     for (expect, outcome) in plan.expects.iter().zip(&mut result.expectations) {
-        if expect.metric_name().is_some_and(|it| it == CUT_OFF.name) {
+        if expect.metric_name().is_some_and(|name| name == CUT_OFF.name) {
             outcome.add_caveat("the impact analysis is inconclusive");
         }
     }
