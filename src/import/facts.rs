@@ -14,6 +14,7 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SortedMap, WallTime};
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
@@ -174,8 +175,8 @@ pub struct DhcpServerFact {
     /// The hosts that the name of the file suggests, such as `QUAY1` for `dhcp-quay1.xml`. One of
     /// them is taken for `server` if a failover relationship has it.
     pub suggested_servers: Vec<MachineRef>,
-    /// The program that serves DHCP, as a value of a scenario's `dhcp_server.software`.
-    pub software: Option<&'static str>,
+    /// The program that serves DHCP.
+    pub software: Option<DhcpSoftware>,
     /// The server-wide options, which apply unless a scope overrides them.
     pub options: OptionFacts,
     pub scopes: Vec<ScopeFact>,

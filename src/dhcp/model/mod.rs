@@ -20,7 +20,7 @@ mod software;
 mod state;
 
 pub use origins::{OptionSyntax, OriginKeys, OriginLevel, VpnKind};
-pub use software::DhcpSoftware;
+pub use software::{DhcpSoftware, Platform};
 
 use super::{CLIENT_PORT, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};

@@ -35,6 +35,35 @@ pub enum DhcpSoftware {
     Other,
 }
 
+/// The kind of system on which a DHCP server runs.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Platform {
+    /// Windows Server.
+    Windows,
+    /// Linux or a BSD.
+    Unix,
+    /// A router or firewall with its maker's firmware.
+    Appliance,
+}
+
+impl DhcpSoftware {
+    /// Returns the platform that the program needs, or `None` if it may run on any.
+    pub fn platform(self) -> Option<Platform> {
+        match self {
+            Self::Windows => Some(Platform::Windows),
+            Self::Dhcpd | Self::Kea | Self::Dnsmasq | Self::Udhcpd => Some(Platform::Unix),
+            Self::CiscoIos
+            | Self::CiscoAsa
+            | Self::Fortigate
+            | Self::Mikrotik
+            | Self::OpenWrt
+            | Self::Opnsense
+            | Self::Pfsense => Some(Platform::Appliance),
+            Self::OpenVpn | Self::Other => None,
+        }
+    }
+}
+
 keyword_enum! { DhcpSoftware {
     "windows" => Windows,
     "dhcpd" => Dhcpd,

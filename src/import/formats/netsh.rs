@@ -16,6 +16,7 @@ use super::wins::netsh_show::WinsOutputParser;
 use super::wins::netsh_wins::WinsScript;
 use crate::facts::{Export, MachineRef};
 use std::net::Ipv4Addr;
+use winstorm_dhcp::model::DhcpSoftware;
 
 const VERBS: &str = "add set delete show init initiate check dump reset";
 /// The prefixes of lines that carry no information.
@@ -71,7 +72,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     context.shown.close(export);
     context.script.finish(export);
     for server in &mut export.dhcp {
-        server.software = Some("windows");
+        server.software = Some(DhcpSoftware::Windows);
     }
 }
 

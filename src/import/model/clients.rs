@@ -7,6 +7,7 @@ use super::zones::is_dns_name;
 use crate::facts::{ClientFact, Export, OptionFacts};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -229,8 +230,8 @@ impl ImportedNetwork {
         let has_global_names = !self.global_names.is_empty()
             && self.is_primary_dns(address)
             && self.dns_software[&address] == "windows";
-        let needs_windows =
-            has_dhcp && self.dhcp_software.get(&address).is_none_or(|it| *it == "windows");
+        let needs_windows = has_dhcp
+            && self.dhcp_software.get(&address).is_none_or(|it| *it == DhcpSoftware::Windows);
         let can_serve = |it| {
             MODERN_SERVER_PROFILES.contains(&it)
                 || !has_global_names

@@ -7,28 +7,15 @@ use crate::facts::{
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_dhcp::model::{DhcpSoftware, Platform};
 
 /// The maximum number of DNS aliases that are followed to resolve one name.
 const ALIASES_MAX: usize = 8;
 
-/// The kind of system on which a DHCP server runs.
-#[derive(Copy, Clone, PartialEq)]
-pub(super) enum Platform {
-    Windows,
-    Unix,
-    Appliance,
-}
-
 impl ImportedNetwork {
     /// Returns the platform of the machine `server`, if its DHCP program reveals it.
     pub(super) fn dhcp_platform(&self, server: Ipv4Addr) -> Option<Platform> {
-        match *self.dhcp_software.get(&server)? {
-            "windows" => Some(Platform::Windows),
-            "dhcpd" | "dnsmasq" | "kea" | "udhcpd" => Some(Platform::Unix),
-            // OpenVPN runs everywhere.
-            "openvpn" => None,
-            _ => Some(Platform::Appliance),
-        }
+        self.dhcp_software.get(&server)?.platform()
     }
 
     pub(super) fn add_dhcp_servers(&mut self, exports: &[Export]) {
@@ -79,7 +66,7 @@ impl ImportedNetwork {
     pub(super) fn mark_appliances(&mut self, exports: &[Export]) {
         let lookups = exports.iter().flat_map(|it| &it.lookups);
         let clients = SortedSet::from_iter(lookups.map(|it| self.primary_address(it.client)));
-        for (address, _) in self.dhcp_software.iter().filter(|it| *it.1 != "windows") {
+        for (address, _) in self.dhcp_software.iter().filter(|it| *it.1 != DhcpSoftware::Windows) {
             let Some(host) = self.machines.get_mut(address) else { continue };
             let is_computer = host.profile.is_some() || host.is_windows || !host.names.is_empty();
             let uses_wins = host.queries_wins || host.options.wins.is_some();

@@ -11,6 +11,7 @@ use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// The maximum number of a subnet's servers that are simulated in place of the active one.
 pub(crate) const OTHER_SERVERS_MAX: usize = 8;
@@ -118,7 +119,10 @@ impl ImportedNetwork {
             if !relationships.contains_key(network) {
                 // Of the exports that winstorm reads, only these always state a relationship.
                 let is_ruled_out = all.iter().any(|(server, _)| {
-                    matches!(self.dhcp_software.get(server), Some(&"dhcpd" | &"kea"))
+                    matches!(
+                        self.dhcp_software.get(server),
+                        Some(DhcpSoftware::Dhcpd | DhcpSoftware::Kea)
+                    )
                 });
                 for (_, other) in all.iter().skip(1) {
                     self.findings.compare_ranges(&all[0].1, other, !is_ruled_out);

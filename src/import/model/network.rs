@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
@@ -52,7 +53,7 @@ pub(crate) struct ImportedNetwork {
     /// The failover partners of each DHCP server whose configurations were not imported.
     pub missing_partners: SortedMap<Ipv4Addr, SortedSet<String>>,
     /// The program that each DHCP server runs, if known.
-    pub dhcp_software: SortedMap<Ipv4Addr, &'static str>,
+    pub dhcp_software: SortedMap<Ipv4Addr, DhcpSoftware>,
     /// The DNS servers, beginning with the primary servers of the zones.
     pub dns_servers: Vec<Ipv4Addr>,
     /// The program on each DNS server, as a value of a scenario's `dns_server.software`.

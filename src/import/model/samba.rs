@@ -1,13 +1,13 @@
 //! Adapts the model to Samba's WINS servers: which of the two a host runs, what it cannot be
 //! configured to do, its static records, and the names that it takes from DNS.
 
-use super::dhcp::Platform;
 use super::network::{ImportedNetwork, ImportedServer};
 use crate::facts::{Citation, Export, NMBD, RecordFact, SAMBA_AD, SettingValue};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_dhcp::model::Platform;
 use winstorm_netbios::wins::model::samba::SAMBA_PARTNER_KEYS;
 
 /// The reason given for a profile that replaces the one that the sources show.

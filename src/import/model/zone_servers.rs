@@ -5,13 +5,13 @@
 //! replication.
 
 use super::clients::MODERN_SERVER_PROFILES;
-use super::dhcp::Platform;
 use super::network::{ImportedNetwork, ImportedZone, is_usable};
 use super::zones::{GLOBAL_NAMES, is_public_resolver};
 use crate::facts::{Export, MachineRef, ZoneFact};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
+use winstorm_dhcp::model::Platform;
 
 impl ImportedNetwork {
     /// Returns the address of the server that an SOA record, an NS record or a header calls `name`.

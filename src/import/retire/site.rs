@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap, unique_in_order};
 use winstorm_dhcp::model::keys::{SERVER_KEY, ScopeKeys, ServerKeys, server_key};
-use winstorm_dhcp::model::{DhcpSoftware, OriginKeys};
+use winstorm_dhcp::model::{DhcpSoftware, OriginKeys, Platform};
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::{DnsName, DnsSoftware, ResolverConfig, Zone, ZoneData};
 use winstorm_language::document::Item;
@@ -197,15 +197,13 @@ impl Site {
         let profile = plan.group_of(index).profile;
         let is_windows = profile != HostProfile::Samba;
         let is_appliance = match self.dhcp_setting(&own.name, ServerKeys::SOFTWARE) {
-            None | Some(DhcpSoftware::Windows | DhcpSoftware::Other) => false,
-            Some(
-                DhcpSoftware::Dhcpd
-                | DhcpSoftware::Kea
-                | DhcpSoftware::Dnsmasq
-                | DhcpSoftware::Udhcpd
-                | DhcpSoftware::OpenVpn,
-            ) => nbt.is_none(),
-            Some(_) => true,
+            None | Some(DhcpSoftware::Other) => false,
+            Some(software) => match software.platform() {
+                Some(Platform::Windows) => false,
+                Some(Platform::Appliance) => true,
+                // These programs also run on routers, which have no NetBIOS.
+                Some(Platform::Unix) | None => nbt.is_none(),
+            },
         };
         Host {
             index,

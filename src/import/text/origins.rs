@@ -8,6 +8,7 @@ use crate::model::{ImportedNetwork, PlacedScope};
 use std::net::Ipv4Addr;
 use std::path::Path;
 use winstorm_base::{SortedMap, SortedSet, keyword_of};
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_wire::name_service::NodeType;
 
 impl ImportedNetwork {
@@ -83,7 +84,7 @@ impl ImportedNetwork {
             if address.is_some_and(|address| self.primary_address(address) == server) {
                 own.push(fact);
             } else if fact.scopes.is_empty()
-                && matches!(software, Some("dhcpd" | "dnsmasq"))
+                && matches!(software, Some(DhcpSoftware::Dhcpd | DhcpSoftware::Dnsmasq))
                 && fact.server.is_none()
             {
                 // A file without scopes is included by a main file of the same program.

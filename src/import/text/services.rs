@@ -9,6 +9,7 @@ use crate::model::{
     PlacedScope, merge_ranges, subtract_ranges,
 };
 use std::net::Ipv4Addr;
+use winstorm_base::keyword_of;
 use winstorm_base::{SimDuration, SortedMap, sorted_by_key};
 use winstorm_language::document::quoted_key;
 use winstorm_netbios::wins::NameKind;
@@ -76,7 +77,7 @@ impl ImportedNetwork {
         for &PlacedScope { subnet, server, scope, is_active, .. } in &scopes {
             if let Some(software) = software.remove(&server) {
                 page.line(format_args!("\n[host.{}.dhcp_server]", self.machines[&server].id));
-                page.string("software", software);
+                page.string("software", keyword_of(software));
                 self.write_origins(server, &scopes, page);
             }
             page.line(format_args!("\n[[host.{}.dhcp_server.scopes]]", self.machines[&server].id));

@@ -15,6 +15,7 @@ use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// The maximum nesting depth of blocks.
 const NESTING_MAX: usize = 32;
@@ -164,7 +165,7 @@ pub(crate) fn read(text: &str, export: &mut Export) {
         ranges: Vec::new(),
         subnets: Vec::new(),
         hosts: Vec::new(),
-        server: DhcpServerFact::of_file(export, "dhcpd"),
+        server: DhcpServerFact::of_file(export, DhcpSoftware::Dhcpd),
         export,
     };
     while let Some(line) = conf.fill(Context { block: 0, when: ALWAYS, depth: 0 }) {

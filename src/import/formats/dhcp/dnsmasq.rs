@@ -17,6 +17,7 @@ use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// The address that means "the host running dnsmasq" in option values.
 const THIS_MACHINE: &str = "0.0.0.0";
@@ -120,7 +121,7 @@ pub(crate) fn is_typical(line: &str) -> bool {
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
-    let server = DhcpServerFact::of_file(export, "dnsmasq");
+    let server = DhcpServerFact::of_file(export, DhcpSoftware::Dnsmasq);
     let mut conf = DnsmasqConf { server, ..Default::default() };
     // The settings that test tags, which a later line may set.
     let mut later = Vec::new();

@@ -15,6 +15,7 @@ use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use serde_json::Value;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_dhcp::model::DhcpSoftware;
 
 pub(crate) const FORMAT: &str = "Kea configuration";
 /// The key under which [`to_json`] stores the line number in each object. Followed by another key
@@ -128,7 +129,10 @@ pub(crate) fn read(text: &str, export: &mut Export) {
         let why = "no `Dhcp4` object; if another file includes this one, run `config-get` instead";
         return export.warn_on_file(why.into());
     };
-    let mut conf = KeaConf { server: DhcpServerFact::of_file(export, "kea"), ..Default::default() };
+    let mut conf = KeaConf {
+        server: DhcpServerFact::of_file(export, DhcpSoftware::Kea),
+        ..Default::default()
+    };
     conf.add_classes(root, export);
     let global = conf.rules(root, &Origin::new(OriginLevel::Server), export);
     conf.networks.push(Level::default());

@@ -10,6 +10,7 @@ use crate::formats::text::fields::number;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, find_or_insert};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{ScopeId, is_host_address};
 
@@ -216,7 +217,7 @@ impl Export {
     ) -> LineResult<&mut DhcpServerFact> {
         let at = self.cite(line);
         let server = machine.cloned();
-        let software = Some("windows");
+        let software = Some(DhcpSoftware::Windows);
         let new = || DhcpServerFact { at, server: server.clone(), software, ..Default::default() };
         let place = find_or_insert(&mut self.dhcp, |known| known.server.as_ref() == machine, new)?;
         Ok(&mut self.dhcp[place])
@@ -225,7 +226,7 @@ impl Export {
 
 impl DhcpServerFact {
     /// Creates the server that a whole configuration file describes.
-    pub(crate) fn of_file(export: &Export, software: &'static str) -> DhcpServerFact {
+    pub(crate) fn of_file(export: &Export, software: DhcpSoftware) -> DhcpServerFact {
         DhcpServerFact { at: export.cite_file(), software: Some(software), ..Default::default() }
     }
 

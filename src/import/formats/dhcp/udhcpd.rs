@@ -5,6 +5,7 @@ use crate::facts::{DhcpServerFact, Export, OptionFacts, Origin, OriginLevel};
 use crate::formats::text::fields;
 use crate::formats::text::fields::{address, before_comment, is_among};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
+use winstorm_dhcp::model::DhcpSoftware;
 
 const OPTIONS: [(&str, u16); 6] = [
     ("router", code::ROUTERS),
@@ -28,7 +29,7 @@ pub(crate) fn is_typical(line: &str) -> bool {
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
-    let mut server = DhcpServerFact::of_file(export, "udhcpd");
+    let mut server = DhcpServerFact::of_file(export, DhcpSoftware::Udhcpd);
     // The range defaults to that of BusyBox.
     let mut first = "192.168.0.20";
     let mut last = "192.168.0.254";

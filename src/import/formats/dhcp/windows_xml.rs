@@ -6,6 +6,7 @@ use crate::formats::text::fields;
 use crate::formats::text::fields::{address, number};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use roxmltree::{Document, Node};
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// The maximum nesting depth of elements, which bounds the parser's recursion. A real export has 10
 /// levels.
@@ -44,7 +45,7 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     match Document::parse(&whole) {
         Ok(document) => {
             let ends = whole.match_indices('\n').map(|(at, _)| at).collect();
-            let mut server = DhcpServerFact::of_file(export, "windows");
+            let mut server = DhcpServerFact::of_file(export, DhcpSoftware::Windows);
             server.suggested_servers = super::failover::suggested_servers(export);
             let mut xml = DhcpXml { ends, server, export };
             let mut options = OptionFacts::default();

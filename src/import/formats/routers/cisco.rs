@@ -15,6 +15,7 @@ use crate::formats::text::lines::{ExportLine, LineIssue, lines};
 use crate::model::merge_ranges;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
+use winstorm_dhcp::model::DhcpSoftware;
 
 const DHCP_POOL: &str = "ip dhcp pool";
 const CLIENT_GROUP: &str = "crypto isakmp client configuration group";
@@ -79,11 +80,15 @@ pub(in crate::formats) fn is_typical_of_asa(line: &str) -> bool {
 }
 
 pub(in crate::formats) fn read_ios(text: &str, export: &mut Export) {
-    each_device(text, export, is_host_name, |text, export| read(text, export, "cisco-ios"));
+    each_device(text, export, is_host_name, |text, export| {
+        read(text, export, DhcpSoftware::CiscoIos)
+    });
 }
 
 pub(in crate::formats) fn read_asa(text: &str, export: &mut Export) {
-    each_device(text, export, is_host_name, |text, export| read(text, export, "cisco-asa"));
+    each_device(text, export, is_host_name, |text, export| {
+        read(text, export, DhcpSoftware::CiscoAsa)
+    });
 }
 
 fn is_host_name(line: &str) -> bool {
@@ -91,7 +96,7 @@ fn is_host_name(line: &str) -> bool {
 }
 
 /// Reads the commands of both systems, which do not conflict.
-fn read(text: &str, export: &mut Export, software: &'static str) {
+fn read(text: &str, export: &mut Export, software: DhcpSoftware) {
     let all = sections(text);
     let global = &all[0];
     let mut router = Router::new(export, software, global.text("hostname"));

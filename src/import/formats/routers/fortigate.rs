@@ -16,6 +16,7 @@ use crate::formats::dns::zone::UNUSED_TYPE;
 use crate::formats::text::fields::{address, number, starts_with_any};
 use crate::formats::text::lines::{LineIssue, lines};
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// A section, and the name of the virtual domain that contains it.
 type InDomain<'s> = (&'s Section<'s>, &'s str);
@@ -79,7 +80,7 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
 fn read_device(text: &str, export: &mut Export) {
     let (all, domains) = sections(text, export);
     let name = of_kind(&all, "system global").next().map_or("", |global| global.text("hostname"));
-    let mut router = Router::new(export, "fortigate", name);
+    let mut router = Router::new(export, DhcpSoftware::Fortigate, name);
     if SortedSet::from_iter(domains.iter().filter(|domain| !domain.is_empty())).len() > 1 {
         router.export.warn_on_file(SEPARATE_ROUTING);
     }

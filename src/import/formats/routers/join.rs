@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedSet, sorted_by_key};
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// The stand-in for dnsmasq's 0.0.0.0, which means the router's address in the client's subnet.
 pub(super) const THIS_ROUTER: Ipv4Addr = Ipv4Addr::new(0, 0, 0, 1);
@@ -92,7 +93,7 @@ pub(super) fn resolve_own_address(server: &mut DhcpServerFact, interfaces: &[Sco
 
 fn openwrt_scopes(export: &Export) -> Option<&[ScopeFact]> {
     let server = export.dhcp.first()?;
-    (server.software == Some("openwrt")).then_some(&server.scopes)
+    (server.software == Some(DhcpSoftware::OpenWrt)).then_some(&server.scopes)
 }
 
 fn possible_pairs(exports: &[Export]) -> Vec<Pair> {

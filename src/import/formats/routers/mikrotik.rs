@@ -10,6 +10,7 @@ use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SE
 use crate::formats::text::fields::{is_among, number, starts_with_any};
 use crate::formats::text::lines::{LineIssue, lines};
 use winstorm_base::SortedMap;
+use winstorm_dhcp::model::DhcpSoftware;
 
 const OPTIONS: [(&str, u16); 4] = [
     ("wins-server", WINS_SERVERS),
@@ -75,7 +76,7 @@ fn read_device(text: &str, export: &mut Export) {
     }
     let enabled = |kind| of_kind(&all, kind).filter(|section| !section.is_disabled.get());
     let name = enabled("system identity").last().map_or("", |identity| &identity.name);
-    let mut router = Router::new(export, "mikrotik", name);
+    let mut router = Router::new(export, DhcpSoftware::Mikrotik, name);
     let custom = CustomOptions {
         options: by_name(enabled("ip dhcp-server option")),
         sets: by_name(enabled("ip dhcp-server option sets")),

@@ -8,6 +8,7 @@ use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, NETBIOS_SCOPE, NODE_TYP
 use crate::formats::text::fields::starts_with_any;
 use crate::formats::text::keywords::mentions_dhcp_or_dns;
 use crate::formats::text::lines::{ExportLine, LineIssue, lines};
+use winstorm_dhcp::model::DhcpSoftware;
 
 pub(super) const HARMLESS: Harmless = &[(
     "*",
@@ -35,7 +36,7 @@ pub(in crate::formats) fn read(text: &str, export: &mut Export) {
             section.push(line, directive(line.text));
         }
     }
-    let mut router = Router::new(export, "openvpn", "");
+    let mut router = Router::new(export, DhcpSoftware::OpenVpn, "");
     if is_inline {
         router.export.warn_on_file(TRUNCATED.into());
     }

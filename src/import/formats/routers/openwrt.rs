@@ -16,6 +16,7 @@ use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{LineIssue, lines};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
+use winstorm_dhcp::model::DhcpSoftware;
 
 /// The default lease time in hours.
 const LEASE_HOURS: u64 = 12;
@@ -66,7 +67,7 @@ pub(in crate::formats) fn is_typical(line: &str) -> bool {
 pub(in crate::formats) fn read(text: &str, export: &mut Export) {
     let all = sections(text);
     let name = of_kind(&all, "system").next().map_or("", |system| system.text("hostname"));
-    let mut router = Router::new(export, "openwrt", name);
+    let mut router = Router::new(export, DhcpSoftware::OpenWrt, name);
     let mut interfaces = SortedMap::new();
     for section in of_kind(&all, "interface") {
         let mask = section.list("netmask").pop().unwrap_or("24");

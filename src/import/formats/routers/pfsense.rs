@@ -15,6 +15,7 @@ use crate::formats::text::lines::{ExportLine, LineIssue};
 use data_encoding::BASE64;
 use roxmltree::{Document, Node};
 use winstorm_base::SortedMap;
+use winstorm_dhcp::model::DhcpSoftware;
 
 const DHCP_OPTIONS: [(&str, u16); 5] = [
     ("winsserver", WINS_SERVERS),
@@ -96,14 +97,14 @@ pub(in crate::formats) fn is_typical_of_opnsense(line: &str) -> bool {
 }
 
 pub(in crate::formats) fn read_pfsense(text: &str, export: &mut Export) {
-    read(text, export, "pfsense");
+    read(text, export, DhcpSoftware::Pfsense);
 }
 
 pub(in crate::formats) fn read_opnsense(text: &str, export: &mut Export) {
-    read(text, export, "opnsense");
+    read(text, export, DhcpSoftware::Opnsense);
 }
 
-fn read(text: &str, export: &mut Export, software: &'static str) {
+fn read(text: &str, export: &mut Export, software: DhcpSoftware) {
     let Some(all) = sections(text, export) else { return };
     let top = |kind| all[0].nested(&all, kind);
     let children = |kind| top(kind).flat_map(|section| &section.children).map(|&index| &all[index]);

@@ -12,6 +12,7 @@ use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use std::net::{IpAddr, Ipv4Addr};
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_wire::is_host_address;
 
 /// The longest prefix of a subnet with clients. Longer prefixes are links between routers.
@@ -76,7 +77,7 @@ impl<'a> Pool<'a> {
 }
 
 impl<'e> Router<'e> {
-    pub(super) fn new(export: &'e mut Export, software: &'static str, name: &str) -> Router<'e> {
+    pub(super) fn new(export: &'e mut Export, software: DhcpSoftware, name: &str) -> Router<'e> {
         let at = export.cite_file();
         let server = MachineRef::of(name);
         let software = Some(software);

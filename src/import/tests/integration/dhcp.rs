@@ -3,6 +3,7 @@
 
 use crate::lab::{run_default, try_load};
 use std::net::Ipv4Addr;
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::{Export, ExportWarningKind, OptionFacts};
 use winstorm_import::{ImportedScenario, formats};
@@ -224,7 +225,10 @@ fn udhcpd_appends_repeated_options() {
     let server = &read(&read_file("tests/exports/udhcpd.conf")).dhcp[0];
     assert_eq!(server.scopes[0].subnet.to_string(), "10.7.2.0/23");
     assert_eq!(wins(&server.options), "10.7.9.1 10.7.9.2");
-    assert_eq!((server.options.node_type, server.software), (Some(NodeType::H), Some("udhcpd")));
+    assert_eq!(
+        (server.options.node_type, server.software),
+        (Some(NodeType::H), Some(DhcpSoftware::Udhcpd))
+    );
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Tests the import of routers and VPN servers, of unknown files and of files with secrets.
 
+use winstorm_base::keyword_of;
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_import::ImportedScenario;
 use winstorm_import::facts::Export;
 use winstorm_import::facts::ExportWarningKind::{NotUnderstood, Warning};
@@ -58,10 +60,13 @@ fn each_router_gives_its_pools_and_its_software() {
     ];
     for (name, (software, wanted)) in ROUTERS.into_iter().zip(wanted) {
         assert_eq!(pools(&sample(name)), wanted, "{name}");
-        assert_eq!(parse(&sample(name)).dhcp[0].software, Some(software));
+        assert_eq!(parse(&sample(name)).dhcp[0].software.map(keyword_of), Some(software));
     }
     let opnsense = parse(&sample("pfsense.xml").replace("pfsense>", "opnsense>"));
-    assert_eq!((opnsense.dhcp[0].software, opnsense.dhcp[0].scopes.len()), (Some("opnsense"), 3));
+    assert_eq!(
+        (opnsense.dhcp[0].software, opnsense.dhcp[0].scopes.len()),
+        (Some(DhcpSoftware::Opnsense), 3)
+    );
 }
 
 #[test]
