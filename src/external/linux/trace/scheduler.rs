@@ -248,7 +248,7 @@ impl System {
     ) -> Result<(), Failure> {
         process.tracee.edit_signal(|info| SIGINFO.translate(info, process, self));
         let tracee = &mut process.tracee;
-        let Some(wait) = repeated.take_if(|_| tracee.has_signal("SigCgt:", signal)) else {
+        let Some(wait) = repeated.take_if(|_| tracee.has_signal(&["SigCgt:"], signal)) else {
             return Ok(());
         };
         if let Some(deadline) = wait.deadline
@@ -299,13 +299,11 @@ impl System {
         let path = PathBuf::from(OsString::from_vec(path));
         let name = path.file_name().unwrap_or_default().display().to_string();
         // The loader reads the time stamp counter. Linux reports that to winstorm by forcing `SIGSEGV`.
-        for set in ["SigBlk:", "SigIgn:"] {
-            if tracee.has_signal(set, libc::SIGSEGV) {
-                let text = "was started with SIGSEGV blocked or ignored, which is not simulated";
-                self.refusals
-                    .insert(Incident { executable: Some(name.clone()), text: text.into() });
-            }
+        if tracee.has_signal(&["SigBlk:", "SigIgn:"], libc::SIGSEGV) {
+            let text = "was started with SIGSEGV blocked or ignored, which is not simulated";
+            self.refusals.insert(Incident { executable: Some(name.clone()), text: text.into() });
         }
+
         self.record_loaded(tracee, path)?;
         Ok(name)
     }

@@ -234,8 +234,7 @@ impl Tracee {
 
     /// Returns the mappings of the process in the order of their addresses.
     pub(super) fn mappings(&self) -> Vec<Mapping> {
-        let text = std::fs::read_to_string(format!("/proc/{}/maps", self.pid)).unwrap_or_default();
-        text.lines().filter_map(Mapping::parse).collect()
+        self.proc_file("maps").lines().filter_map(Mapping::parse).collect()
     }
 
     pub(super) fn mapping_at(&self, address: u64) -> Option<Mapping> {
@@ -244,14 +243,19 @@ impl Tracee {
 
     /// Returns the number in the line `name` of one of the process's files in `/proc`.
     pub(super) fn proc_field(&self, file: &str, name: &str, radix: u32) -> Option<u64> {
-        let text = std::fs::read_to_string(format!("/proc/{}/{file}", self.pid)).ok()?;
-        u64::from_str_radix(text.lines().find_map(|line| line.strip_prefix(name))?.trim(), radix)
-            .ok()
+        number_in_line(&self.proc_file(file), name, radix)
     }
 
-    /// Returns whether `signal` is in one of the sets of `/proc/PID/status`, such as `SigBlk:`.
-    pub(super) fn has_signal(&self, set: &str, signal: c_int) -> bool {
-        self.proc_field("status", set, 16).unwrap_or(0) >> (signal - 1) & 1 == 1
+    /// Returns whether `signal` is in any of the `sets` of `/proc/PID/status`, such as `SigBlk:`.
+    pub(super) fn has_signal(&self, sets: &[&str], signal: c_int) -> bool {
+        let status = self.proc_file("status");
+        let mut masks = sets.iter().filter_map(|set| number_in_line(&status, set, 16));
+        masks.any(|mask| mask >> (signal - 1) & 1 == 1)
+    }
+
+    /// Returns the text of one of the process's files in `/proc`, which is empty once it has ended.
+    fn proc_file(&self, file: &str) -> String {
+        std::fs::read_to_string(format!("/proc/{}/{file}", self.pid)).unwrap_or_default()
     }
 
     /// Returns whether one of the process's descriptors is readable, or `None` if the system does not let
@@ -385,4 +389,10 @@ fn before_call(registers: user_regs_struct, number: u64) -> user_regs_struct {
         orig_rax: NO_CALL,
         ..registers
     }
+}
+
+/// Returns the number that follows `name` at the start of a line of `text`.
+fn number_in_line(text: &str, name: &str, radix: u32) -> Option<u64> {
+    let digits = text.lines().find_map(|line| line.strip_prefix(name))?;
+    u64::from_str_radix(digits.trim(), radix).ok()
 }
