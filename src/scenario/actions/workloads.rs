@@ -1,5 +1,6 @@
 //! Workloads that boot, shut down and move clients. Each host has its own random number stream.
 
+use crate::plan::pace::PeriodKeys;
 use crate::plan::workload::Work;
 use crate::{
     Boot, Keyword, Moves, NextWork, PlanBuilder, Workload, WorkloadRef, amounts, table_keyword,
@@ -44,14 +45,6 @@ struct ClientKeys<'a> {
     /// The hosts that take part in the workload.
     #[key(required, kind = Hosts)]
     hosts: Option<&'a Item>,
-}
-
-#[derive(Keys)]
-struct PeriodKeys<'a> {
-    /// The time at which the workload starts. Default: `00:00`.
-    from: Spanned<'a, Option<SimTime>>,
-    /// The time at which the workload ends. Default: the end of the run.
-    until: Spanned<'a, Option<SimTime>>,
 }
 
 /// The distribution of arrival times over a period.

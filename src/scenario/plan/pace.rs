@@ -43,10 +43,17 @@ pub struct PaceKeys<'a> {
     /// The distribution of the time between two requests.
     #[key(default = "exponential")]
     distribution: GapDistribution,
+    #[key(flatten)]
+    period: PeriodKeys<'a>,
+}
+
+/// The keys that limit a workload to a part of the run.
+#[derive(Keys, Copy, Clone)]
+pub(crate) struct PeriodKeys<'a> {
     /// The time at which the workload starts. Default: `00:00`.
-    from: Spanned<'a, Option<SimTime>>,
+    pub from: Spanned<'a, Option<SimTime>>,
     /// The time at which the workload ends. Default: the end of the run.
-    until: Spanned<'a, Option<SimTime>>,
+    pub until: Spanned<'a, Option<SimTime>>,
 }
 
 impl PaceKeys<'_> {
@@ -59,7 +66,7 @@ impl PaceKeys<'_> {
 impl WorkPace {
     /// Checks `keys` against the duration of the run. Returns `None` if `every` is missing or invalid.
     pub fn new(builder: &mut PlanBuilder<'_>, keys: PaceKeys<'_>) -> Option<WorkPace> {
-        let period = builder.window(keys.from, keys.until);
+        let period = builder.window(keys.period.from, keys.period.until);
         Some(WorkPace {
             law: keys.distribution,
             every: keys.every?,

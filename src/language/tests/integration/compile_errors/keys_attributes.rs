@@ -1,4 +1,4 @@
-//! Mistakes that `#[derive(Keys)]` finds itself.
+//! Errors that `#[derive(Keys)]` finds itself.
 
 use winstorm_language::Keys;
 

@@ -1,4 +1,4 @@
-//! Mistakes that `#[derive(Profile)]` finds itself.
+//! Errors that `#[derive(Profile)]` finds itself.
 
 use winstorm_language::Profile;
 
