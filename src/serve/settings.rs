@@ -384,8 +384,10 @@ mod tests {
     impl Settings {
         /// Returns the command line's default settings for a server with this address and name.
         pub(crate) fn new(listen: Ipv4Addr, name: &str) -> Settings {
-            let command = crate::LiveOptions::augment_args(clap::Command::new("wins"));
-            let given = command.get_matches_from(["wins", "--store", "db", "--name", name]);
+            // `--backup-every` refers to this option of `LiveOptions`, which Windows lacks.
+            let backup = clap::Arg::new("backup").long("backup");
+            let command = Settings::augment_args(clap::Command::new("wins").arg(backup));
+            let given = command.get_matches_from(["wins", "--name", name]);
             let usual = clap::FromArgMatches::from_arg_matches(&given).expect("defaults");
             Settings { listen, backup_every_ns: None, ..usual }
         }
