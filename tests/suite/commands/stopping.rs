@@ -1,4 +1,4 @@
-//! Tests that a run ends when it makes no progress or when the user interrupts it at any size, and
+//! Tests that a run ends when it makes no progress or when the user interrupts it, and
 //! that it does not start if it is too large for the memory.
 
 use crate::lab::run_plan;
@@ -105,29 +105,6 @@ fn a_run_can_be_stopped_within_a_busy_moment() {
     let options = RunOptions { progress: Some(&mut progress), ..RunOptions::default() };
     let result = run_plan(&spinning_plan(), options);
     assert!(result.ends_early && result.events < 20_000, "{} events", result.events);
-}
-
-/// Building a million hosts takes many times longer than the program may wait after a signal.
-#[cfg(unix)]
-#[test]
-#[cfg_attr(debug_assertions, ignore = "needs a million hosts; use --release")]
-fn ctrl_c_does_not_wait_for_a_large_world() {
-    use crate::support::program::{Finished, send_signal, wait_for};
-
-    let sweep = ["sweep", "--seeds=1", "--vary=servers=of-today"];
-    for (command, message) in [
-        (&[&sweep[..], &["--out"]].concat(), "interrupted; the finished runs are saved"),
-        (&[&sweep[..], &["--share"]].concat(), "interrupted; the finished runs are saved"),
-        (&vec!["run", "--out"], "interrupted; the run in progress was discarded"),
-    ] {
-        let folder = crate::support::files::temp_dir();
-        let out = folder.path().join("out");
-        let child = winstorm(command).args([arg(&out), crate::lab::MILLION]).start();
-        wait_for("the start of the run", || out.exists());
-        std::thread::sleep(std::time::Duration::from_millis(300));
-        send_signal(&child, "INT");
-        assert_contains(&Finished::wait(child).expect_code(130).stderr, &[message]);
-    }
 }
 
 #[test]

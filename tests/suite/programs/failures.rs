@@ -1,6 +1,8 @@
 //! A program that misbehaves ends the run with a sentence that names it and the cause.
 
 use super::support::{Workspace, host, metric, output, shell, subject};
+use crate::support::assert_contains;
+use crate::support::program::{CommandExt, Finished, send_signal, wait_for};
 use std::io::Read;
 use std::process::Stdio;
 
@@ -130,5 +132,28 @@ fn keys_that_a_program_would_ignore_are_errors() {
                 .command("check test.toml"),
         );
         assert!(text.contains(message), "{text}");
+    }
+}
+
+/// A program that never replies stands for any step that cannot be interrupted, such as building a
+/// million hosts. Unlike that step, it outlasts the grace period on a machine of any speed.
+#[test]
+#[cfg_attr(debug_assertions, ignore = "waits for three grace periods; use --release")]
+fn ctrl_c_does_not_wait_for_a_run_that_cannot_stop() {
+    for (command, message) in [
+        ("sweep --seeds=1 --out", "interrupted; the finished runs are saved"),
+        ("sweep --seeds=1 --share", "interrupted; the finished runs are saved"),
+        ("run --out", "interrupted; the run in progress was discarded"),
+    ] {
+        let outside = tempfile::tempdir().unwrap();
+        let marker = outside.path().join("started");
+        let program = shell(&format!("touch {}; sleep 1000; exit", marker.display()));
+        let keys = format!("{program}, interface = 'json-lines', turn_limit = '5min'");
+        let folder = Workspace::new(&host("a", &keys));
+
+        let child = folder.command(&format!("{command} out test.toml --allow-programs")).start();
+        wait_for("the start of the program", || marker.exists());
+        send_signal(&child, "INT");
+        assert_contains(&Finished::wait(child).expect_code(130).stderr, &[message]);
     }
 }
