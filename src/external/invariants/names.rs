@@ -132,7 +132,7 @@ struct NameLedger {
     /// The last time at which the network had a fault.
     disturbed: SimTime,
     /// The oldest query that each server has not answered yet, by name.
-    unanswered: SortedMap<(HostId, NetbiosName), PendingQuery>,
+    unanswered: SortedMap<(HostId, ScopedName), PendingQuery>,
     /// The sender and ID of each query that was meant for the name table of a server's own host.
     direct_queries: SortedSet<(Ipv4Addr, u16)>,
 }
@@ -149,7 +149,9 @@ struct Server {
     started: SimTime,
     /// The time since which the server has been running without a pause, or [`SimTime::MAX`].
     running_since: SimTime,
-    /// The latest reading of the server's clock.
+    /// The host on which the server last started. In a cluster, the clocks of other nodes differ.
+    host: Option<HostId>,
+    /// The latest reading of that host's clock.
     clock: WallTime,
     /// Whether the server has lost its disk, or an operator has edited its records or partners.
     is_edited: bool,
@@ -219,8 +221,9 @@ impl History for NameLedger {
         }
         // The nodes of a cluster count as one server.
         let server = run.plan.server_on(host).unwrap_or(host);
-        self.track_clock(server, run.world.host(host).wall(at));
         self.track_availability(server, event);
+        let active = self.servers[&server].host.unwrap_or(host);
+        self.track_clock(server, run.world.host(active).wall(at));
         let is_edit = kind.protocol_event::<DatabaseEdited>().is_some();
         if is_edit || kind.disk_lost_since().is_some() {
             self.servers.entry(server).or_default().is_edited = true;
@@ -265,15 +268,19 @@ impl NameLedger {
     }
 
     /// Records starts, stops and pauses, and forgets the queries that the server cannot answer.
-    fn track_availability(&mut self, server: HostId, &HostEvent { at, kind, .. }: &HostEvent<'_>) {
+    fn track_availability(&mut self, server: HostId, event: &HostEvent<'_>) {
+        let HostEvent { at, host, kind } = *event;
         let state = self.servers.entry(server).or_default();
         let wins_event = kind.protocol_event::<WinsProtocolEvent>();
         let program_event = kind.protocol_event::<ProgramEvent>();
         match (kind, wins_event, program_event) {
             (_, Some(WinsProtocolEvent::Up), _) | (.., Some(ProgramEvent::Started)) => {
+                state.host = Some(host);
                 state.started = at;
                 state.running_since = at;
             }
+            // What happens to an idle node does not affect the server.
+            _ if state.host.is_some_and(|active| active != host) => return,
             (HostEventKind::Paused(false), ..) => state.running_since = at,
             (HostEventKind::Paused(true) | HostEventKind::Down(_), ..)
             | (_, Some(WinsProtocolEvent::Down), _)
@@ -343,7 +350,7 @@ impl NameLedger {
             (Opcode::Query, None, _)
                 if message.is_recursive && self.servers[&server].running_since <= at =>
             {
-                self.unanswered.entry((server, message.key.name)).or_insert_with(|| {
+                self.unanswered.entry((server, message.key.clone())).or_insert_with(|| {
                     run.set_deadline(at + ANSWER_WAIT);
                     PendingQuery { received: at, message: message.clone() }
                 });
@@ -377,7 +384,7 @@ impl NameLedger {
         run: &mut Recording<'_>,
     ) {
         if message.result.is_some() {
-            self.unanswered.remove(&(server, message.key.name));
+            self.unanswered.remove(&(server, message.key.clone()));
         }
         self.expire(message);
         let name = self.names.entry(message.key.clone()).or_default();
@@ -443,7 +450,7 @@ impl NameLedger {
         };
         // A TTL of 0 means "forever" (RFC 1001 section 15.1.3.2).
         let ttl = if message.ttl == 0 { u32::MAX } else { message.ttl };
-        let expires = run.world.host(server).wall(at) + SimDuration::from_secs(ttl.into());
+        let expires = self.servers[&server].clock + SimDuration::from_secs(ttl.into());
         name.grants.insert(
             address,
             Grant {

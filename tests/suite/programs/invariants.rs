@@ -125,3 +125,17 @@ fn observing_packets_does_not_change_a_run() {
         .map(|it| load("scenarios/conformance/restart.toml", it).unwrap().run(1));
     assert_eq!((observed.digest, observed.metrics), (plain.digest, plain.metrics));
 }
+
+#[test]
+fn the_clock_of_an_idle_cluster_node_does_not_end_a_promise() {
+    for (node, jump) in [("node-1", "-30d"), ("node-2", "+30d")] {
+        let overrides = [
+            &format!("fault=[{{ at = '2min', clock_jump = {{ on = '{node}', by = '{jump}' }} }}]"),
+            "step=[]",
+            "workload={ ask.lookups = { hosts = 'north-1', names = ['south-1'], every = '1min', cache = false } }",
+            "expect=[{ always = 'checked', invariants_hold = ['live-holder-keeps-name'] }]",
+        ];
+        let scenario = load("scenarios/cluster/wins-on-a-cluster.toml", &overrides).unwrap();
+        assert_eq!(scenario.run(1).verdict(), Verdict::Pass, "{node}");
+    }
+}
