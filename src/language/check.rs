@@ -117,9 +117,10 @@ fn unknown_key(
             .note(format!("`{}`: {}", same.name, same.doc)),
         (None, Some(AliasTarget::Elsewhere(same, tables))) => {
             let tables = listed(None, tables.into_iter(), TABLES_LISTED);
-            diagnostic.hint(match same == key {
-                true => format!("this is a key of {tables}"),
-                false => format!("did you mean `{same}`? it is a key of {tables}"),
+            diagnostic.hint(if same == key {
+                format!("this is a key of {tables}")
+            } else {
+                format!("did you mean `{same}`? it is a key of {tables}")
             })
         }
         _ => diagnostic.suggest(near),
@@ -164,7 +165,8 @@ impl Checker<'_> {
         let vocabulary = self.vocabulary;
         // An entry for some members of a template inherits the template's keys, also nested ones.
         let mut inherited = std::mem::take(&mut self.inherited);
-        let (mut entry, mut entry_name) = (table, name);
+        let mut entry = table;
+        let mut entry_name = name;
         while std::ptr::eq(spec, HostKeys::SPEC)
             && entry.get(HostKeys::ON).is_none()
             && let Some(index) = self.templates.enclosing(entry_name)
@@ -227,7 +229,9 @@ impl Checker<'_> {
             (Kind::Table(spec), Toml::Table(table)) => self.check_table(table, spec, key, key_span),
             (Kind::List(item), Toml::List(items)) => {
                 self.inherited.clear();
-                items.iter().for_each(|node| self.check(node, item, key, node.span))
+                for node in items {
+                    self.check(node, item, key, node.span);
+                }
             }
             (Kind::Hosts | Kind::Refs(_), Toml::List(_)) => {
                 self.check(node, &Kind::List(&Kind::Text), key, key_span)
@@ -338,7 +342,8 @@ impl Checker<'_> {
         let (low, high) = text.split_once("..").or_else(|| text.split_once('-'))?;
         let (low, high) = (low.trim(), high.trim());
         // In `5-10ms`, the unit applies to both ends.
-        let low = [low.to_string(), format!("{low}{}", split_unit(high).1)];
+        let (_, unit) = split_unit(high);
+        let low = [low.to_string(), format!("{low}{unit}")];
         let low = low.into_iter().find(|low| accepts(low) && accepts(high))?;
         let range = format!("{low}..{high}");
         let (why, meant) = if !kind.is_range() {

@@ -136,8 +136,8 @@ integers!(u8 u16 u32 u64 usize);
 fn integer(value: u64, kind: &Kind) -> Option<String> {
     match *kind {
         Kind::Size => {
-            let unit = SIZES.iter().find(|unit| value.is_multiple_of(unit.1))?;
-            Some(format!("\"{}{}\"", value / unit.1, unit.0))
+            let (unit, bytes) = SIZES.iter().find(|&&(_, bytes)| value.is_multiple_of(bytes))?;
+            Some(format!("\"{}{unit}\"", value / bytes))
         }
         // Profiles express "no limit" as a value that the key itself does not accept.
         Kind::Number(low, high) if !(low..=high).contains(&value) => None,

@@ -151,7 +151,8 @@ impl Diagnostic {
 
     /// Points the diagnostic at line `number` of the file `path`, which the scenario refers to.
     pub fn in_line(mut self, path: &str, number: u32, text: &str) -> Diagnostic {
-        let (path, text) = (path.to_string(), text.trim_end().to_string());
+        let path = path.to_string();
+        let text = text.trim_end().to_string();
         self.line = Some(Box::new(FileLine { path, number, text }));
         self
     }
@@ -212,9 +213,12 @@ impl Diagnostic {
 impl Diagnostics {
     /// Converts the names in all messages and hints to the characters of `page`.
     pub fn decode_names(&mut self, page: CodePage) {
-        let all = self.list.iter_mut().chain(&mut self.warnings);
-        all.flat_map(|it| [&mut it.message].into_iter().chain(&mut it.hint))
-            .for_each(|text| page.decode_escapes(text));
+        for diagnostic in self.list.iter_mut().chain(&mut self.warnings) {
+            page.decode_escapes(&mut diagnostic.message);
+            if let Some(hint) = &mut diagnostic.hint {
+                page.decode_escapes(hint);
+            }
+        }
     }
 
     /// Creates an empty collection for the file `path` with content `text`, and for the `--set` and
@@ -328,7 +332,10 @@ impl Diagnostics {
     /// Returns `true` if two spans are adjacent list items in the scenario file, separated only by
     /// commas and whitespace.
     pub fn are_neighbours(&self, one: Span, next: Span) -> bool {
-        let file = self.sources.file(one.source).filter(|_| one.source == next.source);
+        if one.source != next.source {
+            return false;
+        }
+        let file = self.sources.file(one.source);
         let between = file.and_then(|file| file.text.get(one.end as usize..next.start as usize));
         let is_separator = |text: &str| text.chars().all(|c| c.is_whitespace() || c == ',');
         between.is_some_and(is_separator)
@@ -442,7 +449,8 @@ impl Diagnostics {
         let shown = printable(text.chars().skip(skip).take(LINE_MAX));
         let offset = |chars| shown.char_indices().nth(chars).map_or(shown.len(), |(at, _)| at);
         let marked = offset(column - 1 - skip)..offset(column - 1 - skip + marked);
-        let (name, hint) = (printable(name.chars()), diagnostic.hint.as_deref());
+        let name = printable(name.chars());
+        let hint = diagnostic.hint.as_deref();
         let group = Group::with_title(level.primary_title(printable(diagnostic.message.chars())));
         let has_no_text = self.sources.scenario.text.is_empty() && diagnostic.span.source == 0;
         let group = if has_no_text && diagnostic.line.is_none() {

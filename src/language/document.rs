@@ -104,11 +104,17 @@ impl Item {
     pub fn relocate(&mut self, span: Span) {
         self.span = span;
         match &mut self.value {
-            Toml::List(items) => items.iter_mut().for_each(|item| item.relocate(span)),
-            Toml::Table(table) => table.entries.iter_mut().for_each(|entry| {
-                entry.key_span = span;
-                entry.node.relocate(span);
-            }),
+            Toml::List(items) => {
+                for item in items {
+                    item.relocate(span);
+                }
+            }
+            Toml::Table(table) => {
+                for entry in &mut table.entries {
+                    entry.key_span = span;
+                    entry.node.relocate(span);
+                }
+            }
             _ => {}
         }
     }
@@ -206,14 +212,16 @@ pub fn is_literal(text: &str) -> bool {
 
 /// Formats `text` as a single-line TOML string, in single quotes if that avoids escapes.
 pub fn quoted(text: &str) -> String {
-    let literal = TomlStringBuilder::new(text).as_literal();
-    let literal = literal.filter(|_| text.contains(['\\', '"']) && is_literal(text));
-    literal.map_or_else(|| basic_string(text), |literal| literal.to_toml_value())
+    match TomlStringBuilder::new(text).as_literal() {
+        Some(literal) if text.contains(['\\', '"']) && is_literal(text) => literal.to_toml_value(),
+        _ => basic_string(text),
+    }
 }
 
 /// Formats `items` as a TOML array of strings.
 pub fn quoted_list(items: impl IntoIterator<Item = impl ToString>) -> String {
-    format!("[{}]", Vec::from_iter(items.into_iter().map(|it| quoted(&it.to_string()))).join(", "))
+    let items = Vec::from_iter(items.into_iter().map(|item| quoted(&item.to_string())));
+    format!("[{}]", items.join(", "))
 }
 
 /// Formats `text` as a TOML string in double quotes.
@@ -309,8 +317,10 @@ impl Table {
     }
     /// Merges `later` into this table. Nested tables are merged, and other values are replaced.
     pub fn merge(&mut self, later: Table) {
-        let places = SortedMap::from_iter(self.entries.iter().map(|it| it.key.as_str()).zip(0..));
-        let places = Vec::from_iter(later.entries.iter().map(|it| places.get(&*it.key).copied()));
+        let places =
+            SortedMap::from_iter(self.entries.iter().map(|entry| entry.key.as_str()).zip(0..));
+        let places =
+            Vec::from_iter(later.entries.iter().map(|entry| places.get(&*entry.key).copied()));
         for (entry, place) in later.entries.into_iter().zip(places) {
             let Some(old) = place.map(|place: usize| &mut self.entries[place]) else {
                 self.entries.push(entry);

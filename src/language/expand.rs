@@ -41,13 +41,15 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
 pub fn expand_first(template: &str, wanted: usize) -> Result<Vec<ExpandedName>, ParseError> {
     let bad = |why: String| ParseError { why, meant: None };
     let mut names = vec![ExpandedName { name: String::new(), number: String::new() }];
-    let (mut rest, mut total) = (template, 1usize);
+    let mut rest = template;
+    let mut total = 1usize;
     if template.matches('{').count() > GROUPS_MAX {
         return Err(bad(format!("a template can have at most {GROUPS_MAX} pairs of braces")));
     }
     let names_max = NAMES_MAX.min(TEXT_BYTES_MAX / longest(template).max(1));
     while let Some(open) = rest.find(['{', '}']) {
-        let (before, inner) = (&rest[..open], &rest[open + 1..]);
+        let before = &rest[..open];
+        let inner = &rest[open + 1..];
         let close = inner.find(['{', '}']);
         let (true, Some(close)) = (rest[open..].starts_with('{'), close) else {
             return Err(bad(format!("`{}` has no matching brace", &rest[open..=open])));
@@ -172,7 +174,8 @@ impl PrefixIndex {
         let prefix = Self::prefix(template);
         let shorter = (0..prefix.len()).filter_map(|length| self.0.get(&prefix[..length]));
         let longer = self.0.range::<[u8]>((Bound::Included(prefix), Bound::Unbounded));
-        let longer = longer.take_while(|it| it.0.starts_with(prefix)).map(|it| it.1);
+        let longer =
+            longer.take_while(|(key, _)| key.starts_with(prefix)).map(|(_, indices)| indices);
         let mut found = Vec::from_iter(shorter.chain(longer).flatten().copied());
         found.sort_unstable();
         found.dedup();
@@ -188,7 +191,7 @@ impl PrefixIndex {
 pub fn overlaps(a: &str, b: &str) -> bool {
     let (a, b) = if size(a) <= size(b) { (a, b) } else { (b, a) };
     let has_common_name =
-        || expand(a).is_ok_and(|names| names.iter().any(|it| covers(b, &it.name)));
+        || expand(a).is_ok_and(|names| names.iter().any(|member| covers(b, &member.name)));
     a == b || (may_overlap(a, b) && has_common_name())
 }
 
@@ -222,7 +225,9 @@ fn expand_group(
     names_max: usize,
     wanted: usize,
 ) -> Result<(Vec<String>, usize), String> {
-    let (mut words, mut count, wanted) = (Vec::new(), 0, wanted.min(names_max));
+    let mut words = Vec::new();
+    let mut count = 0;
+    let wanted = wanted.min(names_max);
     for part in inner.split(',').map(str::trim) {
         match part.split_once("..") {
             Some((low, high)) => {
@@ -236,7 +241,9 @@ fn expand_group(
             }
             None => {
                 count += 1;
-                words.extend((words.len() < wanted).then(|| part.to_string()));
+                if words.len() < wanted {
+                    words.push(part.to_string());
+                }
             }
         }
         if count > names_max {

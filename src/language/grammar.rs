@@ -176,7 +176,9 @@ impl Vocabulary {
     pub fn added_to(&self, table: &Spec) -> impl Iterator<Item = &'static Key> {
         let kinds = table.choices.iter().map(|choice| choice.keywords).chain([table.services]);
         let contributed = self.contributed.iter().filter(|keys| keys.to == table.what);
-        kinds.flat_map(|kind| self.keywords_of(kind)).chain(contributed.flat_map(|it| it.keys))
+        kinds
+            .flat_map(|kind| self.keywords_of(kind))
+            .chain(contributed.flat_map(|added| added.keys))
     }
 
     fn keywords_of(&self, kind: Option<KeywordKind>) -> impl Iterator<Item = &'static Key> {
@@ -225,7 +227,7 @@ impl Spec {
         let mut all: Vec<&Key> = chosen.chain(self.keys).collect();
         let mut end = all.len();
         let contributed = vocabulary.contributed.iter().filter(|keys| keys.to == self.what);
-        let placed = contributed.flat_map(|it| it.keys.iter().map(|key| (it.after, key)));
+        let placed = contributed.flat_map(|added| added.keys.iter().map(|key| (added.after, key)));
         let services = vocabulary.keywords_of(self.services).map(|key| ("", key));
         for (behind, key) in Vec::from_iter(placed.chain(services)).into_iter().rev() {
             let place = all[..end].iter().position(|own| own.name == behind);

@@ -16,7 +16,7 @@ pub type PathSegment = (String, Span);
 /// or to a table that contains the key. The two cannot be given on one command line.
 pub fn is_replaced(old: &str, new: &[String]) -> bool {
     let old = old.split_once('=').map_or(old, |(path, _)| path);
-    let mut assignments = new.iter().filter_map(|it| it.split_once('='));
+    let mut assignments = new.iter().filter_map(|text| text.split_once('='));
     assignments.any(|(path, value)| !value.is_empty() && is_within(old, path))
 }
 
@@ -101,7 +101,9 @@ fn take_one(root: &mut Table, path: &[PathSegment], span: Span) -> Result<(), Di
         let all = hosts.clone();
         let templates = HostTemplates::of(&all);
         let parent = |key: &&str| Some(&*all.entries[templates.enclosing(key)?].key);
-        hosts.entries.retain(|it| successors(parent(&&*it.key), parent).all(|key| key != name));
+        hosts
+            .entries
+            .retain(|entry| successors(parent(&&*entry.key), parent).all(|key| key != name));
     }
     take_from(root, path)
 }
@@ -121,7 +123,8 @@ fn expand_host_pattern(
     if top.0 != ScenarioKeys::HOST || !pattern.contains('*') {
         return Ok(None);
     }
-    let (hosts, mut keys) = (root.inner(ScenarioKeys::HOST), Vec::new());
+    let hosts = root.inner(ScenarioKeys::HOST);
+    let mut keys = Vec::new();
     // An entry whose own name has a `*` is an error, which the loader reports later.
     for entry in hosts.entries.iter().filter(|entry| !entry.key.contains('*')) {
         let count = HostKeys::unchecked_count(entry.node.keys()).unwrap_or(usize::MAX);
@@ -148,13 +151,17 @@ pub fn remove_gaps(root: &mut Table) {
         match &mut node.value {
             Toml::List(items) => {
                 items.retain(|item| !matches!(item.value, Toml::Other(GAP)));
-                items.iter_mut().for_each(inside);
+                for item in items {
+                    inside(item);
+                }
             }
             Toml::Table(table) => remove_gaps(table),
             _ => {}
         }
     }
-    root.entries.iter_mut().for_each(|entry| inside(&mut entry.node));
+    for entry in &mut root.entries {
+        inside(&mut entry.node);
+    }
 }
 
 /// The placeholder for a removed list entry.
@@ -217,7 +224,9 @@ fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
 /// Splits a path such as `host."client-{1..9}".on` at the dots outside quotes.
 pub fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     let mut segments = Vec::new();
-    let (mut text, mut start, mut quoted) = (String::new(), 0, false);
+    let mut text = String::new();
+    let mut start = 0;
+    let mut quoted = false;
     for (i, c) in path.char_indices() {
         match c {
             '"' => quoted = !quoted,

@@ -126,9 +126,12 @@ impl SchemaTables<'_> {
 /// Returns the schema of a keyword. Editors complete the `enum`; the pattern accepts any other
 /// letter case, as the program does.
 fn keyword(words: &[&str]) -> Value {
-    let any_case = |c: char| match c.is_ascii_alphabetic() {
-        true => format!("[{}{}]", c.to_ascii_lowercase(), c.to_ascii_uppercase()),
-        false => c.to_string(),
+    let any_case = |c: char| {
+        if c.is_ascii_alphabetic() {
+            format!("[{}{}]", c.to_ascii_lowercase(), c.to_ascii_uppercase())
+        } else {
+            c.to_string()
+        }
     };
     let patterns = words.iter().map(|word| String::from_iter(word.chars().map(any_case)));
     let pattern = format!("^({})$", Vec::from_iter(patterns).join("|"));

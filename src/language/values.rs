@@ -420,7 +420,8 @@ pub fn version(word: &str) -> (&str, Option<u8>) {
 /// Converts scenario text into part of a metric name: lowercase, with a dash for each run of
 /// characters other than letters and digits.
 pub fn slug(text: &str) -> String {
-    let (mut slug, mut is_new_word) = (String::with_capacity(text.len()), false);
+    let mut slug = String::with_capacity(text.len());
+    let mut is_new_word = false;
     for c in text.to_lowercase().chars() {
         if c.is_alphanumeric() {
             if is_new_word && !slug.is_empty() {

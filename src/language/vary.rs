@@ -75,13 +75,13 @@ impl Axis {
     pub fn plan(&self) -> VaryPlan {
         let value = |v: &Variant| {
             let removed = v.removed.iter().map(|(path, _)| format!("without {path}"));
-            let set = v.set.iter().map(|it| match &it.node.value {
+            let set = v.set.iter().map(|entry| match &entry.node.value {
                 // Arrays of tables, such as all steps, are too long to read on one line.
                 Toml::List(items) if items.iter().any(|item| item.table().is_some()) => {
                     let noun = if items.len() == 1 { "entry" } else { "entries" };
-                    format!("replaces [[{}]] with {} {noun}", it.key, items.len())
+                    format!("replaces [[{}]] with {} {noun}", entry.key, items.len())
                 }
-                _ => format!("{} = {}", it.key, write_value(&it.node)),
+                _ => format!("{} = {}", entry.key, write_value(&entry.node)),
             });
             let changes = removed.chain(set).collect();
             VaryValue { name: v.name.clone(), pick: v.pick.clone(), changes }
@@ -101,7 +101,8 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec
     };
     let mut axes = Vec::new();
     for entry in &table.entries {
-        let (name, span) = (&entry.key, entry.key_span);
+        let name = &entry.key;
+        let span = entry.key_span;
         let variants: Vec<Variant> = match &entry.node.value {
             Toml::List(items) => {
                 if items.is_empty() {
@@ -135,26 +136,11 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec
                 continue;
             }
         };
-        let mut known = SortedMap::new();
-        for variant in &variants {
-            // Names of alternatives end up in file and column names, so compare their slugs. Values
-            // are compared as written.
-            let plain = Some(slug(&variant.name)).filter(|_| variant.pick.starts_with("vary."));
-            let plain = plain.filter(|plain| !plain.is_empty());
-            if let Some(duplicate) =
-                known.insert(plain.unwrap_or(variant.pick.clone()), &variant.name)
-            {
-                let message = match *duplicate == variant.name {
-                    true => format!("`{name}` has the value `{duplicate}` twice"),
-                    false => format!("`{name}` already has an alternative `{duplicate}`"),
-                };
-                out.refuse(variant.span, message, "remove the duplicate");
-            }
-        }
+        refuse_duplicates(name, &variants, out);
         let mut settings = variants.iter().flat_map(|variant| &variant.set);
-        if let Some(span) = settings.find(|it| it.key == ScenarioKeys::SEED).map(|it| it.key_span) {
+        if let Some(seed) = settings.find(|entry| entry.key == ScenarioKeys::SEED) {
             out.refuse(
-                span,
+                seed.key_span,
                 "`seed` cannot be varied, because every setting runs with the same seeds",
                 "use --seeds instead",
             );
@@ -162,6 +148,26 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec
         axes.push(Axis { name: name.clone(), variants });
     }
     axes
+}
+
+/// Reports the values or alternatives that the axis `name` has more than once.
+fn refuse_duplicates(name: &str, variants: &[Variant], out: &mut Diagnostics) {
+    let mut known = SortedMap::new();
+    for variant in variants {
+        // Names of alternatives end up in file and column names, so compare their slugs. Values
+        // are compared as written.
+        let is_alternative = variant.pick.starts_with("vary.");
+        let slug = slug(&variant.name);
+        let identity = if is_alternative && !slug.is_empty() { slug } else { variant.pick.clone() };
+        if let Some(duplicate) = known.insert(identity, &variant.name) {
+            let message = if *duplicate == variant.name {
+                format!("`{name}` has the value `{duplicate}` twice")
+            } else {
+                format!("`{name}` already has an alternative `{duplicate}`")
+            };
+            out.refuse(variant.span, message, "remove the duplicate");
+        }
+    }
 }
 
 /// Reads the alternatives of each `[[impact.guess]]` entry as one axis, and reports structural
@@ -212,7 +218,9 @@ fn alternative(
     entry: &Entry,
     out: &mut Diagnostics,
 ) -> Option<Variant> {
-    let (name, span, node) = (entry.key.as_str(), entry.key_span, &entry.node);
+    let name = entry.key.as_str();
+    let span = entry.key_span;
+    let node = &entry.node;
     if name.trim() != name || name.is_empty() || name.contains([',', '=', '"', '.']) {
         let message = format!("invalid name `{name}` for an alternative");
         out.refuse(span, message, "the name cannot contain a comma, a quote, a dot or `=`");
@@ -260,7 +268,8 @@ impl Variant {
     /// Returns the changes of this variant as `path=value` overrides.
     pub fn overrides(&self) -> Vec<String> {
         let removed = self.removed.iter().map(|(path, _)| format!("{path}="));
-        let set = self.set.iter().map(|it| format!("{}={}", it.key, write_value(&it.node)));
+        let set =
+            self.set.iter().map(|entry| format!("{}={}", entry.key, write_value(&entry.node)));
         removed.chain(set).collect()
     }
 
@@ -307,7 +316,8 @@ pub fn apply(
     }
     remove_gaps(&mut changed);
     // A variant that replaces all faults or steps keeps those that were added on top of the scenario.
-    let paths = variant.set.iter().map(|it| &it.key).chain(variant.removed.iter().map(|it| &it.0));
+    let removed = variant.removed.iter().map(|(path, _)| path);
+    let paths = variant.set.iter().map(|entry| &entry.key).chain(removed);
     for key in [ScenarioKeys::FAULT, ScenarioKeys::STEP] {
         if !paths.clone().any(|path| path == key) {
             continue;
@@ -365,7 +375,7 @@ pub fn choose(
         // The entry stays in the document, whose check then reports the errors.
         return Some(Ok(()));
     }
-    let found = all.into_iter().find(|it| it.name == axis)?;
+    let found = all.into_iter().find(|known| known.name == axis)?;
     let Some(variant) = found.variants.iter().find(|v| v.name == value) else {
         return Some(Err(no_alternative(&found, value, span)));
     };
@@ -445,21 +455,27 @@ pub fn check_options(
         Some(path.strip_prefix("vary.").unwrap_or(path))
     };
     let span = |n: usize, text: &str| span_of(n as u32 + 1, 0..text.find('=').unwrap_or(0));
+
     for (n, text) in overrides.iter().enumerate() {
         // A removal states that it undoes the earlier options.
         let is_removal = text.split_once('=').is_some_and(|(_, value)| value.is_empty());
-        let Some(name) = path(n).filter(|_| !is_removal) else { continue };
+        if is_removal {
+            continue;
+        }
+        let Some(name) = path(n) else { continue };
         let lost = (0..n).filter_map(path).find(|p| is_within(p, name));
         if let Some(lost) = lost {
-            let message = match lost == name {
-                true => format!("`{name}` is set twice"),
-                false => format!("this option overwrites `{lost}`, which an earlier --set changes"),
+            let message = if lost == name {
+                format!("`{name}` is set twice")
+            } else {
+                format!("this option overwrites `{lost}`, which an earlier --set changes")
             };
             out.add(
                 Diagnostic::new(span(n, text), message).hint("remove one of the --set options"),
             );
         }
     }
+
     for (n, text) in varied.iter().enumerate() {
         let Some(name) = path(overrides.len() + n) else { continue };
         let span = span(overrides.len() + n, text);
@@ -470,11 +486,10 @@ pub fn check_options(
         }
         let lost = (0..overrides.len()).filter_map(path).find(|set| is_within(set, name));
         if let Some(lost) = lost {
-            let message = match lost == name {
-                true => format!("`{name}` is both set and varied"),
-                false => {
-                    format!("every value of `{name}` overwrites `{lost}`, which --set changes")
-                }
+            let message = if lost == name {
+                format!("`{name}` is both set and varied")
+            } else {
+                format!("every value of `{name}` overwrites `{lost}`, which --set changes")
             };
             out.refuse(span, message, "remove either --set or --vary");
         }

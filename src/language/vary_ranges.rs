@@ -52,9 +52,10 @@ const SCALES: [Scale; 6] = [
 /// ranges of the file have produced.
 pub fn expand_ranges(node: &mut Item, kinds: &[Kind], expanded: &mut usize, out: &mut Diagnostics) {
     let is_array = matches!(node.value, Toml::List(_));
-    let (mut all, mut has_range) = (Vec::new(), false);
+    let mut all = Vec::new();
+    let mut has_range = false;
     for item in node.items() {
-        let text = item.text().filter(|_| *expanded <= EXPANDED_MAX);
+        let text = if *expanded <= EXPANDED_MAX { item.text() } else { None };
         let Some(range) = text.and_then(|text| values_of(text, kinds)) else {
             all.push(item.clone());
             continue;

@@ -208,9 +208,9 @@ pub fn tables_of(kind: &'static Kind) -> impl Iterator<Item = &'static Spec> {
 /// Returns every table of the language once, starting with the top level.
 pub fn all_tables(vocabulary: &Vocabulary) -> Vec<&'static Spec> {
     let mut all = vec![ScenarioKeys::SPEC];
-    ScenarioKeys::SPEC
-        .all_keys(vocabulary)
-        .for_each(|key| add_tables(vocabulary, &key.kind, &mut all));
+    for key in ScenarioKeys::SPEC.all_keys(vocabulary) {
+        add_tables(vocabulary, &key.kind, &mut all);
+    }
     all
 }
 
@@ -219,10 +219,16 @@ pub fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'static S
     match kind {
         Kind::Table(spec) if !all.iter().any(|known| known.what == spec.what) => {
             all.push(spec);
-            spec.all_keys(vocabulary).for_each(|key| add_tables(vocabulary, &key.kind, all));
+            for key in spec.all_keys(vocabulary) {
+                add_tables(vocabulary, &key.kind, all);
+            }
         }
         Kind::List(item) | Kind::Named(_, item) => add_tables(vocabulary, item, all),
-        Kind::Either(kinds) => kinds.iter().for_each(|kind| add_tables(vocabulary, kind, all)),
+        Kind::Either(kinds) => {
+            for kind in *kinds {
+                add_tables(vocabulary, kind, all);
+            }
+        }
         _ => {}
     }
 }
