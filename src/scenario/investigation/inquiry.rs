@@ -47,8 +47,8 @@ pub struct Inquiry<'a> {
 impl<'a> Inquiry<'a> {
     /// Starts an inquiry into the failure at `at`.
     pub fn new(view: View<'a>, at: SimTime, is_wanted: bool) -> Inquiry<'a> {
-        let (occurrences, depth, findings) = Default::default();
-        Inquiry { view, at, violation: None, is_wanted, occurrences, depth, findings }
+        let findings = Findings::default();
+        Inquiry { view, at, violation: None, is_wanted, occurrences: &[], depth: 0, findings }
     }
 
     /// Supplies the fault occurrences of the run, in order of their start.
@@ -58,7 +58,7 @@ impl<'a> Inquiry<'a> {
 
     /// Returns the fault occurrences that have begun and had an effect, in order of their start.
     pub fn faults(&self) -> impl DoubleEndedIterator<Item = &'a Occurrence> + use<'a> {
-        self.occurrences.iter().filter(|it| it.took_effect())
+        self.occurrences.iter().filter(|fault| fault.took_effect())
     }
 
     /// Returns the fault occurrences to which `label`, a part of a metric's name, refers.
@@ -92,8 +92,7 @@ impl<'a> Inquiry<'a> {
                 && matches!(limit, Some(LimitValue::Duration(limit)) if until.since(from) >= limit)
         });
         // A request that was on its way when the fault began is lost too.
-        let overlaps =
-            |fault: &Occurrence| fault.from <= until && fault.until.is_none_or(|end| from < end);
+        let overlaps = |fault: &Occurrence| fault.overlaps(from, until);
         is_too_long
             && match FAILOVER_TIME.parts(metric) {
                 Some(parts) => self.occurrences_of(parts[0]).into_iter().any(overlaps),
@@ -110,7 +109,8 @@ impl<'a> Inquiry<'a> {
         let first = active.iter().copied().rfind(|fault| fault.cut_off.contains(&server));
         // The fault that cut the server off may have ended. Another one is certain only if alone.
         active.retain(|fault| fault.acts_on_network());
-        let fault = first.or(active.first().copied().filter(|_| active.len() == 1));
+        let only = if let [only] = active[..] { Some(only) } else { None };
+        let fault = first.or(only);
         let change = match fault {
             Some(fault) => format!("Because of {}", self.describe_fault(fault)),
             None => format!("At {at}"),
@@ -138,11 +138,11 @@ impl<'a> Inquiry<'a> {
         host: HostId,
         (since, until): (SimTime, SimTime),
     ) -> Option<&'a Occurrence> {
-        self.faults().rfind(|it| {
-            let image = self.view.plan.faults[it.fault.index()].what.image_at;
+        self.faults().rfind(|fault| {
+            let image = self.view.plan.faults[fault.fault.index()].what.image_at;
             image.is_some_and(|image| image <= until)
-                && since <= it.from
-                && it.hosts.contains(&host)
+                && since <= fault.from
+                && fault.hosts.contains(&host)
         })
     }
 
@@ -189,7 +189,8 @@ impl<'a> Inquiry<'a> {
         code: &'static str,
         summary: String,
     ) -> &mut Cause {
-        let (host, path) = (self.name(host).into(), std::mem::take(&mut self.findings.ruled_out));
+        let host = self.name(host).into();
+        let path = std::mem::take(&mut self.findings.ruled_out);
         self.findings.causes.push(Cause { path, ..Cause::new(code, kind, host, summary) });
         self.findings.causes.last_mut().expect("a cause was just added")
     }

@@ -1,7 +1,7 @@
 //! Traces a blamed setting to the scenario, to the host's profile or to a registry file.
 
 use crate::metrics::{BlamedSetting, CauseKind, Origin};
-use crate::{Inquiry, Plan, View};
+use crate::{Inquiry, Plan, RegistryFile, View};
 use winstorm_base::SortedSet;
 use winstorm_language::document::write_value;
 use winstorm_language::grammar::{Key, Kind, Vocabulary};
@@ -94,19 +94,17 @@ fn key_in(kind: Kind, keys: &[String], vocabulary: &Vocabulary) -> Option<&'stat
 /// Returns the line that gave the registry value `value` of a host of `entry` its current data.
 /// Returns `None` if no line did, or if several keys have such a value.
 fn registry_line(entry: &str, value: &str, view: &View<'_>) -> Option<Origin> {
-    let (plan, source) = (view.plan, &view.plan.source);
+    let plan = view.plan;
+    let source = &view.plan.source;
     let is_member = |host: &_| source.entry_of_host(plan.name_of(*host)).as_deref() == Some(entry);
-    let host = plan.host(entry).or_else(|| plan.by_group().map(|it| it.0).find(is_member))?;
-    let (current, name) = (view.world.host(host).system()?.registry(), value.rsplit('\\').next()?);
+    let host =
+        plan.host(entry).or_else(|| plan.by_group().map(|(host, _)| host).find(is_member))?;
+    let current = view.world.host(host).system()?.registry();
+    let name = value.rsplit('\\').next()?;
+
     // A later file overrides an earlier one.
     plan.group_of(host).registry.iter().enumerate().rev().find_map(|(index, file)| {
-        let mut own = Registry::new();
-        own.apply(&file.contents);
-        let keys = file.contents.keys();
-        let keys = keys
-            .filter(|key| own.get(key, name).is_some_and(|it| current.get(key, name) == Some(it)));
-        let lines = SortedSet::from_iter(keys.filter_map(|key| file.contents.line_of(key, name)));
-        let line = *lines.first().filter(|_| lines.len() == 1)?;
+        let line = only_line_of(name, file, current)?;
         if !file.path.is_empty() {
             return Some(Origin::File { file: file.path.clone(), line });
         }
@@ -115,4 +113,21 @@ fn registry_line(entry: &str, value: &str, view: &View<'_>) -> Option<Origin> {
         let text = if all.text().is_some() { all } else { all.items().get(index)? };
         Some(source.place_of(source.texts.line_within(text.span, line)))
     })
+}
+
+/// Returns the line of `file` that gives a value called `name` the data that it has in `current`,
+/// if there is exactly one such line.
+fn only_line_of(name: &str, file: &RegistryFile, current: &Registry) -> Option<u32> {
+    let mut own = Registry::new();
+    own.apply(&file.contents);
+    let mut lines = SortedSet::new();
+    for key in file.contents.keys() {
+        if let Some(data) = own.get(key, name)
+            && current.get(key, name) == Some(data)
+            && let Some(line) = file.contents.line_of(key, name)
+        {
+            lines.insert(line);
+        }
+    }
+    if lines.len() == 1 { lines.first().copied() } else { None }
 }

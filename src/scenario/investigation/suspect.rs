@@ -36,7 +36,8 @@ impl Inquiry<'_> {
         summary: String,
         suspects: impl IntoIterator<Item = Suspect>,
     ) -> &mut Cause {
-        let (mut settings, mut remedies) = (Vec::new(), Vec::new());
+        let mut settings = Vec::new();
+        let mut remedies = Vec::new();
         for Suspect { path, value, remedy, otherwise } in suspects {
             remedies.push(format!("{path}={remedy}"));
             settings.push(self.setting(path, Some(value), otherwise));
@@ -44,7 +45,9 @@ impl Inquiry<'_> {
         let cause = self.stopped(host, kind, code, summary);
         cause.settings = settings;
         cause.candidates.extend(remedies.iter().map(|remedy| vec![remedy.clone()]));
-        cause.candidates.extend((remedies.len() > 1).then_some(remedies));
+        if remedies.len() > 1 {
+            cause.candidates.push(remedies);
+        }
         cause
     }
 }

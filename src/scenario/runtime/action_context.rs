@@ -100,7 +100,9 @@ impl ActionContext<'_> {
     pub fn hold(&mut self, host: HostId, what: &'static str, number: u32, begins: bool) -> bool {
         let before = self.state.held.remove(&(host, what, number)).unwrap_or(0);
         let count = if begins { before + 1 } else { before.saturating_sub(1) };
-        self.state.held.extend((count > 0).then_some(((host, what, number), count)));
+        if count > 0 {
+            self.state.held.insert((host, what, number), count);
+        }
         begins || count == 0
     }
 
@@ -278,7 +280,9 @@ impl ActionContext<'_> {
     pub fn run_deferred(&mut self, host: HostId) {
         // Each action has its own event, and the first event of an instant runs them all.
         let acts = self.state.deferred.remove(&(self.now(), host)).unwrap_or_default();
-        acts.into_iter().for_each(|act| act(self));
+        for act in acts {
+            act(self);
+        }
     }
 
     /// Takes the link or router `carrier` down on behalf of the fault occurrence with index `by`.
@@ -355,7 +359,9 @@ impl ActionState {
     /// Records that `host` has finished booting.
     pub fn host_came_up(&mut self, host: HostId) {
         self.stopped.remove(&host);
-        self.delayed_pauses.extend(self.to_pause.remove(&host).then_some(host));
+        if self.to_pause.remove(&host) {
+            self.delayed_pauses.push(host);
+        }
     }
 
     /// Removes and returns the step that issued `request`, if a step did.

@@ -62,8 +62,9 @@ impl DrawnActions {
     }
 
     pub(crate) fn add(&mut self, action: impl FnOnce() -> WorkloadAction) {
-        let actions = self.actions.get_mut(self.current_workload);
-        if let Some(actions) = actions.filter(|it| it.len() < ACTIONS_MAX) {
+        if let Some(actions) = self.actions.get_mut(self.current_workload)
+            && actions.len() < ACTIONS_MAX
+        {
             actions.push(action());
         }
     }

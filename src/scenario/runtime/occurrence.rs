@@ -145,6 +145,11 @@ impl Occurrence {
         self.sent.is_some() && self.no_effect_reason.is_none()
     }
 
+    /// Returns whether the occurrence was active at some time from `since` to `until`.
+    pub(crate) fn overlaps(&self, since: SimTime, until: SimTime) -> bool {
+        self.from <= until && self.until.is_none_or(|end| since < end)
+    }
+
     /// Returns whether the occurrence has delayed or refused an operation of a disk.
     pub fn has_impaired_disk(&self) -> bool {
         !self.disks.is_empty() && self.took_effect()
@@ -221,17 +226,17 @@ impl Occurrence {
         }
         let effects = || self.effects(world);
         if self.broken.is_empty() && effects().all(is_mild)
-            || self.packets_hit(state, world).is_some_and(|it| it.count == 0)
+            || self.packets_hit(state, world).is_some_and(|packets| packets.count == 0)
         {
             return false;
         }
-        let hits_link =
-            effects().any(|it| matches!(it, RuleEffect::Impair { scope: RuleScope::Link(_), .. }));
+        let hits_link = effects()
+            .any(|effect| matches!(effect, RuleEffect::Impair { scope: RuleScope::Link(_), .. }));
         let separates = |a: HostId, b: HostId| {
             let primary = (world.host(a).subnet(), world.host(b).subnet());
-            let shared = world.adapters(a).map(|it| (it.1, it.1));
-            let shared = shared.filter(|both| world.adapters(b).any(|it| it.1 == both.0));
-            shared.chain([primary]).any(|(here, there)| {
+            let subnets_of = |host| world.adapters(host).map(|(_, subnet, _)| subnet);
+            let shared = subnets_of(a).filter(|&own| subnets_of(b).any(|other| other == own));
+            shared.map(|subnet| (subnet, subnet)).chain([primary]).any(|(here, there)| {
                 hits_link && here != there
                     || self.lies_between((here, ActorId(a.0)), (there, ActorId(b.0)), now, world)
             })
@@ -241,18 +246,23 @@ impl Occurrence {
 
     /// Ends the occurrence and reverts its effects.
     pub fn end(&mut self, context: &mut ActionContext<'_>) {
-        let (sent, missed) = (context.world.net.packets_sent(), self.missed_so_far(context.world));
+        let sent = context.world.net.packets_sent();
+        let missed = self.missed_so_far(context.world);
         self.sent = self.sent.map(|span| CounterSpan { end: Some(sent), ..span });
         self.missed = self.missed.map(|span| CounterSpan { end: Some(missed), ..span });
         for (disk, span) in &mut self.disks {
             span.end = Some(disk.impaired_operations());
         }
         let now = context.now();
-        self.rules.iter().for_each(|&rule| context.world.net.end_rule(rule, now));
+        for &rule in &self.rules {
+            context.world.net.end_rule(rule, now);
+        }
         if let Some(undo) = std::mem::take(&mut self.undo).0 {
             undo(self, context);
         }
-        self.broken.iter().for_each(|&carrier| context.repair(carrier, self.index));
+        for &carrier in &self.broken {
+            context.repair(carrier, self.index);
+        }
     }
 
     /// Adds a network rule that lasts until the occurrence ends.
@@ -272,8 +282,14 @@ impl Occurrence {
         context: &mut ActionContext<'_>,
         act: impl Fn(HostId, bool, &mut ActionContext<'_>) + 'static,
     ) -> Undo {
-        self.hosts.iter().for_each(|&host| act(host, true, context));
-        Undo::by(move |hit, context| hit.hosts.iter().for_each(|&host| act(host, false, context)))
+        for &host in &self.hosts {
+            act(host, true, context);
+        }
+        Undo::by(move |hit, context| {
+            for &host in &hit.hosts {
+                act(host, false, context);
+            }
+        })
     }
 
     /// Takes a link or router down until the occurrence ends.

@@ -5,7 +5,7 @@ use crate::amounts::{clock, drawn};
 use crate::metrics::{CauseKind, Origin};
 use crate::{
     Boot, CrashedService, HostOutage, HostUnavailable, Inquiry, MissingAddress, Occurrence, Port,
-    UnexpectedEvent, Unreachable,
+    StepPlan, UnexpectedEvent, Unreachable, host_at,
 };
 use std::any::Any;
 use winstorm_base::{SimDuration, SimTime};
@@ -20,7 +20,9 @@ pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
     let hosts = inquiry.view.hosts;
     if let Some(&HostUnavailable(host)) = question.downcast_ref() {
         let now = (inquiry.at, inquiry.at);
-        _ = was_down(host, now, inquiry) || lacks_address(host, inquiry);
+        if !was_down(host, now, inquiry) {
+            lacks_address(host, inquiry);
+        }
     } else if let Some(question) = question.downcast_ref() {
         unreachable(question, inquiry);
     } else if let Some(question) = question.downcast_ref() {
@@ -44,12 +46,16 @@ pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
 
 /// Follows a packet from its sender through the network to the queue of its receiver.
 fn unreachable(question: &Unreachable, inquiry: &mut Inquiry<'_>) {
-    let (&Unreachable { from, to, since, until, .. }, view) = (question, inquiry.view);
-    let holder = view.world.net.interface_at(to).map(|it| view.world.net.interface(it).2.0);
-    let planned = || view.plan.host_refs().find(|it| view.plan.hosts[it.index()].has_address(to));
-    let receiver = holder.map(HostId).or_else(planned).filter(|_| !to.is_unspecified());
+    let Unreachable { from, to, since, until, .. } = *question;
+    let view = inquiry.view;
+    let planned =
+        || view.plan.host_refs().find(|host| view.plan.hosts[host.index()].has_address(to));
+    let receiver =
+        if to.is_unspecified() { None } else { host_at(to, view.world).or_else(planned) };
     let is_neighbor = view.world.unrouted_network(from).is_some_and(|own| own.contains(to));
     let needs_address = !to.is_broadcast() && !to.is_link_local() && !is_neighbor;
+
+    // Each check reports the cause that it finds, so their order decides which cause is blamed.
     let is_stopped = was_down(from, (until, until), inquiry)
         || needs_address && lacks_address(from, inquiry)
         || receiver.is_some_and(|host| was_down(host, (until, until), inquiry))
@@ -57,7 +63,11 @@ fn unreachable(question: &Unreachable, inquiry: &mut Inquiry<'_>) {
         || receiver.is_some_and(|host| was_down(host, (since, until), inquiry))
         || network::degraded(question, receiver, inquiry)
         || receiver.is_some_and(|host| is_slowed(host, (since, until), inquiry));
-    let Some(host) = receiver.filter(|_| !is_stopped) else { return };
+    if is_stopped {
+        return;
+    }
+
+    let Some(host) = receiver else { return };
     let name = inquiry.name(host);
     if let Some(at) = view.hosts.latest_overload(host).filter(|&at| at >= since) {
         let summary = format!(
@@ -93,12 +103,15 @@ fn was_down(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inqu
     true
 }
 
+/// Reports how `outage` began and ended, and the fault or step that caused it.
 fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     let until = outage.until.unwrap_or(SimTime::MAX);
-    let delays_boot = |it: &&Occurrence| {
-        it.prevents_boot
-            && it.effective_from.is_some_and(|at| outage.from < at && at <= inquiry.at.min(until))
-            && it.hosts.contains(&host)
+    let delays_boot = |fault: &&Occurrence| {
+        fault.prevents_boot
+            && fault
+                .effective_from
+                .is_some_and(|at| outage.from < at && at <= inquiry.at.min(until))
+            && fault.hosts.contains(&host)
     };
     if let Some(fault) = inquiry.faults().rfind(delays_boot) {
         let summary =
@@ -107,33 +120,20 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
             Some(fault.label.to_string());
         return;
     }
+
+    let step = step_behind(host, &outage, inquiry);
+    // Of a fault and a step, the later one is to blame.
+    let fault = fault_behind(host, &outage, inquiry)
+        .filter(|fault| step.is_none_or(|step| step.at < fault.from));
+    let is_restore = fault
+        .is_some_and(|fault| inquiry.view.plan.faults[fault.fault.index()].what.image_at.is_some());
     let (code, verb) = match outage.stop {
+        _ if is_restore => ("host.restored", "was restored from an image"),
         None => ("host.paused", "was paused"),
         Some(StopKind::ShutDown) => ("host.shut-down", "was shut down"),
         Some(StopKind::Crash) => ("host.crashed", "crashed"),
         Some(StopKind::PowerCut) => ("host.power-cut", "lost power"),
         Some(StopKind::Wipe) => ("host.wiped", "lost its disk"),
-    };
-    // A shutdown takes a while, so its fault or step is the latest one that concerns the host.
-    let is_delayed = outage.stop == Some(StopKind::ShutDown);
-    let fits = |at: SimTime| at == outage.from || is_delayed && at < outage.from;
-    // A pause that began while the host was down starts when the host comes up.
-    let is_pending = |it: &Occurrence| {
-        outage.stop.is_none() && it.stops_hosts && !it.prevents_boot && it.from < outage.from
-    };
-    let fault =
-        inquiry.faults().rfind(|it| (fits(it.from) || is_pending(it)) && it.hosts.contains(&host));
-    let fault = fault.filter(|it| it.until.is_none_or(|until| until >= outage.from));
-    let steps = inquiry.view.plan.steps.iter();
-    let steps = steps.filter(|it| fits(it.at) && it.action.performed_by.contains(&host));
-    let step = steps.filter(|it| it.action.completion_check(inquiry.view.world).is_some());
-    let step = step.max_by_key(|it| it.at);
-    let fault = fault.filter(|fault| step.is_none_or(|step| step.at < fault.from));
-    let restores =
-        |it: &Occurrence| inquiry.view.plan.faults[it.fault.index()].what.image_at.is_some();
-    let (code, verb) = match fault.is_some_and(restores) {
-        true => ("host.restored", "was restored from an image"),
-        false => (code, verb),
     };
     let by = match (fault, step) {
         (Some(fault), _) => format!(" because of the fault `{}`", fault.label),
@@ -148,19 +148,63 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     let summary =
         format!("{} {verb} at {}{by}, and {end}.", inquiry.name(host), clock(outage.from));
     inquiry.stopped(host, CauseKind::Event, code, summary).fault =
-        fault.map(|it| it.label.to_string());
+        fault.map(|fault| fault.label.to_string());
+}
+
+/// Returns whether a fault or step at the time `at` can have started `outage`.
+fn may_have_started(at: SimTime, outage: &HostOutage) -> bool {
+    // A shutdown takes a while, so its fault or step is the latest one that concerns the host.
+    let is_delayed = outage.stop == Some(StopKind::ShutDown);
+    at == outage.from || is_delayed && at < outage.from
+}
+
+/// Returns the latest fault that can have started `outage`, unless that fault ended before it.
+fn fault_behind<'a>(
+    host: HostId,
+    outage: &HostOutage,
+    inquiry: &Inquiry<'a>,
+) -> Option<&'a Occurrence> {
+    // A pause that began while the host was down starts when the host comes up.
+    let is_pending = |fault: &Occurrence| {
+        outage.stop.is_none()
+            && fault.stops_hosts
+            && !fault.prevents_boot
+            && fault.from < outage.from
+    };
+    let latest = inquiry.faults().rfind(|fault| {
+        (may_have_started(fault.from, outage) || is_pending(fault)) && fault.hosts.contains(&host)
+    });
+    latest.filter(|fault| fault.until.is_none_or(|until| until >= outage.from))
+}
+
+/// Returns the latest step that can have started `outage`.
+fn step_behind<'a>(
+    host: HostId,
+    outage: &HostOutage,
+    inquiry: &Inquiry<'a>,
+) -> Option<&'a StepPlan> {
+    let candidates = inquiry.view.plan.steps.iter().filter(|step| {
+        may_have_started(step.at, outage)
+            && step.action.performed_by.contains(&host)
+            && step.action.completion_check(inquiry.view.world).is_some()
+    });
+    candidates.max_by_key(|step| step.at)
 }
 
 /// Reports the cause and returns `true` if a fault slowed `host` down in the period, and the host is
 /// still behind with its work.
 fn is_slowed(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inquiry<'_>) -> bool {
-    let slows = |it: &&Occurrence| {
-        let overlaps = it.from <= until && it.until.is_none_or(|end| since < end);
-        it.slows_hosts && overlaps && it.hosts.contains(&host)
+    let hardware = inquiry.view.world.host(host).hardware();
+    if !hardware.is_some_and(|hardware| hardware.cpu().is_busy()) {
+        return false;
+    }
+    let slows = |fault: &&Occurrence| {
+        fault.slows_hosts && fault.overlaps(since, until) && fault.hosts.contains(&host)
     };
-    let is_busy = inquiry.view.world.host(host).hardware().is_some_and(|it| it.cpu().is_busy());
-    let Some(fault) = inquiry.faults().rfind(slows).filter(|_| is_busy) else { return false };
-    let (name, fault_text) = (inquiry.name(host), inquiry.describe_fault(fault));
+    let Some(fault) = inquiry.faults().rfind(slows) else { return false };
+
+    let name = inquiry.name(host);
+    let fault_text = inquiry.describe_fault(fault);
     let summary = format!("{name} responds too late because of {fault_text}.");
     inquiry.stopped(host, CauseKind::Event, "host.slow", summary).fault = Some(fault.label.clone());
     true
@@ -168,19 +212,22 @@ fn is_slowed(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inq
 
 /// Explains why a host had not yet come up for the first time.
 fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
-    let (plan, name) = (inquiry.view.plan, inquiry.name(host));
+    let plan = inquiry.view.plan;
+    let name = inquiry.name(host);
     let boot = inquiry.key_of(host, HostKeys::BOOT);
     let earlier = [format!("{boot}=00:00")];
     let is_off = inquiry.view.world.host(host).state() == HostState::Off;
-    let held_off = |it: &&crate::Occurrence| {
-        it.hosts.contains(&host) && it.until.is_none_or(|until| inquiry.at <= until)
+    let held_off = |fault: &&Occurrence| {
+        fault.hosts.contains(&host) && fault.until.is_none_or(|until| inquiry.at <= until)
     };
     let (code, summary) = match plan.hosts[host.index()].boot {
         Boot::Off if is_off => ("host.off", format!("{name} is off: its `boot` is \"off\".")),
         Boot::Between { low, high } if is_off && inquiry.at < high => {
-            let time = if low == high { "at" } else { "between" };
-            let last = if low == high { String::new() } else { format!(" and {}", clock(high)) };
-            let when = format!("{time} {}{last}", clock(low));
+            let when = if low == high {
+                format!("at {}", clock(low))
+            } else {
+                format!("between {} and {}", clock(low), clock(high))
+            };
             ("host.boots-later", format!("{name} is still off: it is powered on {when}."))
         }
         _ if is_off => {
@@ -190,7 +237,7 @@ fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
                 None => format!("{name} has not been powered on yet."),
             };
             inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary).fault =
-                fault.map(|it| it.label.to_string());
+                fault.map(|fault| fault.label.to_string());
             return;
         }
         _ => {
@@ -200,7 +247,9 @@ fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
                 [HostKeys::BOOT, HostKeys::BOOT_TAKES].map(|key| inquiry.key_of(host, key));
             let settings = settings.map(|path| inquiry.setting_in_file(path));
             let cause = inquiry.stopped(host, CauseKind::Timer, "host.booting", summary);
-            cause.settings.extend(settings.into_iter().filter(|it| it.origin != [Origin::Default]));
+            cause
+                .settings
+                .extend(settings.into_iter().filter(|setting| setting.origin != [Origin::Default]));
             return;
         }
     };

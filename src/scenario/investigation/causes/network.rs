@@ -5,14 +5,15 @@
 
 use crate::amounts::{odds, time};
 use crate::metrics::CauseKind;
-use crate::{Inquiry, Occurrence, Plan, Port, Unreachable};
+use crate::{Inquiry, Occurrence, Plan, Port, Unreachable, View};
 use petgraph::unionfind::UnionFind;
 use winstorm_base::{ActorId, Odds, SimDuration};
 use winstorm_language::document::{quoted, quoted_key};
 use winstorm_language::tables::{MediumKeys, ScenarioKeys};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{
-    Carrier, DropCause, Impairment, LinkId, RouterId, RuleEffect, RuleScope, SideMembers, SubnetId,
+    Carrier, DropCause, Impairment, LinkId, MediumConfig, MessageEffect, PacketFilter, RouterId,
+    RuleEffect, RuleScope, SideMembers, SubnetId,
 };
 
 /// The port of a question that does not know to which port the packets were sent.
@@ -35,6 +36,28 @@ impl End {
     }
 }
 
+/// What a fault does to the packets of a route.
+struct Fate {
+    /// The code of the cause, such as `network.partition`.
+    code: &'static str,
+    /// The words that follow `Packets from A to B`.
+    predicate: String,
+}
+
+impl Fate {
+    fn new(code: &'static str, predicate: impl Into<String>) -> Fate {
+        Fate { code, predicate: predicate.into() }
+    }
+}
+
+/// A link or subnet whose own settings may lose or delay packets.
+struct Segment<'a> {
+    name: &'a str,
+    medium: MediumConfig,
+    /// `None` for a subnet.
+    link: Option<LinkId>,
+}
+
 /// The way of the packets that a question is about.
 struct Route<'a> {
     question: &'a Unreachable,
@@ -48,7 +71,8 @@ struct Route<'a> {
 impl<'a> Route<'a> {
     /// Returns `None` if the destination is in none of the scenario's subnets.
     fn of(question: &'a Unreachable, host: Option<HostId>, inquiry: &Inquiry<'_>) -> Option<Self> {
-        let (plan, world, address) = (inquiry.view.plan, inquiry.view.world, question.to);
+        let View { plan, world, .. } = inquiry.view;
+        let address = question.to;
         let own = world.host(question.from).subnet();
         let is_local = address.is_broadcast()
             || address.is_multicast()
@@ -58,29 +82,34 @@ impl<'a> Route<'a> {
                 .is_some_and(|network| network.contains(address));
         let subnet = if is_local { own } else { world.net.subnet_of(address)? };
         let others = &plan.hosts[question.from.index()].interfaces;
-        let own = if others.iter().any(|it| it.subnet == subnet) { subnet } else { own };
+        let own =
+            if others.iter().any(|interface| interface.subnet == subnet) { subnet } else { own };
         let is_broadcast =
             is_local && host.is_none() || address == world.net.prefix(subnet).broadcast();
+
         let receiver = host.map_or(address.to_string(), |host| inquiry.name(host).into());
         let text = format!("from {} to {receiver}", inquiry.name(question.from));
-        let (from, to) = (End { subnet: own, host: Some(question.from) }, End { subnet, host });
+        let from = End { subnet: own, host: Some(question.from) };
+        let to = End { subnet, host };
         Some(Route { question, from, to, is_broadcast, text })
     }
 
     /// Returns whether the two ends are connected while the links and routers `down` are down.
     fn is_connected(&self, plan: &Plan, down: &[Carrier]) -> bool {
+        // The elements are the subnets, followed by the routers.
         let subnets = plan.subnets.len();
         let mut parts = UnionFind::new(subnets + plan.routers.len());
         for (id, router) in (0..).map(RouterId).zip(&plan.routers) {
-            for (subnet, _) in
-                router.attached.iter().filter(|_| !down.contains(&Carrier::Router(id)))
-            {
+            if down.contains(&Carrier::Router(id)) {
+                continue;
+            }
+            for (subnet, _) in &router.attached {
                 parts.union(subnets + id.index(), subnet.index());
             }
         }
         for (id, link) in (0..).map(LinkId).zip(&plan.links) {
             let mut needed = link.ends.map(Carrier::Router).into_iter().chain([Carrier::Link(id)]);
-            if !needed.any(|it| down.contains(&it)) {
+            if !needed.any(|carrier| down.contains(&carrier)) {
                 parts.union(subnets + link.ends[0].index(), subnets + link.ends[1].index());
             }
         }
@@ -98,90 +127,179 @@ impl<'a> Route<'a> {
     /// Returns the faults that were active during the period, latest first.
     fn faults<'i>(&self, inquiry: &Inquiry<'i>) -> Vec<&'i Occurrence> {
         let Unreachable { since, until, .. } = *self.question;
-        let overlaps =
-            |it: &&Occurrence| it.from <= until && it.until.is_none_or(|end| since < end);
-        inquiry.faults().rev().filter(overlaps).collect()
+        inquiry.faults().rev().filter(|fault| fault.overlaps(since, until)).collect()
     }
 
-    /// Finds the latest fault with a network rule for which `explain` returns a code and a
-    /// predicate, and reports it. `explain` also learns whether the rule acted during the period.
+    /// Reports the latest fault with a network rule for which `explain` returns a fate, and returns
+    /// whether there is one. `explain` also learns whether the rule acted during the period.
     fn blame_rule(
         &self,
         inquiry: &mut Inquiry<'_>,
-        explain: impl Fn(&RuleEffect, bool) -> Option<(&'static str, String)>,
+        explain: impl Fn(&RuleEffect, bool) -> Option<Fate>,
     ) -> bool {
         let net = &inquiry.view.world.net;
-        let found = self.faults(inquiry).into_iter().find_map(|fault| {
-            fault.rules.iter().find_map(|&rule| {
+        for fault in self.faults(inquiry) {
+            for &rule in &fault.rules {
                 let (rule, counters) = net.rule(rule);
                 let has_acted = counters.last >= Some(self.question.since)
                     && counters.first <= Some(self.question.until);
-                let found = explain(&rule.effect, has_acted);
-                found.filter(|_| has_acted || self.is_active_at_end(fault)).zip(Some(fault))
-            })
-        });
-        found.map(|((code, fate), fault)| self.blame_fault(code, &fate, fault, inquiry)).is_some()
+                if let Some(fate) = explain(&rule.effect, has_acted)
+                    && (has_acted || self.is_active_at_end(fault))
+                {
+                    self.blame_fault(fate, fault, inquiry);
+                    return true;
+                }
+            }
+        }
+        false
     }
 
-    fn blame_fault(
-        &self,
-        code: &'static str,
-        fate: &str,
-        by: &Occurrence,
-        inquiry: &mut Inquiry<'_>,
-    ) {
-        let summary = format!("Packets {} {fate}: {}.", self.text, inquiry.describe_fault(by));
+    /// Reports the cause and returns `true` if outages of links or routers left no route.
+    fn blame_outage(&self, inquiry: &mut Inquiry<'_>) -> bool {
+        let View { plan, world, .. } = inquiry.view;
+        let faults = self.faults(inquiry);
+        // Of several outages, the one that cut the last route is to blame.
+        for fault in faults.iter().rev().filter(|fault| !fault.broken.is_empty()) {
+            let mut down = Vec::new();
+            for other in &faults {
+                if other.index <= fault.index && other.until.is_none_or(|end| fault.from < end) {
+                    down.extend_from_slice(&other.broken);
+                }
+            }
+            let matters = self.is_active_at_end(fault)
+                || down.iter().any(|&carrier| world.net.stopped_by(carrier) > 0);
+            if matters && !self.is_connected(plan, &down) {
+                let is_link = matches!(fault.broken[0], Carrier::Link(_));
+                let code = if is_link { "network.link-down" } else { "network.router-down" };
+                self.blame_fault(Fate::new(code, "have no route"), fault, inquiry);
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Reports the cause and returns `true` if a protocol's own fault has disconnected the adapter
+    /// of the receiver or the sender.
+    fn blame_adapter(&self, inquiry: &mut Inquiry<'_>) -> bool {
+        let world = inquiry.view.world;
+        let is_unplugged = |&host: &HostId| {
+            let is_receiver = Some(host) == self.to.host;
+            let address = if is_receiver { self.question.to } else { world.host(host).address() };
+            world.net.interface_at(address).is_some_and(|id| !world.net.is_interface_up(id))
+                && world.host(host).state() == winstorm_sim::HostState::On
+        };
+        let mut hosts = self.to.host.into_iter().chain([self.question.from]);
+        let Some(unplugged) = hosts.find(is_unplugged) else { return false };
+
+        for fault in self.faults(inquiry) {
+            if self.is_active_at_end(fault) && fault.hosts.contains(&unplugged) {
+                let predicate = "are lost because an adapter is disconnected";
+                self.blame_fault(Fate::new("network.disconnected", predicate), fault, inquiry);
+                return true;
+            }
+        }
+        false
+    }
+
+    fn blame_fault(&self, fate: Fate, by: &Occurrence, inquiry: &mut Inquiry<'_>) {
+        let Fate { code, predicate } = fate;
+        let summary = format!("Packets {} {predicate}: {}.", self.text, inquiry.describe_fault(by));
         let cause = inquiry.stopped(self.question.from, CauseKind::Event, code, summary);
         cause.fault = Some(by.label.to_string());
     }
 
+    /// Reports the cause and returns `true` if the packets must cross `segment`, and one of its
+    /// settings explains a missing reply.
+    fn blame_segment(&self, segment: Segment<'_>, inquiry: &mut Inquiry<'_>) -> bool {
+        let View { plan, world, .. } = inquiry.view;
+        let Segment { name, medium, link } = segment;
+        let directions = link.map_or([world.net.totals(); 2], |link| world.net.link_counters(link));
+        let dropped = |cause| directions.iter().any(|counters| counters.dropped(cause) > 0);
+        let (_, delay_max) = medium.delay;
+        let (code, key, reason) = if is_heavy(medium.loss) && dropped(DropCause::Loss) {
+            let reason = format!("loses {} of its packets", odds(medium.loss));
+            ("network.loss", MediumKeys::LOSS, reason)
+        } else if delay_max >= DELAY_MIN {
+            let reason = format!("delays each by up to {}", time(delay_max));
+            ("network.delay", MediumKeys::DELAY, reason)
+        } else if medium.bandwidth_bits_per_s.is_some() && dropped(DropCause::QueueFull) {
+            let reason = "is so slow that its queue overflows".into();
+            ("network.congested", MediumKeys::BANDWIDTH, reason)
+        } else {
+            return false;
+        };
+        if link.is_some_and(|link| !self.needs_link(plan, link)) {
+            return false;
+        }
+
+        let table = if link.is_some() { ScenarioKeys::LINK } else { ScenarioKeys::SUBNET };
+        let summary = format!("Packets {} cross the {table} {name}, which {reason}.", self.text);
+        let setting = inquiry.setting_in_file(format!("{table}.{}.{key}", quoted_key(name)));
+        inquiry.stopped(self.question.from, CauseKind::Setting, code, summary).blame(setting);
+        true
+    }
+
     /// Explains how a partition or filter stops the packets or their replies, if it does.
-    fn stopped_by(&self, effect: &RuleEffect, has_acted: bool) -> Option<(&'static str, String)> {
-        let (a, b) = (self.from, self.to);
+    fn stopped_by(&self, effect: &RuleEffect, has_acted: bool) -> Option<Fate> {
         match effect {
             RuleEffect::Partition { from, to, both_ways } => {
-                let (there, back) = (a.is_in(from) && b.is_in(to), b.is_in(from) && a.is_in(to));
-                let fate = match there || back && *both_ways {
-                    true => "are dropped by a partition",
-                    false => "arrive, but a one-way partition drops the replies",
+                let cuts_request = self.from.is_in(from) && self.to.is_in(to);
+                let cuts_reply = self.to.is_in(from) && self.from.is_in(to);
+                let predicate = if cuts_request || cuts_reply && *both_ways {
+                    "are dropped by a partition"
+                } else if cuts_reply {
+                    "arrive, but a one-way partition drops the replies"
+                } else {
+                    return None;
                 };
-                (there || back).then(|| ("network.partition", fate.into()))
+                Some(Fate::new("network.partition", predicate))
             }
             RuleEffect::Block(filter) => {
-                let (kind, port) = match self.question.port {
-                    Port::Udp(port) => ("UDP", port),
-                    Port::Tcp(port) => ("TCP", port),
-                };
-                let applies = |a: End, b: End| {
-                    filter.from.as_ref().is_none_or(|from| a.is_in(from)) && b.is_in(&filter.to)
-                };
-                let has_port = filter.ports.is_empty() || filter.ports.contains(&port);
-                let fate = if filter.only_broadcasts {
-                    let may_broadcast = self.is_broadcast || has_acted && a.subnet == b.subnet;
-                    let applies = may_broadcast && kind == "UDP" && has_port && applies(a, b);
-                    applies.then(|| format!("are dropped by a filter on broadcasts to port {port}"))
-                } else if port == UNKNOWN_PORT {
-                    (has_acted && applies(a, b)).then(|| "are dropped by a filter".into())
-                } else if has_port && applies(a, b) {
-                    Some(format!("are dropped by a filter on {kind} port {port}"))
-                } else {
-                    // A reply has the same destination port only if both ends use that port.
-                    let applies = has_port && has_acted && kind == "UDP" && applies(b, a);
-                    applies
-                        .then(|| format!("arrive, but a filter on port {port} drops the replies"))
-                };
-                Some(("network.filter", fate?))
+                Some(Fate::new("network.filter", self.filtered_by(filter, has_acted)?))
             }
             RuleEffect::Messages(rule) => {
-                let actor = |end: End| end.host.map(|host| winstorm_base::ActorId(host.0));
-                let selects = |a, b| actor(a).is_some_and(|from| rule.ends.matches(from, actor(b)));
-                let is_lost = has_acted && rule.effect == winstorm_sim::net::MessageEffect::Drop;
-                let fate = "or their replies are dropped";
-                (is_lost && (selects(a, b) || selects(b, a)))
-                    .then(|| ("network.loss-fault", fate.into()))
+                let actor = |end: End| end.host.map(|host| ActorId(host.0));
+                let selects =
+                    |from, to| actor(from).is_some_and(|from| rule.ends.matches(from, actor(to)));
+                let is_lost = has_acted
+                    && rule.effect == MessageEffect::Drop
+                    && (selects(self.from, self.to) || selects(self.to, self.from));
+                is_lost.then(|| Fate::new("network.loss-fault", "or their replies are dropped"))
             }
             RuleEffect::Impair { .. } => None,
         }
+    }
+
+    /// Returns the predicate that says how `filter` stops the packets or their replies, if it does.
+    fn filtered_by(&self, filter: &PacketFilter, has_acted: bool) -> Option<String> {
+        let (kind, port) = match self.question.port {
+            Port::Udp(port) => ("UDP", port),
+            Port::Tcp(port) => ("TCP", port),
+        };
+        let is_udp = matches!(self.question.port, Port::Udp(_));
+        let has_port = filter.ports.is_empty() || filter.ports.contains(&port);
+        let covers = |from: End, to: End| {
+            filter.from.as_ref().is_none_or(|side| from.is_in(side)) && to.is_in(&filter.to)
+        };
+        let covers_request = covers(self.from, self.to);
+
+        if filter.only_broadcasts {
+            let may_broadcast =
+                self.is_broadcast || has_acted && self.from.subnet == self.to.subnet;
+            if may_broadcast && is_udp && has_port && covers_request {
+                return Some(format!("are dropped by a filter on broadcasts to port {port}"));
+            }
+        } else if port == UNKNOWN_PORT {
+            if has_acted && covers_request {
+                return Some("are dropped by a filter".into());
+            }
+        } else if has_port && covers_request {
+            return Some(format!("are dropped by a filter on {kind} port {port}"));
+        } else if has_port && has_acted && is_udp && covers(self.to, self.from) {
+            // A reply has the same destination port only if both ends use that port.
+            return Some(format!("arrive, but a filter on port {port} drops the replies"));
+        }
+        None
     }
 }
 
@@ -192,7 +310,8 @@ pub(super) fn blocked(
     receiver: Option<HostId>,
     inquiry: &mut Inquiry<'_>,
 ) -> bool {
-    let (plan, net, address) = (inquiry.view.plan, &inquiry.view.world.net, question.to);
+    let plan = inquiry.view.plan;
+    let address = question.to;
     let route = Route::of(question, receiver, inquiry);
     // A virtual address is absent while its service is offline, which its protocol explains.
     let is_virtual = || plan.clustered_name_server(&address.to_string()).is_some();
@@ -205,6 +324,7 @@ pub(super) fn blocked(
             return true;
         }
     };
+
     if !route.is_connected(plan, &[]) {
         let [a, b] = [route.from, route.to].map(|end| &plan.subnets[end.subnet.index()].name);
         let summary =
@@ -216,36 +336,10 @@ pub(super) fn blocked(
             .suggest([format!("router.{name}={{ on = {ends} }}")]);
         return true;
     }
-    let faults = route.faults(inquiry);
-    // Of several outages, the one that cut the last route is to blame.
-    for fault in faults.iter().rev().filter(|it| !it.broken.is_empty()) {
-        let lasts = |it: &&&Occurrence| it.until.is_none_or(|end| fault.from < end);
-        let earlier = faults.iter().filter(|it| it.index <= fault.index).filter(lasts);
-        let down = Vec::from_iter(earlier.flat_map(|it| it.broken.iter().copied()));
-        let matters =
-            route.is_active_at_end(fault) || down.iter().any(|&it| net.stopped_by(it) > 0);
-        if matters && !route.is_connected(plan, &down) {
-            let is_link = matches!(fault.broken[0], Carrier::Link(_));
-            let code = if is_link { "network.link-down" } else { "network.router-down" };
-            route.blame_fault(code, "have no route", fault, inquiry);
-            return true;
-        }
-    }
-    if route.blame_rule(inquiry, |effect, has_acted| route.stopped_by(effect, has_acted)) {
-        return true;
-    }
-    // A protocol's own fault may have disconnected an adapter.
-    let is_unplugged = |host: &HostId| {
-        let own = inquiry.view.world.host(*host).address();
-        let address = if Some(*host) == receiver { address } else { own };
-        net.interface_at(address).is_some_and(|it| !net.is_interface_up(it))
-            && inquiry.view.world.host(*host).state() == winstorm_sim::HostState::On
-    };
-    let unplugged = receiver.into_iter().chain([question.from]).find(is_unplugged);
-    let hits = |it: &&Occurrence| unplugged.is_some_and(|host| it.hosts.contains(&host));
-    let fault = faults.into_iter().filter(|it| route.is_active_at_end(it)).find(hits);
-    let fate = "are lost because an adapter is disconnected";
-    fault.map(|it| route.blame_fault("network.disconnected", fate, it, inquiry)).is_some()
+
+    route.blame_outage(inquiry)
+        || route.blame_rule(inquiry, |effect, has_acted| route.stopped_by(effect, has_acted))
+        || route.blame_adapter(inquiry)
 }
 
 /// Reports the cause and returns `true` if loss or delay explains a missing reply.
@@ -254,7 +348,7 @@ pub(super) fn degraded(
     receiver: Option<HostId>,
     inquiry: &mut Inquiry<'_>,
 ) -> bool {
-    let (plan, net) = (inquiry.view.plan, &inquiry.view.world.net);
+    let plan = inquiry.view.plan;
     let Some(route) = Route::of(question, receiver, inquiry) else { return false };
     let ends = [route.from, route.to];
     let is_on_route = |scope| match scope {
@@ -267,8 +361,8 @@ pub(super) fn degraded(
     };
     let impairs = |effect: &RuleEffect, has_acted: bool| {
         let RuleEffect::Impair { scope, impairment } = *effect else { return None };
-        let (code, fate) = match impairment {
-            Impairment::Loss(it) | Impairment::Corrupt(it) if is_heavy(it) => {
+        let (code, predicate) = match impairment {
+            Impairment::Loss(rate) | Impairment::Corrupt(rate) if is_heavy(rate) => {
                 ("network.loss-fault", "are lost")
             }
             // Even rare bursts defeat retransmissions.
@@ -276,48 +370,20 @@ pub(super) fn degraded(
             Impairment::Delay(_, high) if high >= DELAY_MIN => ("network.delay-fault", "are late"),
             _ => return None,
         };
-        (has_acted && is_on_route(scope)).then(|| (code, fate.into()))
+        (has_acted && is_on_route(scope)).then(|| Fate::new(code, predicate))
     };
     if route.blame_rule(inquiry, impairs) {
         return true;
     }
-    let subnets = ends.map(|end| &plan.subnets[end.subnet.index()]);
-    let subnets = subnets.into_iter().map(|it| (ScenarioKeys::SUBNET, &it.name, it.medium, None));
+
     let links = (0..).map(LinkId).zip(&plan.links);
-    let links = links.map(|(id, it)| (ScenarioKeys::LINK, &it.name, it.medium, Some(id)));
-    for (table, name, medium, link) in links.chain(subnets) {
-        let counters = link.map_or([net.totals(); 2], |link| net.link_counters(link));
-        let dropped = |cause| counters.iter().any(|it| it.dropped(cause) > 0);
-        let (code, key, reason) = if is_heavy(medium.loss) && dropped(DropCause::Loss) {
-            (
-                "network.loss",
-                MediumKeys::LOSS,
-                format!("loses {} of its packets", odds(medium.loss)),
-            )
-        } else if medium.delay.1 >= DELAY_MIN {
-            (
-                "network.delay",
-                MediumKeys::DELAY,
-                format!("delays each by up to {}", time(medium.delay.1)),
-            )
-        } else if medium.bandwidth_bits_per_s.is_some() && dropped(DropCause::QueueFull) {
-            (
-                "network.congested",
-                MediumKeys::BANDWIDTH,
-                "is so slow that its queue overflows".into(),
-            )
-        } else {
-            continue;
-        };
-        if link.is_none_or(|link| route.needs_link(plan, link)) {
-            let summary =
-                format!("Packets {} cross the {table} {name}, which {reason}.", route.text);
-            let setting = inquiry.setting_in_file(format!("{table}.{}.{key}", quoted_key(name)));
-            inquiry.stopped(question.from, CauseKind::Setting, code, summary).blame(setting);
-            return true;
-        }
-    }
-    false
+    let links =
+        links.map(|(id, link)| Segment { name: &link.name, medium: link.medium, link: Some(id) });
+    let subnets = ends.map(|end| {
+        let subnet = &plan.subnets[end.subnet.index()];
+        Segment { name: &subnet.name, medium: subnet.medium, link: None }
+    });
+    links.chain(subnets).any(|segment| route.blame_segment(segment, inquiry))
 }
 
 /// Returns whether loss is frequent enough, at 10 % or more, to defeat retransmissions.

@@ -20,14 +20,8 @@ pub(super) fn not_running(ServiceRuns(target, service): &ServiceRuns, inquiry: &
         && let Some(host) = running_offender(target, |host| runs(host, service), inquiry)
         && inquiry.ask(&UnstartedService { host, service: service.clone() }).is_none()
     {
-        if inquiry
-            .view
-            .plan
-            .group_of(host)
-            .programs
-            .iter()
-            .any(|it| same_program(&it.name, service))
-        {
+        let programs = &inquiry.view.plan.group_of(host).programs;
+        if programs.iter().any(|program| same_program(&program.name, service)) {
             explain(host, service, None, inquiry);
         } else {
             inquiry.ask(&CrashedService::new(host, service, (inquiry.at, inquiry.at)));
@@ -41,19 +35,22 @@ pub(super) fn crashed(
     went_down: Option<SimTime>,
     inquiry: &mut Inquiry<'_>,
 ) {
-    let (plan, world) = (inquiry.view.plan, inquiry.view.world);
+    let plan = inquiry.view.plan;
+    let world = inquiry.view.world;
     let is_stopped = world.host(host).process_state(service) == ProgramState::Stopped;
-    let found = inquiry.faults().rev().find_map(|it| {
-        let name = plan.faults[it.fault.index()].what.crashed_service.as_ref()?;
+    let found = inquiry.faults().rev().find_map(|fault| {
+        let name = plan.faults[fault.fault.index()].what.crashed_service.as_ref()?;
         // A restart of the host or of the service ends a crash before its fault does.
-        let lasts = match it.until {
+        let lasts = match fault.until {
             Some(end) if end <= inquiry.at => since < end,
-            _ => is_stopped && went_down.is_none_or(|at| at < it.from),
+            _ => is_stopped && went_down.is_none_or(|at| at < fault.from),
         };
-        let fits = it.hosts.contains(&host) && same_program(name, service) && it.from <= until;
-        (fits && lasts).then_some((name, it))
+        let fits =
+            fault.hosts.contains(&host) && same_program(name, service) && fault.from <= until;
+        (fits && lasts).then_some((name, fault))
     });
     let Some((name, fault)) = found else { return };
+
     let restart = fault.until.map_or(String::new(), |at| format!(" until {}", clock(at)));
     let summary = format!(
         "The service {name} on {} crashed at {} because of the fault `{}`, which keeps it \
@@ -73,19 +70,27 @@ pub(super) fn failed(question: &FailedService, inquiry: &mut Inquiry<'_>) {
 /// Reports why a service is not running. `at_start` is `None` unless a plugin started the service,
 /// and then says whether it failed while starting.
 fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut Inquiry<'_>) {
-    let (plan, world) = (inquiry.view.plan, inquiry.view.world);
+    let plan = inquiry.view.plan;
+    let world = inquiry.view.world;
     let Some(system) = world.host(host).system() else { return };
     let mut programs = system.programs().enumerate();
-    let Some((index, (_, state))) = programs.find(|(_, it)| same_program(it.0, service)) else {
+    let Some((index, (_, state))) = programs.find(|(_, (name, _))| same_program(name, service))
+    else {
         return;
     };
     let Some(spec) = plan.group_of(host).programs.get(index) else { return };
+
     let subject = format!("{} on {}", spec.name, inquiry.name(host));
-    let stopped =
-        inquiry.view.hosts.latest_program_stop(host, index).filter(|_| at_start != Some(true));
-    let fault = inquiry.faults().rfind(|it| Some(it.from) == stopped && it.hosts.contains(&host));
+    let stopped = if at_start == Some(true) {
+        None
+    } else {
+        inquiry.view.hosts.latest_program_stop(host, index)
+    };
+    let fault =
+        inquiry.faults().rfind(|fault| Some(fault.from) == stopped && fault.hosts.contains(&host));
     let missing = ValueTest::needed_by(spec).find(|need| !need.holds(system.registry()));
-    let (code, key, reason, value) = if state == ProgramState::Starting && at_start.is_none() {
+
+    let (code, key, reason, remedy) = if state == ProgramState::Starting && at_start.is_none() {
         let reason = format!("is still starting, which takes {}", between(spec.starts_in));
         ("service.starting", ServiceKeys::STARTS_IN, reason, None)
     } else if let Some(fault) = fault {
@@ -112,13 +117,15 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     } else {
         return;
     };
+
     let path = inquiry.key_of(host, &format!("service.{}.{key}", quoted_key(&spec.name)));
-    let candidate = value.map(|value| vec![format!("{path}={value}")]);
-    let setting = inquiry.setting_in_file(path);
-    let cause = inquiry.stopped(host, CauseKind::Setting, code, format!("{subject} {reason}."));
-    cause.blame(setting).candidates.extend(candidate);
+    inquiry.blame(host, code, format!("{subject} {reason}."), path, remedy.map(String::from));
+
     // If another node has the value, the way by which it should have come is a cause of its own.
-    if let Some(test) = missing.filter(|_| key == ServiceKeys::NEEDS && at_start.is_some()) {
+    if let Some(test) = missing
+        && key == ServiceKeys::NEEDS
+        && at_start.is_some()
+    {
         inquiry.ask(&MissingValue { host, test });
     }
 }
