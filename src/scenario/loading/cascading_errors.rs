@@ -47,11 +47,21 @@ struct Entity<'a> {
     has_broken_dependency: bool,
 }
 
-/// The position of a key in the scenario document: the index of a table, and the index of the key
-/// within that table.
-///
-/// A key index of `None` refers to the table as a whole.
-type TableSlot = (usize, Option<usize>);
+/// The position of a key in the scenario document. The slots of one table are adjacent in order.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct TableSlot {
+    /// The index in [`Outline::tables`].
+    table: usize,
+    /// The index of the key within the table, or `None` for the table as a whole.
+    key: Option<usize>,
+}
+
+impl TableSlot {
+    /// Returns the slot of `table` as a whole, which precedes the slots of its keys.
+    fn whole(table: usize) -> TableSlot {
+        TableSlot { table, key: None }
+    }
+}
 
 /// A key or value in the scenario document, together with the entity and table that contain it.
 struct Token<'a> {
@@ -131,22 +141,33 @@ fn drop_cascading_errors(
         } else if malformed_values.contains(&diagnostic.span) {
             return is_structural;
         }
+
         let Some(token) = outline.token_at(diagnostic.span) else { return true };
         let mut keep = is_structural || !outline.is_cascading(diagnostic, token);
         let Token { text, slot, entity, .. } = outline.tokens[token];
         let is_unknown_name = diagnostic.basis == Basis::Name;
-        if let Some(name) = text.filter(|_| keep && !is_structural && is_unknown_name) {
+        if keep
+            && !is_structural
+            && is_unknown_name
+            && let Some(name) = text
+        {
             let spans = undefined.entry(name).or_default();
             spans.push(diagnostic.span);
             keep = spans.len() == 1;
         }
+
+        // Later errors may follow from this one, even if it is dropped.
         for enclosing in Vec::from_iter(outline.self_and_ancestors(entity)) {
             outline.mark_broken(enclosing);
         }
-        outline.faulty.extend((is_structural || is_unknown_name).then_some(slot));
+        if is_structural || is_unknown_name {
+            outline.faulty.insert(slot);
+        }
         keep
     });
-    undefined.values().for_each(|spans| out.repeat(spans));
+    for spans in undefined.values() {
+        out.repeat(spans);
+    }
 }
 
 impl<'a> Outline<'a> {
@@ -158,47 +179,54 @@ impl<'a> Outline<'a> {
                 outline.collect_named_keys(vocabulary, spec);
             }
         }
+
         for entry in &root.entries {
             // The entries under a misspelled `host` key are still treated as hosts.
             let key = ScenarioKeys::SPEC.find(vocabulary, &entry.key).map(|key| key.name);
             let key = key.or_else(|| meant_key(vocabulary, &entry.key, ScenarioKeys::SPEC));
-            let core = ENTITY_TABLES.iter().find(|(name, _)| Some(*name) == key).map(|it| it.1);
-            let kind = core.or_else(|| plugins.setups().find_map(|it| it.entity_kind_of(key?)));
-            let from = outline.entities.len();
-            match (&entry.node.value, kind) {
-                (Toml::Table(named), Some(kind)) => {
-                    for entry in &named.entries {
-                        outline.add_named_entity(kind, entry, None, None);
-                    }
-                }
-                (Toml::List(items), Some(kind)) => {
-                    for node in items {
-                        let names = node.table().map(|table| labels(vocabulary, &entry.key, table));
-                        let entity =
-                            outline.add_entity(kind, names.unwrap_or_default(), node, None);
-                        let slot = outline.add_wrapper_table(None);
-                        outline.walk(node, Some(entity), slot);
-                    }
-                }
-                _ => {
-                    let (span, slot) = (entry.key_span, outline.add_wrapper_table(None));
-                    outline.tokens.push(Token {
-                        span,
-                        entity: None,
-                        text: None,
-                        slot,
-                        below: None,
-                    });
-                    outline.walk(&entry.node, None, slot);
-                }
-            }
+            let kind = key.and_then(|key| entity_kind_of(plugins, key));
+            let first_added = outline.entities.len();
+            outline.add_top_level_entry(vocabulary, entry, kind);
             if key != Some(&*entry.key) {
-                (from..outline.entities.len())
-                    .for_each(|entity| outline.mark_dependent_broken(entity));
+                for entity in first_added..outline.entities.len() {
+                    outline.mark_dependent_broken(entity);
+                }
             }
         }
+
+        // `token_at` uses a binary search.
         sort_by_key(&mut outline.tokens, |token| (token.span.source, token.span.start));
         outline
+    }
+
+    /// Adds a top-level entry. `kind` is the kind of the entities that it defines, if any.
+    fn add_top_level_entry(
+        &mut self,
+        vocabulary: &Vocabulary,
+        entry: &'a Entry,
+        kind: Option<EntityKind>,
+    ) {
+        match (&entry.node.value, kind) {
+            (Toml::Table(named), Some(kind)) => {
+                for entry in &named.entries {
+                    self.add_named_entity(kind, entry, None, None);
+                }
+            }
+            (Toml::List(items), Some(kind)) => {
+                for node in items {
+                    let names = node.table().map(|table| labels(vocabulary, &entry.key, table));
+                    let entity = self.add_entity(kind, names.unwrap_or_default(), node, None);
+                    let slot = self.add_wrapper_table(None);
+                    self.walk(node, Some(entity), slot);
+                }
+            }
+            _ => {
+                let span = entry.key_span;
+                let slot = self.add_wrapper_table(None);
+                self.tokens.push(Token { span, entity: None, text: None, slot, below: None });
+                self.walk(&entry.node, None, slot);
+            }
+        }
     }
 
     /// Finds the scenario keys in `spec` whose value is a table indexed by name.
@@ -235,10 +263,15 @@ impl<'a> Outline<'a> {
         let entity = self.add_entity(kind, names, &entry.node, parent);
         let slot = self.add_wrapper_table(slot);
         // Missing keys are reported at the table's name.
-        let table = entry.node.table().map(|_| (self.tables.len(), None));
-        let (span, entity, text) = (entry.key_span, Some(entity), Some(&*entry.key));
-        self.tokens.push(Token { span, entity, text, slot: table.unwrap_or(slot), below: None });
-        self.walk(&entry.node, entity, slot);
+        let is_table = entry.node.table().is_some();
+        self.tokens.push(Token {
+            span: entry.key_span,
+            entity: Some(entity),
+            text: Some(&entry.key),
+            slot: if is_table { TableSlot::whole(self.tables.len()) } else { slot },
+            below: None,
+        });
+        self.walk(&entry.node, Some(entity), slot);
     }
 
     /// Wraps one entity in a synthetic table of its own, and returns the entity's position in that
@@ -248,7 +281,7 @@ impl<'a> Outline<'a> {
     /// entity from suppressing errors in its siblings.
     fn add_wrapper_table(&mut self, parent: Option<TableSlot>) -> TableSlot {
         self.tables.push(OutlineTable { strings: Vec::new(), parent });
-        (self.tables.len() - 1, Some(0))
+        TableSlot { table: self.tables.len() - 1, key: Some(0) }
     }
 
     fn add_entity(
@@ -267,43 +300,53 @@ impl<'a> Outline<'a> {
                 references.extend(inner.entries.iter().map(|entry| &*entry.key));
             }
         }
-        let (broken, has_broken_dependency) = (false, false);
         self.entities.push(Entity {
             kind,
             parent,
             names,
             references,
-            broken,
-            has_broken_dependency,
+            broken: false,
+            has_broken_dependency: false,
         });
         self.entities.len() - 1
     }
 
+    /// Adds the tokens of the value `node` at `slot`, and of everything nested in it.
     fn walk(&mut self, node: &'a Item, entity: Option<usize>, slot: TableSlot) {
         self.tokens.push(Token { span: node.span, entity, text: node.text(), slot, below: None });
         match &node.value {
-            Toml::Text(text) => self.tables[slot.0].strings.push(text),
-            Toml::List(items) => items.iter().for_each(|node| self.walk(node, entity, slot)),
+            Toml::Text(text) => self.tables[slot.table].strings.push(text),
+            Toml::List(items) => {
+                for node in items {
+                    self.walk(node, entity, slot);
+                }
+            }
             Toml::Table(inner) => {
                 let table = self.tables.len();
                 self.tables.push(OutlineTable { strings: Vec::new(), parent: Some(slot) });
                 for (key, entry) in inner.entries.iter().enumerate() {
-                    let slot = (table, Some(key));
-                    let has_parts = entity.is_some_and(|entity| self.has_parts(entity, &entry.key));
-                    let parts = entry.node.table().filter(|_| has_parts);
-                    let below = entry.node.table().filter(|_| parts.is_none());
-                    let (text, below) = (Some(&*entry.key), below.map(|_| self.tables.len()));
-                    self.tokens.push(Token { span: entry.key_span, entity, text, slot, below });
-                    let Some(parts) = parts else {
-                        self.walk(&entry.node, entity, slot);
-                        continue;
-                    };
-                    for entry in &parts.entries {
-                        self.add_named_entity(EntityKind::Part, entry, entity, Some(slot));
-                    }
+                    self.walk_entry(entry, entity, TableSlot { table, key: Some(key) });
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Adds the tokens of the key at `slot` and of its value.
+    fn walk_entry(&mut self, entry: &'a Entry, entity: Option<usize>, slot: TableSlot) {
+        let token =
+            Token { span: entry.key_span, entity, text: Some(&entry.key), slot, below: None };
+        let has_parts = entity.is_some_and(|entity| self.has_parts(entity, &entry.key));
+        if has_parts && let Some(parts) = entry.node.table() {
+            self.tokens.push(token);
+            for part in &parts.entries {
+                self.add_named_entity(EntityKind::Part, part, entity, Some(slot));
+            }
+        } else {
+            // If the value is a table, `walk` gives it the next index.
+            let below = entry.node.table().map(|_| self.tables.len());
+            self.tokens.push(Token { below, ..token });
+            self.walk(&entry.node, entity, slot);
         }
     }
 
@@ -323,8 +366,9 @@ impl<'a> Outline<'a> {
         after.checked_sub(1).filter(|&at| self.tokens[at].span.source == span.source)
     }
 
+    /// Returns whether `diagnostic`, which points at `token`, may follow from an earlier error.
     fn is_cascading(&self, diagnostic: &Diagnostic, token: usize) -> bool {
-        let Token { entity, text, slot: (table, _), below, .. } = &self.tokens[token];
+        let Token { entity, text, slot, below, .. } = &self.tokens[token];
         let broken = |kinds: std::ops::RangeInclusive<EntityKind>| {
             self.entities.iter().any(|other| other.broken && kinds.contains(&other.kind))
         };
@@ -341,23 +385,25 @@ impl<'a> Outline<'a> {
             Basis::Network if broken(EntityKind::Subnet..=EntityKind::Link) => return true,
             _ => {}
         }
+
         let around = || {
             self.self_and_ancestors(*entity)
                 .any(|entity| self.entities[entity].has_broken_dependency)
-                || self.has_sibling_error(self.tokens[token].slot)
+                || self.has_sibling_error(*slot)
         };
         let texts = |table: usize| self.tables[table].strings.iter();
         diagnostic.basis == Basis::Around && around()
-            || texts(*table).any(names_broken)
+            || texts(slot.table).any(names_broken)
             || below.is_some_and(|table| texts(table).any(names_broken))
     }
 
     /// Returns `true` if any table that encloses `slot` has an error that is unrelated to `slot`.
     /// Such an error is either in another key or is a missing required key.
     fn has_sibling_error(&self, slot: TableSlot) -> bool {
-        let mut slots = std::iter::successors(Some(slot), |(table, _)| self.tables[*table].parent);
-        slots.any(|(table, key)| {
-            self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
+        let mut slots = std::iter::successors(Some(slot), |slot| self.tables[slot.table].parent);
+        slots.any(|TableSlot { table, key }| {
+            let same_table = TableSlot::whole(table)..TableSlot::whole(table + 1);
+            self.faulty.range(same_table).any(|other| other.key != key)
         })
     }
 
@@ -397,7 +443,9 @@ impl<'a> Outline<'a> {
         };
         let all = self.entities.iter().enumerate();
         let found = all.filter(|(i, other)| *i != entity && depends_on_root(other)).map(|(i, _)| i);
-        found.collect::<Vec<_>>().into_iter().for_each(|other| self.mark_dependent_broken(other));
+        for other in Vec::from_iter(found) {
+            self.mark_dependent_broken(other);
+        }
     }
 
     fn mark_dependent_broken(&mut self, entity: usize) {
@@ -430,6 +478,14 @@ impl Entity<'_> {
             || rest.is_some_and(called)
             || rest.unwrap_or(text).split('/').any(called)
             || text.contains('.') && dotted()
+    }
+}
+
+/// Returns the kind of the entities that the top-level key `key` defines, if it defines any.
+fn entity_kind_of(plugins: &Plugins, key: &str) -> Option<EntityKind> {
+    match ENTITY_TABLES.iter().find(|(name, _)| *name == key) {
+        Some(&(_, kind)) => Some(kind),
+        None => plugins.setups().find_map(|setup| setup.entity_kind_of(key)),
     }
 }
 

@@ -52,8 +52,8 @@ pub(crate) fn check_expansion(plugins: &Plugins, root: &Table) -> Result<(), Dia
         }
     }
     // Finding the template that an entry overrides is slow, so try an upper bound first.
-    let templates = hosts.entries.iter().filter(|it| it.key.contains('{'));
-    let largest = templates.map(|it| memory_of(&it.node)).max().unwrap_or(0);
+    let templates = hosts.entries.iter().filter(|entry| entry.key.contains('{'));
+    let largest = templates.map(|entry| memory_of(&entry.node)).max().unwrap_or(0);
     let mut bound = totals;
     let fits = hosts.entries.iter().all(|entry| {
         bound.add_hosts(entry).is_ok() && bound.add_bytes(largest, entry.key_span).is_ok()
@@ -85,7 +85,7 @@ impl Totals {
     fn add_item(&mut self, item: &Item) -> Result<(), Diagnostic> {
         match &item.value {
             Toml::Text(text) => self.add_template(text, item.span),
-            Toml::List(items) => items.iter().try_for_each(|it| self.add_item(it)),
+            Toml::List(items) => items.iter().try_for_each(|item| self.add_item(item)),
             Toml::Table(table) => {
                 let members = table.items(EACH_OF).len();
                 table.entries.iter().try_for_each(|entry| {
@@ -102,7 +102,9 @@ impl Totals {
     }
 
     fn add_template(&mut self, text: &str, span: Span) -> Result<(), Diagnostic> {
-        self.names += size(text).filter(|_| text.contains('{')).unwrap_or(0);
+        if text.contains('{') {
+            self.names += size(text).unwrap_or(0);
+        }
         if self.names <= ALL_NAMES_MAX {
             return Ok(());
         }
@@ -176,7 +178,9 @@ fn sum_over(item: &Item, measure: &dyn Fn(&Item) -> usize) -> usize {
     let add = |sum: usize, inner: &Item| sum.saturating_add(sum_over(inner, measure));
     match &item.value {
         Toml::List(items) => items.iter().fold(measure(item), add),
-        Toml::Table(table) => table.entries.iter().map(|it| &it.node).fold(measure(item), add),
+        Toml::Table(table) => {
+            table.entries.iter().map(|entry| &entry.node).fold(measure(item), add)
+        }
         _ => measure(item),
     }
 }

@@ -62,8 +62,15 @@ impl<'a> Includer<'a> {
         read: &'a ReadIncluded<'a>,
         out: &'a mut Diagnostics,
     ) -> Includer<'a> {
-        let (seen, has_gaps, syntax_errors) = Default::default();
-        Includer { plugins, read, out, open: vec![name], seen, has_gaps, syntax_errors }
+        Includer {
+            plugins,
+            read,
+            out,
+            open: vec![name],
+            seen: Vec::new(),
+            has_gaps: false,
+            syntax_errors: Vec::new(),
+        }
     }
 
     /// Parses the text of source number `source`, and merges it onto the files that it includes.
@@ -77,8 +84,11 @@ impl<'a> Includer<'a> {
             self.out
                 .add(first.note("the keys and values in the rest of the file were not checked"));
         }
-        errors.for_each(|error| self.out.add(error));
+        for error in errors {
+            self.out.add(error);
+        }
         Normalizer { plugins: self.plugins, out: self.out }.document(&mut own);
+
         let Some(include) = own.remove(ScenarioKeys::INCLUDE) else { return own };
         if !self.is_within_limits(&own) {
             return Table::default();
@@ -113,6 +123,8 @@ impl<'a> Includer<'a> {
         false
     }
 
+    /// Reads the file that `item`, an element of `include`, names. A file that has already been
+    /// included gives an empty table.
     fn included(&mut self, item: &Item) -> Result<Table, Diagnostic> {
         let Some(name) = item.text() else {
             let message = format!("expected a file name for `include`, found {}", item.type_name());
@@ -162,12 +174,15 @@ pub(crate) fn confined(folder: &str, name: &str) -> Option<String> {
 
 /// Merges the top-level table of a later file into `base`.
 fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
-    let old = base.inner(ScenarioKeys::HOST).entries.iter().map(|it| it.key.as_str());
+    let old = base.inner(ScenarioKeys::HOST).entries.iter().map(|entry| entry.key.as_str());
     let old = PrefixIndex::new(&mut old.enumerate());
-    let new = later.inner(ScenarioKeys::HOST).entries.iter().map(|it| &it.key);
+    let new = later.inner(ScenarioKeys::HOST).entries.iter().map(|entry| &entry.key);
     for key in Vec::from_iter(new.filter(|key| !old.candidates(key).is_empty()).cloned()) {
-        extend_template(base, &mut later, &key).unwrap_or_else(|error| out.add(error));
+        if let Err(error) = extend_template(base, &mut later, &key) {
+            out.add(error);
+        }
     }
+
     // Like `--set`, a value in the later file stops its path from varying.
     let axes = &base.inner(ScenarioKeys::VARY).entries;
     for path in Vec::from_iter(axes.iter().map(|axis| axis.key.clone())) {
@@ -176,29 +191,36 @@ fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
             pin(base, &path);
         }
     }
-    for mut entry in later.entries {
-        let key = entry.key.as_str();
-        let old = base.entries.iter_mut().find(|old| old.key == key).map(|old| &mut old.node.value);
-        match (old, &mut entry.node.value) {
-            (Some(Toml::List(old)), Toml::List(new)) if APPENDED.contains(&key) => {
-                old.append(new);
-                continue;
-            }
-            (Some(Toml::Table(old)), Toml::Table(new))
-                if key == ScenarioKeys::VARY || key == ScenarioKeys::SMALL =>
-            {
-                old.entries.retain(|old| new.get(&old.key).is_none());
-            }
-            (Some(Toml::Table(old)), Toml::Table(new)) => {
-                if let Some((_, inner)) = SHORTHANDS.iter().find(|(table, _)| *table == key) {
-                    spell_out(old, new, inner);
-                    spell_out(new, old, inner);
-                }
-            }
-            _ => {}
-        }
-        base.merge(Table { entries: vec![entry] });
+
+    for entry in later.entries {
+        merge_entry(base, entry);
     }
+}
+
+/// Merges one top-level entry of a later file into `base`.
+fn merge_entry(base: &mut Table, mut entry: Entry) {
+    let key = entry.key.as_str();
+    let old = base.entries.iter_mut().find(|old| old.key == key).map(|old| &mut old.node.value);
+    match (old, &mut entry.node.value) {
+        (Some(Toml::List(old)), Toml::List(new)) if APPENDED.contains(&key) => {
+            old.append(new);
+            return;
+        }
+        (Some(Toml::Table(old)), Toml::Table(new))
+            if key == ScenarioKeys::VARY || key == ScenarioKeys::SMALL =>
+        {
+            // An entry of these tables is replaced as a whole instead of being merged.
+            old.entries.retain(|old| new.get(&old.key).is_none());
+        }
+        (Some(Toml::Table(old)), Toml::Table(new)) => {
+            if let Some((_, inner)) = SHORTHANDS.iter().find(|(table, _)| *table == key) {
+                spell_out(old, new, inner);
+                spell_out(new, old, inner);
+            }
+        }
+        _ => {}
+    }
+    base.merge(Table { entries: vec![entry] });
 }
 
 /// Handles the host entry `key` of `later` if it is a template that contains hosts of `base`.
@@ -214,43 +236,49 @@ fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(),
     if !key.contains('{') || old.get(key).is_some() {
         return Ok(());
     }
-    let Some(own_size) = size(key).filter(|_| is_outermost(old, key) && is_outermost(new, key))
-    else {
+    let Some(own_size) = size(key) else { return Ok(()) };
+    if !is_outermost(old, key) || !is_outermost(new, key) {
         return Ok(());
-    };
+    }
+
     // An entry without `on` defines no hosts, and is meant as an override.
-    let contained = old.entries.iter().filter(|it| {
-        it.node.keys().get(HostKeys::ON).is_some()
-            && size(&it.key) <= Some(own_size)
-            && may_overlap(&it.key, key)
-            && expand(&it.key).is_ok_and(|names| names.iter().all(|it| covers(key, &it.name)))
-            && is_outermost(old, &it.key)
+    let contained = old.entries.iter().filter(|entry| {
+        entry.node.keys().get(HostKeys::ON).is_some()
+            && size(&entry.key) <= Some(own_size)
+            && may_overlap(&entry.key, key)
+            && expand(&entry.key)
+                .is_ok_and(|hosts| hosts.iter().all(|host| covers(key, &host.name)))
+            && is_outermost(old, &entry.key)
     });
-    let contained = Vec::from_iter(contained.map(|it| it.key.clone()));
+    let contained = Vec::from_iter(contained.map(|entry| entry.key.clone()));
     let span = new.key_span(key).unwrap_or_default();
     let (Some(old), Some(new)) =
         (base.inner_mut(ScenarioKeys::HOST), later.inner_mut(ScenarioKeys::HOST))
     else {
         return Ok(());
     };
+
     match &contained[..] {
         [] => {}
+        // The new template takes the place of the old one, and so inherits its keys.
         [template] if template.contains('{') => {
-            for entry in old.entries.iter_mut().filter(|it| it.key == *template) {
+            for entry in old.entries.iter_mut().filter(|entry| entry.key == *template) {
                 (entry.key, entry.key_span) = (key.to_string(), span);
                 if let Toml::Table(keys) = &mut entry.node.value {
                     // The old count would exclude the added hosts.
                     keys.remove(HostKeys::COUNT);
                 }
             }
-            let variants = base.entries.iter_mut().filter(|entry| {
-                entry.key == ScenarioKeys::VARY || entry.key == ScenarioKeys::SMALL
-            });
-            variants.for_each(|it| rename_host(&mut it.node, template, key));
+            for entry in &mut base.entries {
+                if entry.key == ScenarioKeys::VARY || entry.key == ScenarioKeys::SMALL {
+                    rename_host(&mut entry.node, template, key);
+                }
+            }
         }
+        // The keys of the new template are merged into each entry that it contains.
         several => {
             let entry = new.remove(key).expect("`key` is a key of the later file");
-            if several.iter().filter_map(|it| size(it)).sum::<usize>() < own_size {
+            if several.iter().filter_map(|old_key| size(old_key)).sum::<usize>() < own_size {
                 let message = format!("`{key}` contains both new hosts and hosts of another file");
                 let hint = "give the new hosts a table of their own";
                 let note = format!("the other file defines `{}`", several.join("`, `"));
@@ -277,7 +305,10 @@ fn rename_host(node: &mut Item, old: &str, new: &str) {
     for entry in &mut table.entries {
         rename(&mut entry.key);
         rename_host(&mut entry.node, old, new);
-        for item in entry.node.items_mut().iter_mut().filter(|_| entry.key == REMOVE) {
+        if entry.key != REMOVE {
+            continue;
+        }
+        for item in entry.node.items_mut() {
             if let Toml::Text(path) = &mut item.value {
                 rename(path);
             }
@@ -302,10 +333,17 @@ pub(crate) fn rebase_file_names(
     sources: &Sources,
     was_read: &dyn Fn(&str) -> bool,
 ) {
-    let rebase = |item| rebase_file_names(item, sources, was_read);
     match &mut node.value {
-        Toml::List(items) => items.iter_mut().for_each(rebase),
-        Toml::Table(table) => table.entries.iter_mut().map(|it| &mut it.node).for_each(rebase),
+        Toml::List(items) => {
+            for item in items {
+                rebase_file_names(item, sources, was_read);
+            }
+        }
+        Toml::Table(table) => {
+            for entry in &mut table.entries {
+                rebase_file_names(&mut entry.node, sources, was_read);
+            }
+        }
         Toml::Text(text) => {
             let path = sources.resolve(node.span, text);
             if path != *text && was_read(&path) {

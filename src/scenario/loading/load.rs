@@ -44,11 +44,19 @@ pub fn load(
     let read_bytes = |file: &str| read_file(file).map(|text| text.into_bytes().into());
     let read_included = |file: &str| Ok((file.into(), read_file(file)?));
     let loaded = load_checked(plugins, path, text, overrides, &[], &read_bytes, &read_included);
-    loaded.map(|(plan, ..)| plan)
+    loaded.map(|loaded| loaded.plan)
 }
 
-/// Parses and validates a scenario. Returns the plan, the document it was built from, and an empty
-/// collection of diagnostics that knows the document's sources.
+/// A scenario that has passed all checks.
+struct Loaded {
+    plan: Plan,
+    /// The document from which the plan was built.
+    root: Table,
+    /// An empty collection of diagnostics that knows the document's sources.
+    sources: Diagnostics,
+}
+
+/// Parses and validates a scenario.
 fn load_checked(
     plugins: &Plugins,
     path: &str,
@@ -57,11 +65,15 @@ fn load_checked(
     varied: &[String],
     read_file: &ReadFile<'_>,
     read_included: &ReadIncluded<'_>,
-) -> Result<(Plan, Table, Diagnostics), Diagnostics> {
+) -> Result<Loaded, Diagnostics> {
+    // The plan keeps the files that were read, so that it can be loaded again without them.
     let files = RefCell::new(SortedMap::new());
     let read_file = &|file: &str| {
-        read_file(file).inspect(|read| drop(files.borrow_mut().insert(file.into(), read.clone())))
+        let input = read_file(file)?;
+        files.borrow_mut().insert(file.into(), input.clone());
+        Ok(input)
     };
+
     let text = with_unix_lines(text);
     let mut diagnostics = Diagnostics::new(path, &text, overrides, varied);
     let name = Path::new(path).file_name().unwrap_or_default().to_string_lossy().into();
@@ -73,6 +85,7 @@ fn load_checked(
         check_incomplete(plugins, &root, start, &syntax_errors, &mut diagnostics);
         return Err(diagnostics);
     }
+
     apply_options(plugins, &mut root, overrides, varied, &mut diagnostics);
     if let Err(error) = check_expansion(plugins, &root) {
         diagnostics.add(error);
@@ -80,10 +93,14 @@ fn load_checked(
     }
     check_required_plugins(plugins, &root, &mut diagnostics)?;
     check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
+
     let mut plan = plan_of(plugins, &root, opening_comment(&text), &mut diagnostics, read_file);
-    let included = diagnostics.sources.included.iter();
-    let included = included.map(|(path, file)| format!("\n# Included: {path}\n{}", file.text));
-    (plan.notes, plan.text) = (diagnostics.notes(), text + &String::from_iter(included));
+    plan.notes = diagnostics.notes();
+    plan.text = text;
+    for (path, file) in &diagnostics.sources.included {
+        plan.text += &format!("\n# Included: {path}\n{}", file.text);
+    }
+
     let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
     variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
     // An alternative may conflict with an override. That is reported when it is simulated.
@@ -92,10 +109,18 @@ fn load_checked(
     }
     variants.check_small(&root, &mut diagnostics);
     variants.check_kb(&root, &mut diagnostics);
-    let (texts, files) = (variants.no_errors.clone(), files.take());
-    plan.source =
-        Arc::new(ScenarioSource { root: root.clone(), texts, files, ..Default::default() });
-    if diagnostics.is_empty() { Ok((plan, root, variants.no_errors)) } else { Err(diagnostics) }
+    if !diagnostics.is_empty() {
+        return Err(diagnostics);
+    }
+
+    let sources = variants.no_errors;
+    plan.source = Arc::new(ScenarioSource {
+        root: root.clone(),
+        texts: sources.clone(),
+        files: files.take(),
+        ..Default::default()
+    });
+    Ok(Loaded { plan, root, sources })
 }
 
 impl Plan {
@@ -122,7 +147,9 @@ impl Plan {
         }
         for (path, InputFile { bytes, .. }) in &self.source.files {
             // The scenario would not find a copy of a file that it names by an absolute path.
-            files.extend(confined("", path).map(|path| (path, bytes.clone())));
+            if let Some(path) = confined("", path) {
+                files.insert(path, bytes.clone());
+            }
         }
         let name = name.to_string_lossy().replace(char::is_control, "_");
         files.remove(&name);
@@ -143,13 +170,16 @@ impl Plan {
     /// that investigators can find the steps that wait for an event. `times` is that run's
     /// [`step_times`](crate::metrics::RunResult::step_times).
     pub fn with_step_times(self: &Arc<Plan>, times: &[Option<SimTime>]) -> Arc<Plan> {
-        let waits = self.steps.iter().any(|step| step.trigger.is_some());
-        // A plan without a source cannot be loaded again, and is investigated as it is.
-        let Some(mut plan) = waits.then(|| self.with_overrides(&[]).ok()).flatten() else {
+        if self.steps.iter().all(|step| step.trigger.is_none()) {
             return self.clone();
-        };
-        for (step, time) in plan.steps.iter_mut().zip(times).filter(|it| it.0.trigger.is_some()) {
-            step.at = time.unwrap_or(SimTime::ZERO + self.duration + SimDuration(1));
+        }
+        // A plan without a source cannot be loaded again, and is investigated as it is.
+        let Ok(mut plan) = self.with_overrides(&[]) else { return self.clone() };
+        for (step, time) in plan.steps.iter_mut().zip(times) {
+            if step.trigger.is_some() {
+                // A step that never ran is placed just after the end of the run.
+                step.at = time.unwrap_or(SimTime::ZERO + self.duration + SimDuration(1));
+            }
         }
         Arc::new(plan)
     }
@@ -167,26 +197,25 @@ impl Plan {
     /// Panics if an index is out of range.
     pub fn with_alternatives(&self, chosen: &[(usize, usize)]) -> Result<Plan, Diagnostics> {
         let ScenarioSource { root, texts, files, .. } = &*self.source;
-        let (plugins, mut errors) = (&self.plugins, texts.clone());
+        let plugins = &self.plugins;
+        let mut errors = texts.clone();
         let axes = guess_axes(plugins.vocabulary(), root, &mut errors);
         let changed = chosen.iter().try_fold(without_guesses(root), |root, &(guess, index)| {
             apply(plugins.vocabulary(), &root, &axes[guess].variants[index])
         });
+        let root = within_limits(plugins, changed, &errors)?;
+
+        check_scenario(plugins.vocabulary(), &root, Span::default(), &mut errors);
         let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
-        let plan = changed
-            .and_then(|root| check_expansion(plugins, &root).map(|()| root))
-            .map_err(|error| errors.add(error))
-            .map(|root| {
-                check_scenario(plugins.vocabulary(), &root, Span::default(), &mut errors);
-                plan_of(plugins, &root, Vec::new(), &mut errors, &read_file)
-            });
-        plan.ok().filter(|_| errors.is_empty()).ok_or(errors)
+        let plan = plan_of(plugins, &root, Vec::new(), &mut errors, &read_file);
+        if errors.is_empty() { Ok(plan) } else { Err(errors) }
     }
 
     /// Returns the override that undoes `old`, one of the overrides of this plan, by restoring the
     /// previous value. Returns `None` if the scenario is invalid without `old`.
     pub fn inverse_of(&self, old: &str) -> Option<String> {
-        let (path, before) = (old.split_once('=')?.0, self.reload(|it| it != old, &[]).ok()?);
+        let (path, _) = old.split_once('=')?;
+        let before = self.reload(|other| other != old, &[]).ok()?;
         let value = before.source.get(path).map(winstorm_language::document::write_value);
         Some(format!("{path}={}", value.unwrap_or_default()))
     }
@@ -201,18 +230,36 @@ impl Plan {
         let texts = &texts.sources;
         let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
         let read_included = |file: &str| {
-            let found =
+            let (_, included) =
                 texts.included.iter().find(|(path, _)| path == file).ok_or_else(not_read)?;
-            Ok((file.into(), found.1.text.clone()))
+            Ok((file.into(), included.text.clone()))
         };
         let kept = texts.overrides.iter().chain(picks).filter(|old| keeps(old));
         let overrides = Vec::from_iter(kept.chain(overrides).cloned());
-        let (path, text) = (&texts.scenario.path, &texts.scenario.text);
-        let (mut plan, ..) =
+        let path = &texts.scenario.path;
+        let text = &texts.scenario.text;
+        let Loaded { mut plan, .. } =
             load_checked(&self.plugins, path, text, &overrides, &[], &read_file, &read_included)?;
         Arc::make_mut(&mut plan.source).file_source = *file_source;
         Ok(plan)
     }
+}
+
+/// Returns the document `changed` if it could be built and is within the limits on expansion.
+/// Otherwise returns the diagnostics `known` with the error added.
+fn within_limits(
+    plugins: &Plugins,
+    changed: Result<Table, Diagnostic>,
+    known: &Diagnostics,
+) -> Result<Table, Diagnostics> {
+    let report = |error| {
+        let mut diagnostics = known.clone();
+        diagnostics.add(error);
+        diagnostics
+    };
+    let root = changed.map_err(report)?;
+    check_expansion(plugins, &root).map_err(report)?;
+    Ok(root)
 }
 
 fn not_read() -> String {
@@ -334,7 +381,8 @@ impl Loader {
         overrides: &[String],
         varied: &[String],
     ) -> Result<SweepPlan, Diagnostics> {
-        self.load_listing_files(text, overrides, varied).0
+        let (loaded, _) = self.load_listing_files(text, overrides, varied);
+        loaded
     }
 
     /// Like [`Loader::load`], but also returns [`Plan::files`] as far as they are known if the
@@ -346,13 +394,16 @@ impl Loader {
         varied: &[String],
     ) -> (Result<SweepPlan, Diagnostics>, Vec<PathBuf>) {
         let Loader { plugins, path, .. } = self;
-        let (name, files) = (path.display().to_string(), RefCell::new(vec![path.clone()]));
+        let name = path.display().to_string();
+        let files = RefCell::new(vec![path.clone()]);
         if text.len() as u64 > FILE_BYTES_MAX {
             let why = format!("it exceeds the limit of {FILE_BYTES_MAX} bytes");
             return (Err(unreadable(path, &why)), files.take());
         }
+
         let recorded = |file: &str| -> Result<PathBuf, String> {
-            let (path, mut files) = (self.locate(file)?, files.borrow_mut());
+            let path = self.locate(file)?;
+            let mut files = files.borrow_mut();
             if !files.contains(&path) {
                 files.push(path.clone());
             }
@@ -363,9 +414,10 @@ impl Loader {
             (FileSource::Disk, path) => read_included(&path),
             (FileSource::Embedded(_), path) => Ok((path.clone(), decode(self.read(&path)?.bytes)?)),
         };
+
         let loaded =
             load_checked(plugins, &name, text, overrides, varied, &read_file, &read_included);
-        let loaded = loaded.map(|(mut plan, root, sources)| {
+        let loaded = loaded.map(|Loaded { mut plan, root, sources }| {
             plan.files = files.borrow().clone();
             Arc::make_mut(&mut plan.source).file_source = self.files;
             let axes = axes(plugins.vocabulary(), &root, &mut Diagnostics::default());
@@ -390,7 +442,8 @@ impl Loader {
     fn read(&self, path: &Path) -> Result<InputFile, String> {
         let FileSource::Embedded(all) = self.files else { return read_named(path) };
         let found = all.iter().find(|(name, _)| Path::new(name) == path);
-        Ok(found.ok_or("a built-in example can read only built-in files")?.1.to_vec().into())
+        let (_, bytes) = found.ok_or("a built-in example can read only built-in files")?;
+        Ok(bytes.to_vec().into())
     }
 }
 
@@ -416,27 +469,28 @@ impl SweepPlan {
     ///
     /// Panics if `index` is out of range.
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
+        let plugins = &self.plan.plugins;
+        let changed =
+            combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index]);
+        let root = within_limits(plugins, changed, &self.sources)?;
+
         let mut diagnostics = self.sources.clone();
         let read_file = |file: &str| self.loader.read(&self.loader.locate(file)?);
-        let (plugins, comment) = (&self.plan.plugins, self.plan.opening_comment.clone());
-        let plan =
-            combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
-                .and_then(|root| check_expansion(plugins, &root).map(|()| root))
-                .map_err(|error| diagnostics.add(error))
-                .map(|root| {
-                    let plan = plan_of(plugins, &root, comment, &mut diagnostics, &read_file);
-                    let (texts, files) = (self.sources.clone(), self.plan.source.files.clone());
-                    let source = ScenarioSource {
-                        root,
-                        texts,
-                        picks: self.picks(index),
-                        files,
-                        file_source: self.loader.files,
-                        ..Default::default()
-                    };
-                    Plan { source: Arc::new(source), ..plan }
-                });
-        plan.ok().filter(|_| diagnostics.is_empty()).ok_or(diagnostics)
+        let comment = self.plan.opening_comment.clone();
+        let plan = plan_of(plugins, &root, comment, &mut diagnostics, &read_file);
+        if !diagnostics.is_empty() {
+            return Err(diagnostics);
+        }
+
+        let source = ScenarioSource {
+            root,
+            texts: self.sources.clone(),
+            picks: self.picks(index),
+            files: self.plan.source.files.clone(),
+            file_source: self.loader.files,
+            ..Default::default()
+        };
+        Ok(Plan { source: Arc::new(source), ..plan })
     }
 
     /// Returns the `path=value` overrides that select the combination at `index`.
@@ -487,13 +541,20 @@ fn decode(bytes: Vec<u8>) -> Result<String, String> {
 /// reveal whether the file outside exists.
 fn path_inside(folder: &Path, file: &str) -> Result<PathBuf, String> {
     let root = folder.join(".").canonicalize().map_err(|error| error.to_string())?;
-    let below_root =
-        [&*root, folder].into_iter().find_map(|it| Path::new(file).strip_prefix(it).ok());
-    let relative = below_root.filter(|_| Path::new(file).is_absolute()).and_then(Path::to_str);
-    confined("", relative.unwrap_or(file)).ok_or(OUTSIDE)?;
+
+    // Check the path as written. An absolute path is allowed if it starts with the folder.
+    let written = Path::new(file);
+    let below_root = written.strip_prefix(&root).or_else(|_| written.strip_prefix(folder));
+    let relative = match below_root {
+        Ok(rest) if written.is_absolute() => rest.to_str().unwrap_or(file),
+        _ => file,
+    };
+    confined("", relative).ok_or(OUTSIDE)?;
+
+    // Check where the existing part of the path leads, so that a missing file gets the same answer.
     let path = root.join(file);
-    let existing = path.ancestors().find(|it| it.symlink_metadata().is_ok());
-    match existing.and_then(|it| it.canonicalize().ok()) {
+    let existing = path.ancestors().find(|ancestor| ancestor.symlink_metadata().is_ok());
+    match existing.and_then(|ancestor| ancestor.canonicalize().ok()) {
         Some(target) if target.starts_with(&root) => Ok(folder.join(file)),
         _ => Err(format!("the path leads through a symbolic link; {OUTSIDE}")),
     }

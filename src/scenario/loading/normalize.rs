@@ -70,9 +70,10 @@ impl Position {
     }
 
     fn tables(&self) -> impl Iterator<Item = &'static Spec> {
-        self.kinds
-            .iter()
-            .filter_map(|it| if let Kind::Table(spec) = it { Some(*spec) } else { None })
+        self.kinds.iter().filter_map(|kind| match kind {
+            Kind::Table(spec) => Some(*spec),
+            _ => None,
+        })
     }
 
     /// Returns the position of an array's items or of the values in a table of named entries.
@@ -99,27 +100,32 @@ impl Normalizer<'_> {
             match (entry.key.as_str(), &mut entry.node.value) {
                 (ScenarioKeys::VARY, Toml::Table(axes)) => self.paths(axes, true),
                 (ScenarioKeys::SMALL, Toml::Table(changes)) => self.paths(changes, false),
-                (ScenarioKeys::IMPACT, Toml::Table(impact)) => {
-                    let guesses =
-                        impact.entries.iter_mut().filter(|it| it.key == ImpactKeys::GUESS);
-                    for guess in guesses.flat_map(|it| it.node.items_mut()) {
-                        if let Toml::Table(guess) = &mut guess.value
-                            && let Some(alternatives) = guess.inner_mut(GuessKeys::ALTERNATIVES)
-                        {
-                            self.alternatives(alternatives);
-                        }
-                    }
-                }
-                (ScenarioKeys::KB, Toml::Table(kb)) => {
-                    for list in &mut kb.entries {
-                        if list.key == KbKeys::CURE || list.key == KbKeys::HARM {
-                            for item in list.node.items_mut() {
-                                self.assignment(item);
-                            }
-                        }
-                    }
-                }
+                (ScenarioKeys::IMPACT, Toml::Table(impact)) => self.guesses(impact),
+                (ScenarioKeys::KB, Toml::Table(kb)) => self.kb_overrides(kb),
                 _ => {}
+            }
+        }
+    }
+
+    /// Normalizes the alternatives of each guess in the `impact` table.
+    fn guesses(&mut self, impact: &mut Table) {
+        let guesses = impact.entries.iter_mut().filter(|entry| entry.key == ImpactKeys::GUESS);
+        for guess in guesses.flat_map(|entry| entry.node.items_mut()) {
+            if let Toml::Table(guess) = &mut guess.value
+                && let Some(alternatives) = guess.inner_mut(GuessKeys::ALTERNATIVES)
+            {
+                self.alternatives(alternatives);
+            }
+        }
+    }
+
+    /// Normalizes the overrides that the `kb` table lists.
+    fn kb_overrides(&mut self, kb: &mut Table) {
+        for list in &mut kb.entries {
+            if list.key == KbKeys::CURE || list.key == KbKeys::HARM {
+                for item in list.node.items_mut() {
+                    self.assignment(item);
+                }
             }
         }
     }
@@ -132,12 +138,19 @@ impl Normalizer<'_> {
             self.warn_renamed(span, old, new);
             return path.replace(old, new);
         }
-        self.path(path, span).0
+        self.current_path(path, span)
+    }
+
+    /// Returns the current spelling of a dotted path.
+    fn current_path(&mut self, path: &str, span: Span) -> String {
+        let (current, _) = self.path(path, span);
+        current
     }
 
     /// Returns the current spelling of a dotted path, and the position to which the path leads.
     fn path(&mut self, path: &str, span: Span) -> (String, Position) {
-        let (mut position, mut parts) = (Position::root(), Vec::new());
+        let mut position = Position::root();
+        let mut parts = Vec::new();
         for (key, place) in split_path(0, path) {
             let new = self.renamed(&position, &key, span);
             position = self.below(&position, new.unwrap_or(&key));
@@ -148,14 +161,14 @@ impl Normalizer<'_> {
 
     /// Normalizes a table whose keys are paths. `are_axes` is `true` for the `vary` table itself.
     fn paths(&mut self, table: &mut Table, are_axes: bool) {
-        self.rename_keys(table, |this, key, span| Some(this.path(key, span).0));
+        self.rename_keys(table, |this, key, span| Some(this.current_path(key, span)));
         let mut expanded = 0;
         for entry in &mut table.entries {
             let (_, position) = self.path(&entry.key, entry.key_span);
             if !are_axes && entry.key == REMOVE {
                 for item in entry.node.items_mut() {
                     if let Toml::Text(path) = &mut item.value {
-                        *path = self.path(path, item.span).0;
+                        *path = self.current_path(path, item.span);
                     }
                 }
             } else if !are_axes {
@@ -165,7 +178,9 @@ impl Normalizer<'_> {
             } else {
                 expand_ranges(&mut entry.node, &position.kinds, &mut expanded, self.out);
                 if let Toml::List(values) = &mut entry.node.value {
-                    values.iter_mut().for_each(|value| self.value(value, &position));
+                    for value in values {
+                        self.value(value, &position);
+                    }
                 }
             }
         }
@@ -200,6 +215,7 @@ impl Normalizer<'_> {
     }
 
     fn value(&mut self, node: &mut Item, position: &Position) {
+        // A single string stands for an array of one item.
         let is_item = node.text().is_some_and(|text| match position.kinds[..] {
             [Kind::List(item)] => !matches!(item, Kind::Table(_) | Kind::List(_)),
             [Kind::Address, Kind::List(_)] => {
@@ -210,25 +226,29 @@ impl Normalizer<'_> {
         if is_item {
             node.value = Toml::List(vec![node.clone()]);
         }
+
         match (&mut node.value, &position.kinds[..]) {
             (_, []) => {}
             (Toml::Table(table), _) => self.table(table, position),
             (Toml::List(items), _) => {
                 let element = position.element();
-                items.iter_mut().for_each(|item| self.value(item, &element));
+                for item in items {
+                    self.value(item, &element);
+                }
             }
             (Toml::Text(name), _) if position.keys.ends_with(&["metric", "name"]) => {
                 let is_current = self.plugins.catalogue().find(name).is_some();
-                if let Some(new) = current_name(name).filter(|_| !is_current) {
+                if !is_current && let Some(new) = current_name(name) {
                     self.warn_renamed(node.span, name, &new);
                     *name = new;
                 }
             }
             (Toml::Text(text), [Kind::Keyword(words)]) if !words.contains(&text.as_str()) => {
-                let long = NODE_TYPES.iter().find(|it| it.0.eq_ignore_ascii_case(text));
-                let meant = long
-                    .filter(|_| position.keys.ends_with(&["node_type"]))
-                    .map_or(&**text, |it| it.1);
+                let node_type = NODE_TYPES.iter().find(|(long, _)| long.eq_ignore_ascii_case(text));
+                let meant = match node_type {
+                    Some(&(_, keyword)) if position.keys.ends_with(&["node_type"]) => keyword,
+                    _ => text.as_str(),
+                };
                 if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(meant)) {
                     *text = (*word).to_string();
                 }
@@ -245,7 +265,8 @@ impl Normalizer<'_> {
         rename: impl Fn(&mut Self, &str, Span) -> Option<String>,
     ) {
         for index in (0..table.entries.len()).rev() {
-            let (old, span) = (&table.entries[index].key, table.entries[index].key_span);
+            let old = &table.entries[index].key;
+            let span = table.entries[index].key_span;
             let Some(new) = rename(self, old, span).filter(|new| new != old) else { continue };
             if table.get(&new).is_some() {
                 let message = format!("`{old}` is the old name of `{new}`, and both are given");
@@ -264,10 +285,15 @@ impl Normalizer<'_> {
             return None;
         }
         let has =
-            |key| position.tables().any(|it| it.find(self.plugins.vocabulary(), key).is_some());
-        (has(new) && !has(old)).then_some(new).inspect(|new| self.warn_renamed(span, old, new))
+            |key| position.tables().any(|spec| spec.find(self.plugins.vocabulary(), key).is_some());
+        if !has(new) || has(old) {
+            return None;
+        }
+        self.warn_renamed(span, old, new);
+        Some(new)
     }
 
+    /// Returns the position of the value of `key` in the table at `position`.
     fn below(&self, position: &Position, key: &str) -> Position {
         match position.tables().find_map(|spec| spec.find(self.plugins.vocabulary(), key)) {
             Some(key) => Position::new([key.kind], &[&position.keys[..], &[key.name]].concat()),

@@ -99,7 +99,10 @@ fn vary_override(
 
 /// Returns the byte ranges of the values in a list, split at commas outside quotes and brackets.
 fn split_values(text: &str) -> Vec<std::ops::Range<usize>> {
-    let (mut ranges, mut start, mut depth, mut quoted) = (Vec::new(), 0, 0usize, false);
+    let mut ranges = Vec::new();
+    let mut start = 0;
+    let mut depth = 0usize;
+    let mut quoted = false;
     for (i, c) in text.char_indices() {
         match c {
             '"' => quoted = !quoted,

@@ -41,17 +41,21 @@ impl ScenarioSource {
     /// Returns the path and value of every key that holds neither a table nor a list of tables, in
     /// file order.
     pub fn settings(&self) -> Vec<(Vec<String>, &Item)> {
+        // Items go onto the stack in reverse, so that they come off in file order.
         let entries = self.root.entries.iter().rev();
-        let mut pending = Vec::from_iter(entries.map(|it| (vec![it.key.clone()], &it.node)));
+        let mut pending =
+            Vec::from_iter(entries.map(|entry| (vec![entry.key.clone()], &entry.node)));
         let mut found = Vec::new();
         while let Some((path, item)) = pending.pop() {
             let child = |key: String, item| ([&path[..], &[key]].concat(), item);
             if let Some(table) = item.table() {
-                pending
-                    .extend(table.entries.iter().rev().map(|it| child(it.key.clone(), &it.node)));
-            } else if item.items().iter().any(|it| it.table().is_some()) {
-                let items = item.items().iter().enumerate().rev();
-                pending.extend(items.map(|(index, it)| child((index + 1).to_string(), it)));
+                for entry in table.entries.iter().rev() {
+                    pending.push(child(entry.key.clone(), &entry.node));
+                }
+            } else if item.items().iter().any(|element| element.table().is_some()) {
+                for (index, element) in item.items().iter().enumerate().rev() {
+                    pending.push(child((index + 1).to_string(), element));
+                }
             } else {
                 found.push((path, item));
             }
@@ -95,8 +99,10 @@ impl ScenarioSource {
     fn is_overridden(&self, item: &Item) -> bool {
         self.texts.sources.file(item.span.source).is_none()
             || match &item.value {
-                Toml::List(items) => items.iter().any(|it| self.is_overridden(it)),
-                Toml::Table(table) => table.entries.iter().any(|it| self.is_overridden(&it.node)),
+                Toml::List(items) => items.iter().any(|item| self.is_overridden(item)),
+                Toml::Table(table) => {
+                    table.entries.iter().any(|entry| self.is_overridden(&entry.node))
+                }
                 _ => false,
             }
     }

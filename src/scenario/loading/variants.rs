@@ -13,7 +13,7 @@ use winstorm_language::document::{Item, Span, Table, override_value};
 use winstorm_language::paths::{put, split_assignment};
 use winstorm_language::tables::{ManualKey, ScenarioKeys};
 use winstorm_language::vary::{
-    Variant, apply, axes, base, combinations, combined, guess_axes, small, without_guesses,
+    Axis, Variant, apply, axes, base, combinations, combined, guess_axes, small, without_guesses,
 };
 use winstorm_language::vary_ranges::VALUES_MAX;
 use winstorm_language::{Keys, Spanned};
@@ -48,10 +48,14 @@ impl VariantChecker<'_> {
         if axes.is_empty() {
             return;
         }
-        let small =
-            small(vocabulary, root, &mut out.emptied()).filter(|_| hosts > LARGE_HOST_COUNT);
+        let small = if hosts > LARGE_HOST_COUNT {
+            small(vocabulary, root, &mut out.emptied())
+        } else {
+            None
+        };
         let small = small.and_then(|small| apply(vocabulary, root, &small).ok());
         let base = base(small.as_ref().unwrap_or(root));
+
         let before = out.len();
         let mut all = axes.iter().flat_map(|axis| &axis.variants);
         self.check_each(&base, all.by_ref().take(VALUES_MAX), out);
@@ -62,6 +66,7 @@ impl VariantChecker<'_> {
         if out.len() > before || axes.len() < 2 {
             return;
         }
+
         let count = axes.iter().fold(1usize, |n, axis| n.saturating_mul(axis.variants.len()));
         if count > COMBINATIONS_MAX {
             let message = format!(
@@ -75,8 +80,14 @@ impl VariantChecker<'_> {
             );
             return;
         }
-        let (new_errors, last) = (self.errors_added_to(&base), axes.len() - 1);
-        for choice in combinations(&axes) {
+        self.check_combinations(&base, &axes, out);
+    }
+
+    /// Reports the errors that only combinations have, each at its value of the last axis.
+    fn check_combinations(&self, base: &Table, axes: &[Axis], out: &mut Diagnostics) {
+        let new_errors = self.errors_added_to(base);
+        let last = axes.len() - 1;
+        for choice in combinations(axes) {
             let others = axes.iter().zip(&choice[..last]);
             let picks = others.map(|(axis, &i)| format!("{} {}", axis.name, axis.variants[i].name));
             let with = format!(
@@ -84,9 +95,12 @@ impl VariantChecker<'_> {
                 picks.collect::<Vec<_>>().join(", ")
             );
             let span = axes[last].variants[choice[last]].span;
-            let relocate = |error| Diagnostic { span, ..error }.note(&with);
-            match combined(vocabulary, &base, &axes, &choice) {
-                Ok(changed) => new_errors(&changed).into_iter().for_each(|e| out.add(relocate(e))),
+            match combined(self.plugins.vocabulary(), base, axes, &choice) {
+                Ok(changed) => {
+                    for error in new_errors(&changed) {
+                        out.add(Diagnostic { span, ..error }.note(&with));
+                    }
+                }
                 Err(error) => out.add(error.note(&with)),
             }
         }
@@ -124,19 +138,27 @@ impl VariantChecker<'_> {
                 let hint = "write [\"host.wins.profile=nt40-sp5\"]";
                 out.refuse(list.span, format!("`{key}` is empty"), hint);
             }
+
             let mut base = base(root);
             base.entries.retain(|entry| entry.key != ScenarioKeys::KB);
-            let (mut changed, before) = (base.clone(), out.len());
-            for (text, span) in list.items().iter().filter_map(|it| Some((it.text()?, it.span))) {
+            let mut changed = base.clone();
+            let before = out.len();
+            for item in list.items() {
+                let Some(text) = item.text() else { continue };
+                let span = item.span;
                 let done = split_assignment(text, span).and_then(|(path, value)| {
                     let node = Item { span, ..override_value(0, 0, value) };
                     put(self.plugins.vocabulary(), &mut changed, path, span, node)
                 });
-                done.unwrap_or_else(|error| out.add(error));
+                if let Err(error) = done {
+                    out.add(error);
+                }
             }
             if out.len() == before {
-                let errors = self.errors_added_to(&base)(&changed).into_iter();
-                errors.for_each(|error| out.add(Diagnostic { span: list.span, ..error }));
+                let new_errors = self.errors_added_to(&base);
+                for error in new_errors(&changed) {
+                    out.add(Diagnostic { span: list.span, ..error });
+                }
             }
         }
     }
@@ -150,9 +172,13 @@ impl VariantChecker<'_> {
         out: &mut Diagnostics,
     ) {
         let new_errors = self.errors_added_to(root);
-        for variant in all.filter(|it| !it.is_empty()) {
-            match apply(self.plugins.vocabulary(), root, variant).map(|it| new_errors(&it)) {
-                Ok(errors) => errors.into_iter().for_each(|error| out.add(variant.locate(error))),
+        for variant in all.filter(|variant| !variant.is_empty()) {
+            match apply(self.plugins.vocabulary(), root, variant) {
+                Ok(changed) => {
+                    for error in new_errors(&changed) {
+                        out.add(variant.locate(error));
+                    }
+                }
                 Err(error) => out.add(error),
             }
         }
@@ -162,7 +188,9 @@ impl VariantChecker<'_> {
     fn errors_added_to(&self, base: &Table) -> impl Fn(&Table) -> Vec<Diagnostic> {
         // Most variants have no errors, and then `base` need not be loaded.
         let known = LazyCell::new(move || self.errors(base));
-        move |changed| self.errors(changed).into_iter().filter(|it| !known.contains(it)).collect()
+        move |changed| {
+            self.errors(changed).into_iter().filter(|error| !known.contains(error)).collect()
+        }
     }
 
     fn errors(&self, root: &Table) -> Vec<Diagnostic> {
