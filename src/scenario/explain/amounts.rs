@@ -82,7 +82,8 @@ pub fn signed(ns: i64) -> String {
 
 /// Formats parts per billion as ppm.
 pub fn ppm(ppb: i64) -> String {
-    let (sign, parts) = (if ppb < 0 { '-' } else { '+' }, ppb.unsigned_abs());
+    let sign = if ppb < 0 { '-' } else { '+' };
+    let parts = ppb.unsigned_abs();
     let text = format!("{}.{:03}", parts / 1000, parts % 1000);
     format!("{sign}{}ppm", text.trim_end_matches('0').trim_end_matches('.'))
 }
@@ -112,7 +113,7 @@ pub(crate) fn metric_limit(metric: &MetricCondition) -> String {
         LimitValue::Share(o) => odds(o),
     };
     let figure = match figure {
-        Figure::Max if definition.is_some_and(|it| !it.each) => "",
+        Figure::Max if definition.is_some_and(|definition| !definition.each) => "",
         Figure::Max => "the maximum of ",
         Figure::Min => "the minimum of ",
         Figure::P50 => "the median of ",

@@ -40,7 +40,7 @@ impl Describer<'_> {
                 continue;
             }
             // The hosts of a template are adjacent.
-            let is_member = |it: &HostId| template(*it) == own;
+            let is_member = |other: &HostId| template(*other) == own;
             let below = (0..host.0).rev().map(HostId).take_while(is_member);
             let above = (host.0..plan.hosts.len() as u32).map(HostId).take_while(is_member);
             if below.chain(above).all(|member| member.index_in(&set).is_some()) {

@@ -1,7 +1,7 @@
 //! Describes hosts for `check --expand`, one row per file entry.
 
 use super::amounts::{clock, drawn, signed, size, time};
-use crate::lower::DEFAULT_CPU;
+use crate::lower::{DEFAULT_CPU, DEFAULT_DISK};
 use crate::plan::registry_file::RegistryFile;
 use crate::plan::scenario_plan::Plan;
 use crate::plan::types::{GroupRef, ParameterOverride};
@@ -11,13 +11,13 @@ use winstorm_base::SortedMap;
 use winstorm_language::Keys;
 use winstorm_language::document::Table;
 use winstorm_language::tables::HostKeys;
-use winstorm_sim::disk::DiskParams;
 use winstorm_sim::{AdapterSpec, HostId};
 
 /// Returns the row that describes `host` in the output of `check --expand`. `text` holds the description
 /// lines that protocols contributed for the host.
 pub fn host_row(plan: &Plan, host: HostId, text: Vec<String>) -> Cells {
-    let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
+    let own = &plan.hosts[host.index()];
+    let group = plan.group_of(host);
     let mut lines = vec![format!("{}, {}", plan.system_of(host), boot(plan, own))];
     if plan.has_random_timer_phase(host) {
         lines.push("periodic timers start at a random phase".to_string());
@@ -35,7 +35,8 @@ pub fn host_row(plan: &Plan, host: HostId, text: Vec<String>) -> Cells {
 pub(super) fn groups(plan: &Plan, mut text: SortedMap<GroupRef, Vec<String>>) -> Vec<Cells> {
     let mut rows = Vec::new();
     for (host, hosts) in plan.by_group() {
-        let (first, group) = (&hosts[0], plan.group_of(host));
+        let first = &hosts[0];
+        let group = plan.group_of(host);
         if group.is_individual || first.computer.is_empty() {
             continue;
         }
@@ -94,9 +95,8 @@ fn registry(group: &GroupPlan) -> Option<String> {
 /// Appends lines that describe a host group's clock, processor, disk and boot time. Settings that
 /// have their default values are omitted.
 fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
-    let pair = |(low, high): (i64, i64), text: fn(i64) -> String| match low == high {
-        true => text(low),
-        false => format!("{}..{}", text(low), text(high)),
+    let pair = |(low, high): (i64, i64), text: fn(i64) -> String| {
+        if low == high { text(low) } else { format!("{}..{}", text(low), text(high)) }
     };
     if group.clock.offset_ns != (0, 0) {
         lines.push(format!("clock offset {}", pair(group.clock.offset_ns, signed)));
@@ -114,7 +114,7 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
             cpu.name_changes_max, cpu.queries_max
         ));
     }
-    if *disk != DiskParams::default() {
+    if *disk != *DEFAULT_DISK {
         let [write, read, page, sync] = [disk.write, disk.read, disk.per_page, disk.sync].map(time);
         let capacity = size(disk.capacity);
         lines.push(format!(

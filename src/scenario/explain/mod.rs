@@ -41,10 +41,14 @@ pub fn explain(plan: &Plan) -> String {
     let hosts = plural(plan.host_count(), "host");
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
     let mut text = ExplainSections::default();
-    plan.plugins.setups().for_each(|setup| setup.explain(plan, &mut text));
+    for setup in plan.plugins.setups() {
+        setup.explain(plan, &mut text);
+    }
     let sections = text.before_hosts.iter_mut().chain(&mut text.after_hosts);
     let rows = sections.flat_map(|(_, rows)| rows).chain(text.host_lines.values_mut());
-    rows.flatten().for_each(|cell| plan.code_page.decode_escapes(cell));
+    for cell in rows.flatten() {
+        plan.code_page.decode_escapes(cell);
+    }
     if plan.code_page != CodePage::DEFAULT || text.needs_code_page {
         let _ = writeln!(out, "names in code page {}", plan.code_page.number());
     }
@@ -52,14 +56,19 @@ pub fn explain(plan: &Plan) -> String {
     section(&mut out, "subnets", (0..).map(SubnetId).zip(&plan.subnets).map(|s| subnet(plan, s)));
     section(&mut out, "routers", plan.routers.iter().map(|one| router(plan, one)));
     section(&mut out, "links", plan.links.iter().map(|one| link(plan, one)));
-    text.before_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
+    for (title, rows) in text.before_hosts {
+        section(&mut out, title, rows);
+    }
     section(&mut out, "hosts", hosts::groups(plan, text.host_lines));
     let domains = plan.failure_domains.iter();
-    let rows = domains
-        .map(|it| vec![format!("{} {}", it.kind.noun(), it.name), describer.hosts(it.hosts)]);
+    let rows = domains.map(|domain| {
+        vec![format!("{} {}", domain.kind.noun(), domain.name), describer.hosts(domain.hosts)]
+    });
     section(&mut out, "failure domains", rows);
     section(&mut out, "services", programs::services(&describer));
-    text.after_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
+    for (title, rows) in text.after_hosts {
+        section(&mut out, title, rows);
+    }
     let rows =
         plan.workloads.iter().map(|w| action_row(&w.name, &w.workload.description, &w.background));
     section(&mut out, "workloads", rows);
@@ -71,7 +80,8 @@ pub fn explain(plan: &Plan) -> String {
     let mut steps: Vec<_> = plan.steps.iter().collect();
     sort_by_key(&mut steps, |step| step.at);
     let rows = steps.iter().map(|step| {
-        let (mut when, mut text) = (clock(step.at), step.action.description.clone());
+        let mut when = clock(step.at);
+        let mut text = step.action.description.clone();
         if let Some((trigger, _)) = &step.trigger {
             (when, text) = (format!("from {when}"), format!("{text}, {}", trigger.describe()));
         }
@@ -95,8 +105,8 @@ fn swarm(swarm: &SwarmPlan) -> Vec<Cells> {
     } else {
         "only safety properties are checked"
     };
-    let family = |it: &FaultFamily| {
-        vec![it.name.clone(), format!("enabled in {} of the seeds", odds(it.odds))]
+    let family = |family: &FaultFamily| {
+        vec![family.name.clone(), format!("enabled in {} of the seeds", odds(family.odds))]
     };
     let mut rows = Vec::from_iter(swarm.families.iter().map(family));
     for budget in &swarm.budgets {
@@ -117,9 +127,12 @@ fn varied(vary: &VaryPlan) -> Cells {
         let value = |v: &VaryValue| v.pick[vary.name.len() + 1..].to_string();
         vary.values.iter().map(value).collect::<Vec<_>>().join(", ")
     } else {
-        let one = |v: &VaryValue| match v.changes.is_empty() {
-            true => format!("{}: no changes", v.name),
-            false => format!("{}: {}", v.name, v.changes.join("; ")),
+        let one = |v: &VaryValue| {
+            if v.changes.is_empty() {
+                format!("{}: no changes", v.name)
+            } else {
+                format!("{}: {}", v.name, v.changes.join("; "))
+            }
         };
         vary.values.iter().map(one).collect::<Vec<_>>().join("\n")
     };
@@ -186,9 +199,15 @@ fn router(plan: &Plan, router: &RouterPlan) -> Cells {
     let on =
         |(s, address): &(SubnetId, _)| format!("{address} on {}", plan.subnets[s.index()].name);
     let mut text = router.attached.iter().map(on).collect::<Vec<_>>().join(", ");
-    text.extend(router.config.forward_broadcasts.then_some("; forwards broadcasts"));
-    text.extend(router.config.directed_broadcasts.then_some("; delivers directed broadcasts"));
-    text.extend(router.implied.then_some("; created implicitly by a link"));
+    if router.config.forward_broadcasts {
+        text += "; forwards broadcasts";
+    }
+    if router.config.directed_broadcasts {
+        text += "; delivers directed broadcasts";
+    }
+    if router.implied {
+        text += "; created implicitly by a link";
+    }
     vec![router.name.clone(), text]
 }
 
@@ -209,7 +228,8 @@ fn medium(medium: &MediumConfig) -> String {
         parts.push(format!("duplication {}", odds(medium.duplicate)));
     }
     if !medium.reorder.is_never() {
-        let (share, delay) = (odds(medium.reorder), time(medium.reorder_extra));
+        let share = odds(medium.reorder);
+        let delay = time(medium.reorder_extra);
         parts.push(format!("{share} of packets reordered by {delay}"));
     }
     if let Some(bits) = medium.bandwidth_bits_per_s {
@@ -230,9 +250,11 @@ fn fault(fault: &FaultPlan) -> Cells {
     };
     let when = if fault.trigger.is_some() { format!("from {when}") } else { when };
     let mut text = fault.what.description.clone();
-    text.extend(
-        fault.trigger.iter().filter(|it| !it.intercepts).map(|it| format!(", {}", it.describe())),
-    );
+    if let Some(trigger) = &fault.trigger
+        && !trigger.intercepts
+    {
+        text += &format!(", {}", trigger.describe());
+    }
     if let Some(lasts) = fault.lasts {
         let _ = write!(text, ", for {}", drawn(lasts));
     }

@@ -25,7 +25,8 @@ pub(super) fn services(describer: &Describer<'_>) -> Vec<Cells> {
 
 fn behaviour(program: &ProgramSpec) -> String {
     let start = if program.automatic { "starts automatically" } else { "starts on demand" };
-    let (starts_in, stops_in) = (between(program.starts_in), between(program.stops_in));
+    let starts_in = between(program.starts_in);
+    let stops_in = between(program.stops_in);
     let mut lines = vec![format!("{start}; takes {starts_in} to start and {stops_in} to stop")];
     if !program.start_fails.is_never() {
         lines.push(format!("fails to start {} of the time", odds(program.start_fails)));
@@ -39,8 +40,8 @@ fn behaviour(program: &ProgramSpec) -> String {
     }
     let hive = program.hive.map_or(String::new(), |hive| hive.to_lowercase() + " ");
     for ProgramWrite { key, value, data, every } in &program.writes {
-        let (data, every) =
-            (data.as_ref().map_or("an incrementing counter".into(), data_of), between(*every));
+        let data = data.as_ref().map_or("an incrementing counter".into(), data_of);
+        let every = between(*every);
         lines.push(format!("writes {key}\\{value} = {data} to the {hive}registry every {every}"));
     }
     for file in &program.files {

@@ -44,7 +44,8 @@ fn dead_ends(edges: &[[usize; 2]], has_hosts: &[bool]) -> Vec<bool> {
                         visit.depth_min = visit.depth_min.min(depth);
                         path.push(visit);
                     } else {
-                        let (depth_min, has_hosts) = (path.len() + 1, has_hosts[node]);
+                        let depth_min = path.len() + 1;
+                        let has_hosts = has_hosts[node];
                         depths[node] = Some(depth_min);
                         path.extend([visit, Visit { node, via: Some(edge), depth_min, has_hosts }]);
                     }

@@ -36,8 +36,9 @@ impl PlanBuilder<'_> {
 
     /// Returns the keyword of the condition in `table`.
     pub(super) fn condition_keyword(&self, table: &Table) -> &'static str {
-        let mut known = self.plugins.keywords(|it| it.keywords.conditions).map(|it| it.key.name);
-        known.find(|it| table.get(it).is_some()).unwrap_or_default()
+        let conditions = self.plugins.keywords(|plugin| plugin.keywords.conditions);
+        let mut known = conditions.map(|keyword| keyword.key.name);
+        known.find(|name| table.get(name).is_some()).unwrap_or_default()
     }
 
     fn expect_kind(&mut self, node: &Item, keys: &ExpectKeys<'_>) -> Option<(String, ExpectKind)> {

@@ -29,16 +29,19 @@ impl PlanBuilder<'_> {
         name: &str,
         span: Span,
     ) -> Option<Vec<HostId>> {
-        let (domains, name) = (&self.plan.failure_domains, name.trim());
+        let domains = &self.plan.failure_domains;
+        let name = name.trim();
         if let Some(hosts) = domains.hosts(kind, name) {
             return Some(hosts.clone());
         }
-        let known = Vec::from_iter(domains.iter().filter(|it| it.kind == kind).map(|it| it.name));
+        let of_kind = domains.iter().filter(|domain| domain.kind == kind);
+        let known = Vec::from_iter(of_kind.map(|domain| domain.name));
         let (noun, key) = (kind.noun(), kind.key());
         let error = Diagnostic::new(span, format!("unknown {noun} `{name}`"));
-        self.out.add(match known.is_empty() {
-            true => error.hint(format!("name the {noun} in the key `{key}` of its hosts")),
-            false => error.suggest_among(name, "defined", &known),
+        self.out.add(if known.is_empty() {
+            error.hint(format!("name the {noun} in the key `{key}` of its hosts"))
+        } else {
+            error.suggest_among(name, "defined", &known)
         });
         None
     }

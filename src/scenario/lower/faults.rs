@@ -109,7 +109,9 @@ impl PlanBuilder<'_> {
     /// duplicate label was written at `node` rather than generated, an error is also
     /// reported.
     fn unique_label(&mut self, label: String, node: Option<&Item>) -> String {
-        if let Some(node) = node.filter(|_| slug(&label).is_empty()) {
+        if let Some(node) = node
+            && slug(&label).is_empty()
+        {
             let message = "a label must contain a letter or a digit";
             self.out.refuse_literal(node.span, message, "metrics are named after the label");
         }

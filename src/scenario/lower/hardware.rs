@@ -12,6 +12,10 @@ use winstorm_sim::disk::DiskParams;
 pub(crate) static DEFAULT_CPU: LazyLock<CpuConfig> =
     LazyLock::new(|| cpu_config(&CpuKeys::read(&Table::default())));
 
+/// The disk of a host that has no `disk` table.
+pub(crate) static DEFAULT_DISK: LazyLock<DiskParams> =
+    LazyLock::new(|| disk_params(&DiskKeys::read(&Table::default())));
+
 /// Converts the keys of a disk to the parameters of the simulated disk.
 pub fn disk_params(keys: &DiskKeys) -> DiskParams {
     let DiskKeys { write, read, per_page, sync, capacity } = *keys;

@@ -1,7 +1,7 @@
 //! Lowers hosts: expands templates, assigns addresses, and collects the settings that the hosts of
 //! an entry share into groups.
 
-use super::hardware::{DEFAULT_CPU, clock_plan, cpu_config, disk_params};
+use super::hardware::{DEFAULT_CPU, DEFAULT_DISK, clock_plan, cpu_config, disk_params};
 use super::interfaces::extra_adapters;
 use super::name_map::NameMap;
 use super::{AddressOwner, PlanBuilder};
@@ -28,11 +28,27 @@ const TEMPLATE_ERRORS_MAX: usize = 1000;
 /// The host key with which the plugin for external programs installs one.
 const PROGRAM_KEYWORD: &str = "program";
 
-/// The overrides of one host entry. Each name maps to the index of the first entry that overrides
-/// it, and of the second if there is one.
-type Overrides = NameMap<(usize, Option<usize>)>;
+/// The overrides of one host entry, by the name of the host.
+type Overrides = NameMap<OverridingEntries>;
+
+/// The indices of the entries that override one host of a template.
+#[derive(Copy, Clone)]
+struct OverridingEntries {
+    first: usize,
+    /// A second such entry, which is an error.
+    second: Option<usize>,
+}
+
+/// An entry that overrides members of a template.
+struct MemberEntry {
+    index: usize,
+    /// The index of the entry that is overridden.
+    parent: usize,
+    hosts: Vec<HostId>,
+}
 
 impl PlanBuilder<'_> {
+    /// Adds the hosts of all entries to the plan, still without addresses.
     pub(super) fn hosts(&mut self) {
         let members = self.overrides();
         for (index, entry) in self.scenario.host.entries.iter().enumerate() {
@@ -44,6 +60,7 @@ impl PlanBuilder<'_> {
                 self.out.refuse_literal(entry.key_span, "a host name cannot contain `*`", hint);
                 continue;
             }
+
             let mut keys = HostKeys::read(entry.node.keys());
             let wanted = keys.count.value.unwrap_or(usize::MAX);
             let Some(mut names) = self.template(&entry.key, wanted, entry.key_span) else {
@@ -58,12 +75,16 @@ impl PlanBuilder<'_> {
                 let hint = "lower `count`, or extend the template";
                 self.out.refuse_literal(keys.count.span(), message, hint);
             }
+
             // A missing or unknown subnet has been reported. Fall back to any subnet, so that the
             // host's name still resolves.
-            let subnet = self.primary_subnet(&keys);
-            let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetId(0)));
-            let Some(subnet) = subnet else { continue };
+            let subnet = match self.primary_subnet(&keys) {
+                Some(subnet) => subnet,
+                None if self.plan.subnets.is_empty() => continue,
+                None => SubnetId(0),
+            };
             self.drop_overlapping_names(entry, &mut names);
+
             let first_group = self.plan.groups.len();
             let first_host = self.plan.hosts.len();
             let errors_before = self.out.len();
@@ -89,16 +110,20 @@ impl PlanBuilder<'_> {
                 }
                 self.add_host(merged, &keys, made, count, subnet);
             }
-            let is_split = self.plan.groups.len() > first_group + 1;
-            for hosts in self.plan.world.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
-                let name = &mut self.plan.world.groups[hosts[0].group.index()].name;
-                match hosts {
-                    [only] => name.clone_from(&only.name),
-                    [first, .., last] if is_split => {
-                        *name = format!("{}..{}", first.name, last.name)
-                    }
-                    _ => {}
-                }
+            self.name_groups(first_group, first_host);
+        }
+    }
+
+    /// Names the groups of the latest entry after their hosts. An undivided template of several
+    /// hosts keeps its name. The entry's groups and hosts start at the given indices.
+    fn name_groups(&mut self, first_group: usize, first_host: usize) {
+        let is_split = self.plan.groups.len() > first_group + 1;
+        for hosts in self.plan.world.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
+            let name = &mut self.plan.world.groups[hosts[0].group.index()].name;
+            match hosts {
+                [only] => name.clone_from(&only.name),
+                [first, .., last] if is_split => *name = format!("{}..{}", first.name, last.name),
+                _ => {}
             }
         }
     }
@@ -110,8 +135,11 @@ impl PlanBuilder<'_> {
             let Some(parent) = self.host_entries[index].parent else { continue };
             let overrides = all.entry(parent).or_default();
             for made in expand(&entry.key).unwrap_or_default() {
-                let (first, second) = overrides.or_insert(&made.name, (index, None));
-                *second = second.or((*first != index).then_some(index));
+                let entries = overrides
+                    .or_insert(&made.name, OverridingEntries { first: index, second: None });
+                if entries.first != index && entries.second.is_none() {
+                    entries.second = Some(index);
+                }
             }
         }
         all
@@ -140,7 +168,8 @@ impl PlanBuilder<'_> {
         name: &str,
     ) -> usize {
         let entries = &self.scenario.host.entries;
-        let Some(&(first, second)) = members.get(&index).and_then(|it| it.get(name)) else {
+        let overriding = members.get(&index).and_then(|overrides| overrides.get(name));
+        let Some(&OverridingEntries { first, second }) = overriding else {
             return index;
         };
         if let Some(second) = second {
@@ -175,12 +204,15 @@ impl PlanBuilder<'_> {
         count: usize,
         subnet: SubnetId,
     ) {
-        let (table, group) = (entry.node.keys(), GroupRef(self.plan.groups.len() as u32 - 1));
+        let table = entry.node.keys();
+        let group = GroupRef(self.plan.groups.len() as u32 - 1);
         if !self.check_name_is_free(&made.name, entry.key_span) {
             return;
         }
+
         let written = keys.computer.value.map(|text| text.replace("{n}", &made.number));
-        let (written, page) = (written.as_ref().unwrap_or(&made.name), self.plan.code_page);
+        let written = written.as_ref().unwrap_or(&made.name);
+        let page = self.plan.code_page;
         let name = NetbiosName::new_in(written, Suffix::SERVER, page);
         let computer = name.as_ref().map_or_else(|_| written.clone(), |name| name.text_in(page));
         let span = keys.computer.span_or(entry.key_span);
@@ -194,6 +226,7 @@ impl PlanBuilder<'_> {
             let hint = if count > 1 { "include {n} in the name" } else { "choose another name" };
             self.out.refuse(span, message, hint);
         }
+
         let boot = match keys.boot.item() {
             Some(node) if node.text() == Some("off") => Boot::Off,
             Some(node) => {
@@ -208,7 +241,9 @@ impl PlanBuilder<'_> {
         let plan = HostPlan::new(made.name, group, subnet, Ipv4Addr::UNSPECIFIED);
         self.plan.hosts.push(HostPlan { computer, boot, ..plan });
         self.join_failure_domains(host, keys);
-        self.plugins.setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
+        for setup in self.plugins.setups() {
+            setup.read_host(self, host, table, &made.number);
+        }
     }
 
     /// Assigns the IP addresses of hosts and routers. Addresses written in the scenario are
@@ -216,26 +251,43 @@ impl PlanBuilder<'_> {
     /// order. Entries that override members of a template come last, so that they change the
     /// address of no other host.
     pub(super) fn assign_addresses(&mut self) {
+        // The hosts of each entry, including those that other entries override.
         let mut covered = vec![Vec::new(); self.host_entries.len()];
+        let parent_of = |&entry: &usize| self.host_entries[entry].parent;
         for (host, plan) in self.plan.host_refs().zip(&self.plan.hosts) {
             let own = self.group_entries[plan.group.index()];
-            successors(Some(own), |&it| self.host_entries[it].parent)
-                .for_each(|it| covered[it].push(host));
-        }
-        let (mut templates, mut members) = (Vec::new(), SortedMap::<_, Vec<_>>::new());
-        for (index, (entry, hosts)) in self.host_entries.iter().zip(covered).enumerate() {
-            let depth = successors(entry.parent, |&it| self.host_entries[it].parent).count();
-            match entry.parent {
-                None => templates.push((entry.own, hosts)),
-                Some(parent) => members.entry(depth).or_default().push((index, parent, hosts)),
+            for entry in successors(Some(own), parent_of) {
+                covered[entry].push(host);
             }
         }
-        templates.iter().for_each(|(table, hosts)| self.assign_written_addresses(table, hosts));
-        templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, true, &[]));
+
+        let mut templates = Vec::new();
+        let mut members = SortedMap::<_, Vec<_>>::new();
+        for (index, (entry, hosts)) in self.host_entries.iter().zip(covered).enumerate() {
+            let depth = successors(entry.parent, parent_of).count();
+            match entry.parent {
+                None => templates.push((entry.own, hosts)),
+                Some(parent) => {
+                    members.entry(depth).or_default().push(MemberEntry { index, parent, hosts });
+                }
+            }
+        }
+
+        for (table, hosts) in &templates {
+            self.assign_written_addresses(table, hosts);
+        }
+        for (table, hosts) in &templates {
+            self.interfaces(table, hosts, true, &[]);
+        }
         self.assign_router_addresses();
         self.assign_remaining_addresses(&templates);
-        templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, false, &[]));
-        members.values().for_each(|level| self.readdress_members(level));
+        for (table, hosts) in &templates {
+            self.interfaces(table, hosts, false, &[]);
+        }
+        for level in members.values() {
+            self.readdress_members(level);
+        }
+
         self.hosts_by_subnet = vec![Vec::new(); self.plan.subnets.len()];
         for (host, plan) in self.plan.host_refs().zip(&self.plan.hosts) {
             self.hosts_by_subnet[plan.subnet.index()].push(host);
@@ -272,13 +324,13 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Applies the subnets and addresses of overrides that are nested equally deeply. Each is given
-    /// by its index, the index of its parent, and its hosts, which so far follow the parent.
+    /// Applies the subnets and addresses of overrides that are nested equally deeply. Until now,
+    /// their hosts have followed the parent entry.
     ///
     /// All replaced addresses are released first, so that members can swap their addresses.
-    fn readdress_members(&mut self, members: &[(usize, usize, Vec<HostId>)]) {
+    fn readdress_members(&mut self, members: &[MemberEntry]) {
         let mut changes = Vec::new();
-        for (index, parent, hosts) in members {
+        for MemberEntry { index, parent, hosts } in members {
             self.check_member(*index, hosts.is_empty());
             let own = self.host_entries[*index].own;
             let merged = self.host_entry(*index).expect("the member is an entry");
@@ -303,9 +355,10 @@ impl PlanBuilder<'_> {
         for (own, merged, hosts, kept) in &changes {
             let is_automatic =
                 own.get(HostKeys::ADDRESS).is_none() && !self.is_leased(merged.node.keys());
-            for host in hosts.iter().map(|host| host.index()).filter(|_| is_automatic) {
+            for host in hosts.iter().map(|host| host.index()) {
                 let (subnet, owner) = self.owner_of(host);
-                if self.plan.hosts[host].address.is_unspecified()
+                if is_automatic
+                    && self.plan.hosts[host].address.is_unspecified()
                     && let Some(free) = self.require_free_address(subnet, owner, merged.key_span)
                 {
                     self.plan.hosts[host].address = free;
@@ -366,7 +419,8 @@ impl PlanBuilder<'_> {
             let Some(first) = node.parse(values::address) else { return Vec::new() };
             return (first..=Ipv4Addr::BROADCAST).take(hosts).collect();
         }
-        let (mut all, mut listed) = (Vec::new(), 0);
+        let mut all = Vec::new();
+        let mut listed = 0;
         for item in node.items() {
             let Some(text) = item.text() else { return Vec::new() };
             let Some((first, last)) =
@@ -402,7 +456,7 @@ impl PlanBuilder<'_> {
     fn assign_remaining_addresses(&mut self, templates: &[(&Table, Vec<HostId>)]) {
         let pools = |host| self.plugins.describe_entry(host).address_pools;
         self.address_pools = self.host_entries.iter().flat_map(|entry| pools(entry.own)).collect();
-        sort_by_key(&mut self.address_pools, |pool| pool.0);
+        sort_by_key(&mut self.address_pools, |&(first, _)| first);
         let mut highest = Ipv4Addr::UNSPECIFIED;
         for (_, last) in &mut self.address_pools {
             highest = highest.max(*last);
@@ -433,7 +487,8 @@ impl PlanBuilder<'_> {
             full[subnet.index()] = true;
             let name = &self.plan.subnets[subnet.index()].name;
             let message = format!("subnet `{name}` ({prefix}) is full");
-            let (room, name) = (!prefix.netmask().to_bits() - 1, self.plan.name_of(host));
+            let room = !prefix.netmask().to_bits() - 1;
+            let name = self.plan.name_of(host);
             let hint = format!("the subnet has {room} addresses, and none is left for `{name}`");
             self.out.refuse(self.span_of(host), message, hint);
         }
@@ -458,7 +513,7 @@ pub(super) fn group(
         profile: profile(version),
         clock: keys.clock.as_ref().map(clock_plan).unwrap_or_default(),
         cpu: keys.cpu.value.as_ref().map_or(*DEFAULT_CPU, cpu_config),
-        disk: keys.disk.value.as_ref().map(disk_params).unwrap_or_default(),
+        disk: keys.disk.value.as_ref().map_or(*DEFAULT_DISK, disk_params),
         boot_takes: keys.boot_takes,
         timer_phase: keys.timer_phase.value.map(|elapsed| TimerPhase { elapsed }),
         is_individual: plugins.describe_entry(table).is_individual,

@@ -40,7 +40,9 @@ impl PlanBuilder<'_> {
 
     /// Runs one read pass for every plugin.
     pub(super) fn run_read_pass(&mut self, pass: ReadPass) {
-        self.plugins.setups().for_each(|setup| setup.read(self, pass));
+        for setup in self.plugins.setups() {
+            setup.read(self, pass);
+        }
     }
 
     /// Reads the services that the scenario installs on hosts and routers. Call this only after
@@ -67,7 +69,9 @@ impl PlanBuilder<'_> {
             let Some(keyword) = self.find_keyword(entry, of) else { continue };
             self.installing.clone_from(&hosts);
             // An entry with an error may have produced no hosts.
-            if let Some(what) = self.read_keyword(keyword, entry).filter(|_| !hosts.is_empty()) {
+            if let Some(what) = self.read_keyword(keyword, entry)
+                && !hosts.is_empty()
+            {
                 let service = ServiceDescription {
                     process_name: what.process_name,
                     reads_date: true,

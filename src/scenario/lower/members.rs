@@ -13,7 +13,7 @@ use winstorm_language::tables::HostKeys;
 /// Resolves the inheritance between the entries of `hosts`.
 pub(super) fn host_entries<'a>(plugins: &Plugins, hosts: &'a Table) -> Vec<HostEntry<'a>> {
     let templates = HostTemplates::of(hosts);
-    let parents = Vec::from_iter(hosts.entries.iter().map(|it| templates.enclosing(&it.key)));
+    let parents = Vec::from_iter(hosts.entries.iter().map(|entry| templates.enclosing(&entry.key)));
     let entry = |(index, entry): (usize, &'a Entry)| {
         let merged = parents[index].map(|_| {
             let mut merged = entry.clone();
@@ -25,6 +25,7 @@ pub(super) fn host_entries<'a>(plugins: &Plugins, hosts: &'a Table) -> Vec<HostE
     hosts.entries.iter().enumerate().map(entry).collect()
 }
 
+/// Returns the keys of the entry `index`, merged onto those of the templates that enclose it.
 fn inherited(plugins: &Plugins, hosts: &Table, parents: &[Option<usize>], index: usize) -> Table {
     let own = hosts.entries[index].node.keys();
     let Some(parent) = parents[index] else { return own.clone() };

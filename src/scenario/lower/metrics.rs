@@ -161,17 +161,19 @@ impl PlanBuilder<'_> {
     ) -> Option<Vec<String>> {
         match word {
             "FAMILY" => {
-                let families = self.plan.swarm.iter().flat_map(|it| &it.families);
-                Some(families.map(|it| it.name.clone()).collect())
+                let families = self.plan.swarm.iter().flat_map(|swarm| &swarm.families);
+                Some(families.map(|family| family.name.clone()).collect())
             }
             "LABEL" => Some(self.plan.faults.iter().map(metric_name_part).collect()),
             "HOST" => Some(self.plan.hosts.iter().map(|host| host.name.clone()).collect()),
             // The metric's own plugin is asked first, so that two plugins can use the same word.
             _ => {
-                let owner =
-                    self.plugins.iter().find(|it| it.metrics().any(|own| own == definition));
+                let owner = self
+                    .plugins
+                    .iter()
+                    .find(|plugin| plugin.metrics().any(|own| own == definition));
                 let mut setups =
-                    owner.and_then(|it| it.setup).into_iter().chain(self.plugins.setups());
+                    owner.and_then(|plugin| plugin.setup).into_iter().chain(self.plugins.setups());
                 setups.find_map(|setup| setup.placeholder_values(&self.plan, word, within))
             }
         }
@@ -196,9 +198,10 @@ impl PlanBuilder<'_> {
             let any = || vec!["a number that a host in this scenario can log".into()];
             let known = self.placeholder_values(definition, what, None).unwrap_or_else(any);
             let shown = listed(None, known.iter().map(String::as_str), LISTED);
-            match known.is_empty() {
-                true => format!("{what}: not defined in this scenario"),
-                false => format!("{what}: {shown}"),
+            if known.is_empty() {
+                format!("{what}: not defined in this scenario")
+            } else {
+                format!("{what}: {shown}")
             }
         });
         let all: Vec<String> = all.collect();

@@ -33,8 +33,8 @@ mod workloads;
 
 pub use bundles::bundle_members;
 pub(crate) use faults::default_label;
-pub(crate) use hardware::DEFAULT_CPU;
 pub use hardware::disk_params;
+pub(crate) use hardware::{DEFAULT_CPU, DEFAULT_DISK};
 pub(crate) use metrics::{METRIC_KEYWORD, MetricKeys};
 pub use names::netbios_uppercase;
 pub use plan_builder::PlanBuilder;

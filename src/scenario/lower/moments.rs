@@ -40,7 +40,11 @@ impl PlanBuilder<'_> {
             Moment::Step(step) if waits(EntryRef::Step(step)) => None,
             Moment::FaultBegins(f) | Moment::FaultHeals(f) if waits(EntryRef::Fault(f)) => None,
             Moment::LastHeal
-                if self.plan.faults.iter().any(|it| it.trigger.is_some() && !it.is_manual()) =>
+                if self
+                    .plan
+                    .faults
+                    .iter()
+                    .any(|fault| fault.trigger.is_some() && !fault.is_manual()) =>
             {
                 None
             }
@@ -48,7 +52,8 @@ impl PlanBuilder<'_> {
             Moment::FaultBegins(f) => Some(begin(fault(f))),
             Moment::FaultHeals(f) => end(fault(f)),
             Moment::LastHeal => {
-                let ends = self.plan.faults.iter().filter(|it| !it.is_manual()).filter_map(end);
+                let ends =
+                    self.plan.faults.iter().filter(|fault| !fault.is_manual()).filter_map(end);
                 ends.reduce(|a, b| TimeBounds {
                     earliest: a.earliest.max(b.earliest),
                     latest: a.latest.max(b.latest),
@@ -89,7 +94,8 @@ impl PlanBuilder<'_> {
             return Some(Moment::At(swarm.heal_at));
         }
         if text == "heal" {
-            let any = self.plan.faults.iter().any(|it| it.length().is_some() && !it.is_manual());
+            let any =
+                self.plan.faults.iter().any(|fault| fault.length().is_some() && !fault.is_manual());
             if !any && !self.has_invalid_faults() {
                 let diagnostic = Diagnostic::new(node.span, "no fault in this scenario ever heals");
                 self.out.add(diagnostic.hint("add `lasts` to a fault").based_on(Basis::Faults));
@@ -141,9 +147,10 @@ impl PlanBuilder<'_> {
             .collect();
         let diagnostic = Diagnostic::new(node.span, format!("unknown time or label `{text}`"));
         let diagnostic = diagnostic.suggest(nearest(text, labels.iter().copied().chain(["heal"])));
-        let known = match labels.is_empty() {
-            true => "the scenario has no faults or steps".to_string(),
-            false => format!("labels: {}", labels.join(", ")),
+        let known = if labels.is_empty() {
+            "the scenario has no faults or steps".to_string()
+        } else {
+            format!("labels: {}", labels.join(", "))
         };
         let syntax = "write a time, a label, \"heal\" or \"heal of LABEL\"";
         self.out.add(diagnostic.note(syntax).note(known));

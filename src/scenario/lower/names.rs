@@ -104,7 +104,9 @@ impl PlanBuilder<'_> {
     /// Resolves the hosts of a workload. Returns `None` if there are none.
     pub fn clients(&mut self, node: &Item) -> Option<Vec<HostId>> {
         let hosts = self.host_set(node);
-        self.plugins.setups().for_each(|setup| setup.check_workload_hosts(self, &hosts, node.span));
+        for setup in self.plugins.setups() {
+            setup.check_workload_hosts(self, &hosts, node.span);
+        }
         (!hosts.is_empty()).then_some(hosts)
     }
 
@@ -161,10 +163,10 @@ impl PlanBuilder<'_> {
         if sorted.len() < plan.hosts.len() {
             *sorted = sorted_by_key(plan.host_refs(), |&host| plan.name_of(host));
         }
-        let prefix = pattern.split_once('*').map_or(pattern, |it| it.0);
-        let rest =
-            sorted[sorted.partition_point(|&it| plan.name_of(it) < prefix)..].iter().copied();
-        let candidates = rest.take_while(|&it| plan.name_of(it).starts_with(prefix));
+        let prefix = pattern.split_once('*').map_or(pattern, |(prefix, _)| prefix);
+        let first = sorted.partition_point(|&host| plan.name_of(host) < prefix);
+        let rest = sorted[first..].iter().copied();
+        let candidates = rest.take_while(|&host| plan.name_of(host).starts_with(prefix));
         let mut found = Vec::from_iter(candidates.filter(is_match));
         found.sort();
         debug_assert_eq!(found, scan());
@@ -212,12 +214,14 @@ impl PlanBuilder<'_> {
     }
 
     fn unknown_host(&mut self, text: &str, span: Span) {
-        let message = match text.contains('*') {
-            true => format!("`{text}` matches no host"),
-            false => format!("unknown host `{text}`"),
+        let is_pattern = text.contains('*');
+        let message = if is_pattern {
+            format!("`{text}` matches no host")
+        } else {
+            format!("unknown host `{text}`")
         };
         let known = self.hosts_by_name.keys();
-        let near = nearest(text, known.filter(|_| !text.contains('*'))).map(str::to_string);
+        let near = if is_pattern { None } else { nearest(text, known).map(str::to_string) };
         let mut entries: Vec<&str> = self.plan.groups.iter().map(|g| g.template.as_str()).collect();
         entries.dedup();
         let near = near.or_else(|| {
@@ -230,7 +234,7 @@ impl PlanBuilder<'_> {
         if parts.len() > 1 && parts.iter().all(|part| self.hosts_by_name.contains_key(part)) {
             diagnostic = diagnostic.hint(format!("for several hosts, write an array: {parts:?}"));
         }
-        if let Some(domain) = self.plan.failure_domains.iter().find(|it| it.name == text) {
+        if let Some(domain) = self.plan.failure_domains.iter().find(|domain| domain.name == text) {
             let (noun, key) = (domain.kind.noun(), domain.kind.key());
             diagnostic =
                 diagnostic.hint(format!("for the hosts of that {noun}, write \"{key} {text}\""));
@@ -268,7 +272,9 @@ impl PlanBuilder<'_> {
             let host = self.host_with(address);
             return Some((address, host.or(server.map(|(_, server)| server))));
         }
-        if let Some((address, server)) = server.filter(|_| !self.hosts_by_name.contains_key(text)) {
+        if let Some((address, server)) = server
+            && !self.hosts_by_name.contains_key(text)
+        {
             return Some((address, Some(server)));
         }
         let host = self.host(node)?;

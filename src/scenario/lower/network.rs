@@ -107,7 +107,9 @@ impl PlanBuilder<'_> {
     pub(super) fn links(&mut self) {
         let mut routers_on = vec![Vec::new(); self.plan.subnets.len()];
         for (index, router) in self.plan.routers.iter().enumerate() {
-            router.attached.iter().for_each(|(subnet, _)| routers_on[subnet.index()].push(index));
+            for (subnet, _) in &router.attached {
+                routers_on[subnet.index()].push(index);
+            }
         }
         for entry in &self.scenario.link.entries {
             let Some(table) = entry.node.table() else { continue };
@@ -217,8 +219,8 @@ impl PlanBuilder<'_> {
         let resolve = |item: &Item| {
             self.network_part(kind, item.text()?).or_else(|| {
                 let names = match kind {
-                    "link" => Vec::from_iter(self.plan.links.iter().map(|it| it.name.clone())),
-                    _ => Vec::from_iter(self.plan.routers.iter().map(|it| it.name.clone())),
+                    "link" => Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone())),
+                    _ => Vec::from_iter(self.plan.routers.iter().map(|router| router.name.clone())),
                 };
                 self.one_of(item, kind, &names, &format!("the scenario has no {kind}"))
             })
@@ -288,12 +290,12 @@ impl PlanBuilder<'_> {
         };
         let first = Ipv4Addr::from_bits(prefix.network().to_bits() + 1);
         let last = Ipv4Addr::from_bits(prefix.broadcast().to_bits() - 1);
-        let hint = match self.addresses.contains_key(&address) {
-            true if !self.written_addresses.contains(&address) => {
-                "that address was assigned automatically; choose another one".to_string()
-            }
-            true => "choose another address, or omit it to get a free one".to_string(),
-            false => format!("host addresses in this subnet range from {first} to {last}"),
+        let hint = if !self.addresses.contains_key(&address) {
+            format!("host addresses in this subnet range from {first} to {last}")
+        } else if self.written_addresses.contains(&address) {
+            "choose another address, or omit it to get a free one".to_string()
+        } else {
+            "that address was assigned automatically; choose another one".to_string()
         };
         self.out.add(Diagnostic::new(span, message).hint(hint).based_on(basis));
         false
@@ -333,7 +335,8 @@ impl PlanBuilder<'_> {
     /// of the subnet.
     fn take_free(&mut self, subnet: SubnetId, start: u32, owner: AddressOwner) -> Option<Ipv4Addr> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
-        let (network, end) = (prefix.network().to_bits(), prefix.broadcast().to_bits());
+        let network = prefix.network().to_bits();
+        let end = prefix.broadcast().to_bits();
         let mut all = (network + start..end).chain(network + 1..end).map(Ipv4Addr::from_bits);
         let is_in_pool = |address: &Ipv4Addr| {
             let begun = self.address_pools.partition_point(|(first, _)| first <= address);

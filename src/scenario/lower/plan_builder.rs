@@ -163,12 +163,13 @@ impl<'a> PlanBuilder<'a> {
 
     fn read_input(&mut self, node: &Item, more: &str) -> Option<InputFile> {
         let path = self.out.sources.resolve(node.span, node.text()?);
-        let read = match self.bytes_read > READ_BYTES_MAX {
-            true => Err(format!(
+        let read = if self.bytes_read > READ_BYTES_MAX {
+            Err(format!(
                 "a scenario can read at most {} MiB, counting each use of a file",
                 READ_BYTES_MAX >> 20
-            )),
-            false => (self.files)(&path).inspect(|file| self.bytes_read += file.bytes.len()),
+            ))
+        } else {
+            (self.files)(&path).inspect(|file| self.bytes_read += file.bytes.len())
         };
         let read = read.map_err(|why| {
             let diagnostic = Diagnostic::new(node.span, format!("cannot read `{path}`")).hint(why);
@@ -233,7 +234,9 @@ impl<'a> PlanBuilder<'a> {
     /// is not [free](Self::check_name_is_free).
     pub(super) fn claim(&mut self, name: &str, what: &'static str, span: Span) -> bool {
         let is_free = self.check_name_is_free(name, span);
-        self.entity_kinds.extend(is_free.then(|| (name.to_string(), what)));
+        if is_free {
+            self.entity_kinds.insert(name.to_string(), what);
+        }
         is_free
     }
 
@@ -256,11 +259,16 @@ impl<'a> PlanBuilder<'a> {
         is_free: fn(&Self, &str) -> bool,
     ) -> String {
         let key = (kind, label);
-        let first = self.label_numbers.get(&key).copied().unwrap_or(2);
-        let mut all = (first..).map(|number| (number, format!("{} ({number})", key.1)));
-        let (number, label) = all.find(|it| is_free(self, &it.1)).expect("the numbers never end");
-        self.label_numbers.insert(key, number);
-        label
+        let (_, label) = &key;
+        let mut number = self.label_numbers.get(&key).copied().unwrap_or(2);
+        loop {
+            let numbered = format!("{label} ({number})");
+            if is_free(self, &numbered) {
+                self.label_numbers.insert(key, number);
+                return numbered;
+            }
+            number += 1;
+        }
     }
 
     /// Reports an error if `time` is after the end of the run.

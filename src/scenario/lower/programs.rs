@@ -119,18 +119,18 @@ impl PlanBuilder<'_> {
     /// error gives its line number.
     pub fn reg_text(&mut self, node: &Item) -> Option<RegistryFile> {
         let own = node.text()?;
-        let (path, text) = match own.contains('\n') {
-            true => (String::new(), own.to_string()),
-            false => {
-                let note = "; a multi-line string is read as the file's contents";
-                (
-                    self.out.sources.resolve(node.span, own),
-                    reg_file_text(&self.read_undigested(node, note)?),
-                )
-            }
+        let (path, text) = if own.contains('\n') {
+            (String::new(), own.to_string())
+        } else {
+            let note = "; a multi-line string is read as the file's contents";
+            (
+                self.out.sources.resolve(node.span, own),
+                reg_file_text(&self.read_undigested(node, note)?),
+            )
         };
         let parsed = RegFile::parse(&text).map_err(|all| self.report_reg_errors(node, &path, &all));
-        let (contents, text) = (Arc::new(parsed.ok()?), text.replace("\r\n", "\n").into());
+        let contents = Arc::new(parsed.ok()?);
+        let text = text.replace("\r\n", "\n").into();
         // A line break inside a string is data, so the digest is that of the parsed contents.
         self.source_digest.fold_bytes(format!("{contents:?}").as_bytes());
         let file = RegistryFile { contents, path, text };
@@ -159,9 +159,10 @@ impl PlanBuilder<'_> {
         line: u32,
         message: String,
     ) -> Diagnostic {
-        match file.path.is_empty() {
-            true => Diagnostic::new(self.out.line_within(node.span, line), message),
-            false => Diagnostic::new(node.span, message).in_line(&file.path, line, file.line(line)),
+        if file.path.is_empty() {
+            Diagnostic::new(self.out.line_within(node.span, line), message)
+        } else {
+            Diagnostic::new(node.span, message).in_line(&file.path, line, file.line(line))
         }
     }
 
@@ -348,12 +349,13 @@ fn relative_to_hklm(text: &str) -> String {
         ("HKCR", "HKEY_CLASSES_ROOT", r"Software\Classes"),
         ("HKCC", "HKEY_CURRENT_CONFIG", r"System\CurrentControlSet\Hardware Profiles\Current"),
     ];
-    let is_rooted = |path: &&str| path.get(..5).is_some_and(|it| it.eq_ignore_ascii_case("HKEY_"));
+    let is_rooted =
+        |path: &&str| path.get(..5).is_some_and(|start| start.eq_ignore_ascii_case("HKEY_"));
     let section = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     let path = section.filter(is_rooted).unwrap_or(text);
     let path = path.strip_prefix('\\').unwrap_or(path);
     let after = |prefix: &str| {
-        path.split_at_checked(prefix.len()).filter(|it| it.0.eq_ignore_ascii_case(prefix))
+        path.split_at_checked(prefix.len()).filter(|(start, _)| start.eq_ignore_ascii_case(prefix))
     };
     // Event logs show the kernel's name for HKEY_LOCAL_MACHINE.
     if let Some((_, rest)) = after(r"Registry\Machine\") {
@@ -362,7 +364,7 @@ fn relative_to_hklm(text: &str) -> String {
     let provider = after("Registry::").or(after(r"Microsoft.PowerShell.Core\Registry::"));
     let path = provider.map_or(path, |(_, rest)| rest);
     let below_computer =
-        ["Computer\\", "My Computer\\"].iter().find_map(|it| path.strip_prefix(it));
+        ["Computer\\", "My Computer\\"].iter().find_map(|prefix| path.strip_prefix(prefix));
     let path = below_computer.filter(is_rooted).unwrap_or(path);
     let (first, rest) = path.split_once('\\').unwrap_or((path, ""));
     let root = first.trim_end_matches(':').to_ascii_uppercase();

@@ -17,7 +17,8 @@ use winstorm_sim::HostId;
 impl PlanBuilder<'_> {
     /// Returns the values that the registry files of `host` set for `service`.
     pub fn service_values(&self, host: HostId, service: &str) -> RegistryValues<'static> {
-        let (mut registry, key) = (Registry::new(), service_key(service));
+        let mut registry = Registry::new();
+        let key = service_key(service);
         for file in &self.plan.group_of(host).registry {
             registry.apply_where(&file.contents, |at| at.is_within(&key) || key.is_within(at));
         }
@@ -78,7 +79,8 @@ impl PlanBuilder<'_> {
         values: &RegistryValues<'_>,
         service: &'static ServiceKey,
     ) {
-        let (origin, registry) = (values.origin, &values.registry);
+        let origin = values.origin;
+        let registry = &values.registry;
         for UnreadEntry { path, value, known, belongs_in } in service.unread(registry) {
             let name = value.as_deref().unwrap_or(path.name());
             let message = match (&value, belongs_in.is_some()) {
@@ -136,7 +138,9 @@ impl PlanBuilder<'_> {
     }
 
     fn warn_ineffective_service(&mut self, values: &RegistryValues<'_>, service: &str, why: &str) {
-        let (origin, registry, key) = (values.origin, &values.registry, service_key(service));
+        let origin = values.origin;
+        let registry = &values.registry;
+        let key = service_key(service);
         if !registry.exists(&key) {
             return;
         }
@@ -185,6 +189,8 @@ impl PlanBuilder<'_> {
                 self.warn_ineffective_service(values, service, why);
             }
         }
-        self.plugins.setups().for_each(|setup| setup.check_edit(self, hosts, values));
+        for setup in self.plugins.setups() {
+            setup.check_edit(self, hosts, values);
+        }
     }
 }

@@ -94,7 +94,8 @@ impl PlanBuilder<'_> {
         known: impl Iterator<Item = &'static str>,
     ) -> Option<Option<&'static str>> {
         let Some(node) = node else { return Some(None) };
-        let (text, known) = (node.text()?, unique_in_order(known));
+        let text = node.text()?;
+        let known = unique_in_order(known);
         let found = known.iter().copied().find(|kind| slug(kind) == slug(text));
         if found.is_none() {
             let unknown = Diagnostic::new(node.span, format!("unknown kind of {of} `{text}`"));
