@@ -31,7 +31,7 @@ pub struct Interruptions {
 impl Interruptions {
     /// Creates interruptions that are not yet charged to any fault; see [`charge_interruptions`].
     pub fn new(title: String, mut periods: Vec<(Period, Vec<HostId>)>) -> Interruptions {
-        winstorm_base::sort_by_key(&mut periods, |(period, _)| period.0);
+        winstorm_base::sort_by_key(&mut periods, |&((from, _), _)| from);
         Interruptions { title, periods, charges: SortedMap::new() }
     }
 
@@ -39,12 +39,12 @@ impl Interruptions {
     /// of the run. A span that is not among them stands for a step, and gets the periods that begin
     /// with it.
     pub fn caused_by(&self, fault: &FaultSpan, all: &[FaultSpan]) -> Vec<Period> {
-        let first = all.partition_point(|it| it.from < fault.from);
-        match all[first..].iter().position(|it| it == fault) {
+        let first = all.partition_point(|other| other.from < fault.from);
+        match all[first..].iter().position(|other| other == fault) {
             Some(offset) => self.charges.get(&(first + offset)).cloned().unwrap_or_default(),
             None => {
-                let periods = self.periods.iter().map(|it| it.0);
-                periods.filter(|it| it.0.as_secs_f64() == fault.from).collect()
+                let periods = self.periods.iter().map(|&(period, _)| period);
+                periods.filter(|(from, _)| from.as_secs_f64() == fault.from).collect()
             }
         }
     }
@@ -66,24 +66,27 @@ pub fn charge_interruptions(
     run_end: SimTime,
     may_interrupt: impl Fn(usize, &[HostId]) -> bool,
 ) {
-    // A host that loses one service can lose another as a result, such as its lease and then its
-    // browser role. Such a period also depends on the hosts of the other.
-    let mut dependencies: SortedMap<(SimTime, HostId), Vec<HostId>> = SortedMap::new();
-    let key = |(period, hosts): &(Period, Vec<HostId>)| Some((period.0, *hosts.first()?));
-    for it in services.iter().flat_map(|it| &it.periods).take_while(|_| !faults.is_empty()) {
-        key(it).into_iter().for_each(|key| dependencies.entry(key).or_default().extend(&it.1));
+    if faults.is_empty() {
+        return;
     }
+    let dependencies = joint_dependencies(services);
     for service in services {
-        let (mut active, mut begun) = (Vec::new(), 0);
-        for it in &service.periods {
-            let (period, at) = (it.0, it.0.0.as_secs_f64());
-            let end = period.1.unwrap_or(run_end).as_secs_f64();
-            let hosts = key(it).and_then(|key| dependencies.get(&key)).unwrap_or(&it.1);
+        // Periods and faults are both in order, so one pass finds the active faults of each period.
+        let mut active = Vec::new();
+        let mut begun = 0;
+        for &(period, ref own_hosts) in &service.periods {
+            let (from, until) = period;
+            let at = from.as_secs_f64();
+            let end = until.unwrap_or(run_end).as_secs_f64();
+            let next = faults.partition_point(|fault| fault.from <= at);
+            active.extend(begun..next);
+            begun = next;
+            active.retain(|&index| faults[index].until >= at);
+
+            let joint_hosts = own_hosts.first().and_then(|&host| dependencies.get(&(from, host)));
+            let hosts = joint_hosts.unwrap_or(own_hosts);
             let is_suspect =
                 |&index: &usize| !faults[index].had_no_effect && may_interrupt(index, hosts);
-            let next = faults.partition_point(|it| it.from <= at);
-            active.extend(std::mem::replace(&mut begun, next)..next);
-            active.retain(|&index| faults[index].until >= at);
             let recent = active.iter().copied().rev().take(OVERLAPS_MAX);
             let suspects = Vec::from_iter(recent.filter(is_suspect));
             let later = (next..faults.len()).take_while(|&index| faults[index].from < end);
@@ -93,23 +96,53 @@ pub fn charge_interruptions(
             causes.extend(outlasting_faults(period, &causes, &suspects, faults));
             let mut prolonging = prolonging_faults(end, &later, faults);
             if causes.is_empty()
-                && prolonging.first().is_some_and(|&it| faults[it].from - at > TRANSITION_MAX_S)
+                && prolonging
+                    .first()
+                    .is_some_and(|&first| faults[first].from - at > TRANSITION_MAX_S)
             {
                 prolonging.clear();
             }
-            let start = |index: usize| period.0.max(time_of(faults[index].from));
+
             let charged = [&causes[..], &prolonging].concat();
-            for &index in &charged {
-                let mut successors = prolonging.iter().filter(|&&it| it > index);
-                let successor = successors.find(|&&it| faults[it].from >= faults[index].until);
-                let part = (start(index), successor.map(|&it| start(it)).or(period.1));
+            let uncharged = suspects
+                .iter()
+                .filter(|&&index| faults[index].until > at && !causes.contains(&index));
+            let is_shared = charged.len() + uncharged.count() > 1;
+            for index in charged {
+                let part = charged_part(period, index, &prolonging, faults);
                 service.charges.entry(index).or_default().push(part);
+                faults[index].is_shared |= is_shared;
             }
-            let overlapping = suspects.iter().filter(|&&it| faults[it].until > at);
-            let involved = overlapping.filter(|it| !causes.contains(it)).count() + charged.len();
-            charged.iter().for_each(|&index| faults[index].is_shared |= involved > 1);
         }
     }
+}
+
+/// Returns the hosts on which periods depend, by their start and the host that lost the service.
+///
+/// A host that loses one service can lose another as a result, such as its lease and then its
+/// browser role. Such a period also depends on the hosts of the other.
+fn joint_dependencies(services: &[Interruptions]) -> SortedMap<(SimTime, HostId), Vec<HostId>> {
+    let mut dependencies: SortedMap<_, Vec<HostId>> = SortedMap::new();
+    for ((from, _), hosts) in services.iter().flat_map(|service| &service.periods) {
+        if let Some(&host) = hosts.first() {
+            dependencies.entry((*from, host)).or_default().extend(hosts);
+        }
+    }
+    dependencies
+}
+
+/// Returns the part of a period that is charged to the fault `index`. The first of the `prolonging`
+/// faults that begins once that fault has ended takes the period over.
+fn charged_part(
+    (from, until): Period,
+    index: usize,
+    prolonging: &[usize],
+    faults: &[FaultSpan],
+) -> Period {
+    let start = |index: usize| from.max(time_of(faults[index].from));
+    let takes_over = |&later: &usize| later > index && faults[later].from >= faults[index].until;
+    let successor = prolonging.iter().copied().find(takes_over);
+    (start(index), successor.map(start).or(until))
 }
 
 /// Returns those of the active `suspects` that started an interruption at `at` seconds.
@@ -118,9 +151,11 @@ fn initial_causes(at: f64, suspects: &[usize], faults: &[FaultSpan], steps: &[f6
         Vec::from_iter(suspects.iter().copied().filter(|&index| faults[index].from >= time))
     };
     let simultaneous = began_since(at);
+    if !simultaneous.is_empty() {
+        return simultaneous;
+    }
     let step = steps[..steps.partition_point(|&step| step <= at)].last();
     match step.filter(|&&step| at - step <= STEP_DELAY_MAX_S) {
-        _ if !simultaneous.is_empty() => simultaneous,
         Some(&step) => began_since(step),
         None => suspects.to_vec(),
     }

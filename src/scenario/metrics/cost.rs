@@ -31,7 +31,7 @@ impl RunResult {
         let mut by_label: SortedMap<&str, Vec<&Metric>> = SortedMap::new();
         for metric in &self.metrics {
             if let Some((label, _)) =
-                metric.name.strip_prefix("fault.").and_then(|it| it.rsplit_once('.'))
+                metric.name.strip_prefix("fault.").and_then(|rest| rest.rsplit_once('.'))
             {
                 by_label.entry(label).or_default().push(metric);
             }
@@ -82,10 +82,11 @@ impl RunResult {
     }
 
     fn cost_of(&self, fault: &FaultSpan, metrics: &[&Metric]) -> FaultCost {
-        let periods = self.interruptions.iter().flat_map(|it| it.caused_by(fault, &self.faults));
+        let periods =
+            self.interruptions.iter().flat_map(|service| service.caused_by(fault, &self.faults));
         FaultCost {
             harmed_lookups: fault.harmed_lookups,
-            interrupted: periods.map(|it| u128::from(self.length_of(&it).0)).sum(),
+            interrupted: periods.map(|period| u128::from(self.length_of(&period).0)).sum(),
             stale_answers: value_of(&STALE_ANSWERS, metrics) as u64,
             convergence_ms: (value_of(&CONVERGENCE_TIME, metrics) * 1e3) as u64,
         }
@@ -94,7 +95,8 @@ impl RunResult {
 
 /// Returns the value of `definition` among the metrics of one fault, or 0 if it is not among them.
 fn value_of(definition: &MetricDefinition, metrics: &[&Metric]) -> f64 {
-    metrics.iter().find(|it| definition.parts(&it.name).is_some()).map_or(0.0, |it| it.max)
+    let found = metrics.iter().find(|metric| definition.parts(&metric.name).is_some());
+    found.map_or(0.0, |metric| metric.max)
 }
 
 #[cfg(test)]

@@ -54,7 +54,9 @@ impl Coverage {
 
     /// Adds the counts of `other`. The result does not depend on the order of merging.
     pub fn merge(&mut self, other: &Coverage) {
-        other.0.iter().for_each(|(name, layout, counts)| self.add(name, *layout, counts));
+        for (name, layout, counts) in &other.0 {
+            self.add(name, *layout, counts);
+        }
     }
 
     /// Returns the matrix of each state machine that received an input, in the order of the plugins.
@@ -62,21 +64,24 @@ impl Coverage {
     pub fn matrices(&self, catalogue: &Catalogue) -> Vec<CoverageMatrix<'_>> {
         let matrix = |&machine: &&'static StateMachine| {
             let place = self.find(machine.name, layout_of(machine)).ok()?;
-            Some(CoverageMatrix { machine, counts: &self.0[place].2 })
+            let (_, _, counts) = &self.0[place];
+            Some(CoverageMatrix { machine, counts })
         };
         catalogue.state_machines().iter().filter_map(matrix).collect()
     }
 
     fn find(&self, name: &str, layout: u32) -> Result<usize, usize> {
-        self.0.binary_search_by_key(&(name, layout), |it| (&it.0, it.1))
+        self.0.binary_search_by_key(&(name, layout), |(name, layout, _)| (name, *layout))
     }
 
     fn add(&mut self, name: &str, layout: u32, counts: &[u64]) {
         match self.find(name, layout) {
             Err(place) => self.0.insert(place, (name.to_string(), layout, counts.to_vec())),
             Ok(place) => {
-                let pairs = self.0[place].2.iter_mut().zip(counts);
-                pairs.for_each(|(sum, count)| *sum = sum.saturating_add(*count));
+                let (_, _, sums) = &mut self.0[place];
+                for (sum, count) in sums.iter_mut().zip(counts) {
+                    *sum = sum.saturating_add(*count);
+                }
             }
         }
     }

@@ -148,7 +148,8 @@ impl MetricDefinition {
     pub fn count(&self, parts: &[&str], value: f64) -> Metric {
         assert!(!self.each, "{} is a distribution", self.name);
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
-        let (name, unit) = (self.named(parts), self.unit.into());
+        let name = self.named(parts);
+        let unit = self.unit.into();
         Metric {
             name,
             unit,
@@ -179,7 +180,8 @@ impl MetricDefinition {
         assert!(self.each && self.unit == "s", "{} is not a distribution of times", self.name);
         let Summary { count: n, figures: [min, p50, p90, p99, max], dispersion } =
             values.summary()?;
-        let (name, unit) = (self.named(parts), self.unit.into());
+        let name = self.named(parts);
+        let unit = self.unit.into();
         let dispersion = Some(Box::new(dispersion));
         let is_lower_bound = values.is_lower_bound();
         Some(Metric { name, unit, n, min, p50, p90, p99, max, is_lower_bound, dispersion })
@@ -207,7 +209,8 @@ impl MetricDefinition {
     /// A value replaces its placeholder in braces. Values that the title does not mention follow in
     /// parentheses, as in `Convergence time (outage)`. Empty values are omitted.
     pub fn title_for(&self, parts: &[&str]) -> String {
-        let (mut title, mut others) = (self.title.to_string(), Vec::new());
+        let mut title = self.title.to_string();
+        let mut others = Vec::new();
         for (placeholder, &part) in self.placeholders().zip(parts) {
             let placeholder = format!("{{{placeholder}}}");
             if self.title.contains(&placeholder) {
@@ -232,7 +235,8 @@ impl MetricDefinition {
     pub(super) fn matches_title(&self, text: &str) -> bool {
         let text = slug(text);
         let (start, rest) = self.title.split_once('{').unwrap_or((self.title, ""));
-        let (start, end) = (slug(start), slug(rest.split_once('}').map_or("", |it| it.1)));
+        let start = slug(start);
+        let end = slug(rest.split_once('}').map_or("", |(_, end)| end));
         let is_open = self.placeholders().next().is_some();
         text == start || is_open && text.starts_with(&(start + "-")) && text.contains(&end)
     }
@@ -243,11 +247,11 @@ impl MetricDefinition {
         // Fast path: most candidates differ before the first placeholder, which is never the first
         // word.
         let pairs = self.name.bytes().zip(name.bytes());
-        if pairs.take_while(|(own, _)| !own.is_ascii_uppercase()).any(|(own, it)| own != it) {
+        if pairs.take_while(|(own, _)| !own.is_ascii_uppercase()).any(|(own, other)| own != other) {
             return None;
         }
-        let last =
-            &self.name[self.name.bytes().rposition(|it| it == b'.').map_or(0, |it| it + 1)..];
+        let last_dot = self.name.bytes().rposition(|byte| byte == b'.');
+        let last = &self.name[last_dot.map_or(0, |dot| dot + 1)..];
         if !is_placeholder(last) && !name.ends_with(last) {
             return None;
         }
@@ -289,7 +293,7 @@ impl MetricDefinition {
 
     /// Returns `true` if the metric is a plain run-wide count, with no placeholders.
     pub fn is_counter(&self) -> bool {
-        self.unit == "1" && !self.name.bytes().any(|it| it.is_ascii_uppercase())
+        self.unit == "1" && !self.name.bytes().any(|byte| byte.is_ascii_uppercase())
     }
 
     /// Returns the pattern in display form, such as `cluster.[CLUSTER.]downtime`.
@@ -379,12 +383,13 @@ impl Counts {
     /// Panics if `metric` is not in this set.
     pub fn add(&mut self, metric: &'static MetricDefinition, more: u64) {
         let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, metric));
-        found.expect("the metric is in this set").1 += more;
+        let (_, count) = found.expect("the metric is in this set");
+        *count += more;
     }
 
     /// Returns the value of a counter, or zero if it is not in this set.
     pub fn get(&self, metric: &'static MetricDefinition) -> u64 {
-        self.0.iter().filter(|(own, _)| std::ptr::eq(*own, metric)).map(|it| it.1).sum()
+        self.0.iter().filter(|(own, _)| std::ptr::eq(*own, metric)).map(|(_, count)| count).sum()
     }
 
     /// Returns the counters as metrics. `parts` fill the placeholders as in [`MetricDefinition::count`].

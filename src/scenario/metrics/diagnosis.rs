@@ -72,9 +72,11 @@ impl Likelihood {
     pub fn step(&self) -> Option<[(SimTime, u32); 2]> {
         // A temporary peak is either noise or a risk that the run escaped.
         let floor =
-            |from: usize| self.points[from..].iter().map(|point| point.1).min().unwrap_or(0);
-        let rises =
-            (1..self.points.len()).map(|i| (floor(i).saturating_sub(self.points[i - 1].1), i));
+            |from: usize| self.points[from..].iter().map(|&(_, count)| count).min().unwrap_or(0);
+        let rises = (1..self.points.len()).map(|i| {
+            let (_, before) = self.points[i - 1];
+            (floor(i).saturating_sub(before), i)
+        });
         let (_, i) = rises.max().filter(|(rise, _)| *rise > 0)?;
         Some([self.points[i - 1], self.points[i]])
     }

@@ -32,10 +32,12 @@ pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 #[derive(Clone, Debug)]
 pub struct Distribution {
     values: Values,
-    /// The exact minimum and maximum in microseconds, without the histogram's rounding.
-    min_max: (u64, u64),
-    /// The sum of the recorded values, followed by the sum of their squares.
-    sums: (u128, u128),
+    /// The exact minimum in microseconds, without the histogram's rounding.
+    min: u64,
+    /// The exact maximum in microseconds.
+    max: u64,
+    sum: u128,
+    sum_of_squares: u128,
     /// Whether an unfinished interval makes the statistics lower bounds.
     is_lower_bound: bool,
 }
@@ -63,7 +65,9 @@ impl Values {
                 let histogram = Hdr::new(3).expect("three significant digits are allowed");
                 let list = std::mem::take(list);
                 *self = Values::Counted(Box::new(histogram));
-                list.into_iter().chain([value]).for_each(|value| self.record(value));
+                for value in list.into_iter().chain([value]) {
+                    self.record(value);
+                }
             }
             Values::Counted(histogram) => {
                 histogram.record(value).expect("an auto-resizing histogram takes every value");
@@ -81,7 +85,8 @@ impl Values {
     /// Returns the distinct rounded values in ascending order, each with the number of recorded
     /// values up to and including it.
     fn cumulative(&self) -> Vec<(u64, u64)> {
-        let (mut all, mut passed) = (Vec::new(), 0);
+        let mut all = Vec::new();
+        let mut passed = 0;
         let mut add = |value, count: u64| {
             passed += count;
             all.push((value, passed));
@@ -90,7 +95,9 @@ impl Values {
             Values::Listed(list) => {
                 let mut rounded = Vec::from_iter(list.iter().map(|&value| round_up(value)));
                 rounded.sort_unstable();
-                rounded.chunk_by(u64::eq).for_each(|same| add(same[0], same.len() as u64));
+                for same in rounded.chunk_by(u64::eq) {
+                    add(same[0], same.len() as u64);
+                }
             }
             Values::Counted(histogram) => {
                 for recorded in histogram.iter_recorded() {
@@ -105,31 +112,44 @@ impl Values {
 impl Default for Distribution {
     fn default() -> Distribution {
         let values = Values::Listed(Vec::new());
-        Distribution { values, min_max: (u64::MAX, 0), sums: (0, 0), is_lower_bound: false }
+        Distribution {
+            values,
+            min: u64::MAX,
+            max: 0,
+            sum: 0,
+            sum_of_squares: 0,
+            is_lower_bound: false,
+        }
     }
 }
 
 impl FromIterator<SimDuration> for Distribution {
     fn from_iter<I: IntoIterator<Item = SimDuration>>(all: I) -> Distribution {
         let mut distribution = Distribution::default();
-        all.into_iter().for_each(|d| distribution.record_duration(d));
+        for duration in all {
+            distribution.record_duration(duration);
+        }
         distribution
     }
 }
 
 impl Distribution {
     /// Records a duration, truncated to whole microseconds.
-    pub fn record_duration(&mut self, d: SimDuration) {
-        let value = d.0 / 1000;
-        self.min_max = (self.min_max.0.min(value), self.min_max.1.max(value));
+    pub fn record_duration(&mut self, duration: SimDuration) {
+        let value = duration.0 / 1000;
+        self.min = self.min.min(value);
+        self.max = self.max.max(value);
         let wide = u128::from(value);
-        self.sums = (self.sums.0 + wide, self.sums.1.saturating_add(wide * wide));
+        self.sum += wide;
+        self.sum_of_squares = self.sum_of_squares.saturating_add(wide * wide);
         self.values.record(value);
     }
 
     /// Records the time from `began` to `now`. Does nothing if `began` is `None`.
     pub fn record_since(&mut self, began: Option<SimTime>, now: SimTime) {
-        began.into_iter().for_each(|began| self.record_duration(now.since(began)));
+        if let Some(began) = began {
+            self.record_duration(now.since(began));
+        }
     }
 
     /// Records the length so far of an outage that has not ended, which makes the metric a lower
@@ -145,7 +165,7 @@ impl Distribution {
     /// Some routine work is in progress at the end of most runs. It makes the metric a lower bound
     /// only if it has already taken longer than all work that finished.
     pub fn record_pending(&mut self, so_far: SimDuration) {
-        self.is_lower_bound |= self.values.len() == 0 || so_far.0 / 1000 > self.min_max.1;
+        self.is_lower_bound |= self.values.len() == 0 || so_far.0 / 1000 > self.max;
         self.record_duration(so_far);
     }
 
@@ -160,7 +180,9 @@ impl Distribution {
     /// Creates the distribution of the lengths of `periods`. See [`Distribution::record_period`].
     pub fn of_periods<'a>(periods: impl IntoIterator<Item = &'a Period>, end: SimTime) -> Self {
         let mut lengths = Distribution::default();
-        periods.into_iter().for_each(|&period| lengths.record_period(period, end));
+        for &period in periods {
+            lengths.record_period(period, end);
+        }
         lengths
     }
 
@@ -171,7 +193,7 @@ impl Distribution {
     /// Converts microseconds to seconds, clamped to the recorded range. The distribution must not
     /// be empty.
     fn seconds(&self, value: u64) -> f64 {
-        value.clamp(self.min_max.0, self.min_max.1) as f64 * MICROSECOND
+        value.clamp(self.min, self.max) as f64 * MICROSECOND
     }
 
     /// Returns the statistics, or `None` if the distribution is empty.
@@ -180,7 +202,8 @@ impl Distribution {
         let &(_, count) = cumulative.last()?;
         let at = |share: f64| {
             let rank = (share * count as f64).ceil() as u64;
-            cumulative[cumulative.partition_point(|&(_, passed)| passed < rank)].0
+            let (value, _) = cumulative[cumulative.partition_point(|&(_, passed)| passed < rank)];
+            value
         };
         let figures = [0, at(0.5), at(0.9), at(0.99), u64::MAX].map(|v| self.seconds(v));
         Some(Summary { count, figures, dispersion: self.dispersion(&cumulative) })
@@ -188,15 +211,17 @@ impl Distribution {
 
     /// Returns the mean, standard deviation and bin counts. The distribution must not be empty.
     fn dispersion(&self, cumulative: &[(u64, u64)]) -> Dispersion {
-        let (n, (sum, squares)) = (u128::from(self.values.len()), self.sums);
+        let n = u128::from(self.values.len());
         // Sum the squares around the integer part of the mean, using integers: floats would lose a
         // small spread among large values.
-        let (whole, rest) = (sum / n, sum % n);
-        let around = squares.saturating_sub(whole.saturating_mul(sum + rest));
+        let (whole, rest) = (self.sum / n, self.sum % n);
+        let around = self.sum_of_squares.saturating_sub(whole.saturating_mul(self.sum + rest));
         let fraction = rest as f64 / n as f64;
         let variance = around as f64 / n as f64 - fraction * fraction;
-        let (mut bins, mut before) = (Vec::new(), 0);
-        for same in cumulative.chunk_by(|a, b| bin_of(a.0) == bin_of(b.0)) {
+
+        let mut bins = Vec::new();
+        let mut before = 0;
+        for same in cumulative.chunk_by(|&(value, _), &(next, _)| bin_of(value) == bin_of(next)) {
             let (value, passed) = same[same.len() - 1];
             bins.push((bin_of(value), passed - before));
             before = passed;
@@ -209,7 +234,8 @@ impl Distribution {
     /// Returns the distribution as a chart line: all values if there are few, quantiles otherwise.
     /// Returns `None` if it is empty.
     pub fn histogram(&self, chart: &str, line: &str) -> Option<Histogram> {
-        let (count, mut values) = (self.values.len(), Vec::new());
+        let count = self.values.len();
+        let mut values = Vec::new();
         for (value, passed) in self.values.cumulative() {
             // The number of chart quantiles that lie at or below this value.
             let parts = passed * count.min(CHART_QUANTILES) / count;

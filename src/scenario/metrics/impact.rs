@@ -333,17 +333,16 @@ impl NameNeed {
         self.is_judged |= other.is_judged && other.worst.is_none();
         self.add_uncertainties(other.uncertain.iter().cloned());
         let both = || self.worst.iter().chain(&other.worst);
-        self.worst =
-            both().min_by_key(|it| (it.harm, Reverse(it.hosts))).cloned().map(|mut worst| {
-                for same in both().filter(|it| it.harm == worst.harm) {
-                    worst.first_ns = worst.first_ns.min(same.first_ns);
-                    worst.last_ns = worst.last_ns.max(same.last_ns);
-                    if worst.cause.is_none() && same.way == worst.way {
-                        worst.cause.clone_from(&same.cause);
-                    }
-                }
-                worst
-            });
+        let worst = both().min_by_key(|effect| (effect.harm, Reverse(effect.hosts)));
+        let Some(mut worst) = worst.cloned() else { return };
+        for same in both().filter(|effect| effect.harm == worst.harm) {
+            worst.first_ns = worst.first_ns.min(same.first_ns);
+            worst.last_ns = worst.last_ns.max(same.last_ns);
+            if worst.cause.is_none() && same.way == worst.way {
+                worst.cause.clone_from(&same.cause);
+            }
+        }
+        self.worst = Some(worst);
     }
 }
 
@@ -368,7 +367,9 @@ impl Impact {
         for run in runs.clone() {
             all.is_estimated |= run.is_estimated;
             all.unread = unique_in_order(all.unread.iter().chain(&run.unread).cloned());
-            let badness = |it: &Health| (!it.is_good(), it.hosts_without_address, it.failing_pairs);
+            let badness = |health: &Health| {
+                (!health.is_good(), health.hosts_without_address, health.failing_pairs)
+            };
             all.health = std::cmp::max_by_key(all.health, run.health, badness);
             all.lookups = all.lookups.saturating_add(run.lookups);
             (all.cut_off, all.slowed) = (all.cut_off.max(run.cut_off), all.slowed.max(run.slowed));
@@ -406,22 +407,16 @@ impl Impact {
     pub fn findings(&self) -> Vec<(ImpactKind, Vec<&NameNeed>)> {
         let mut alike: SortedMap<_, Vec<&NameNeed>> = SortedMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {
-            let way = need.worst.as_ref().map(|it| &it.way);
-            alike
-                .entry((
-                    harm,
-                    &need.name,
-                    way,
-                    need.cause().map(|it| &it.code),
-                    &need.evidence,
-                    &need.uncertain,
-                ))
-                .or_default()
-                .push(need);
+            let way = need.worst.as_ref().map(|worst| &worst.way);
+            let cause = need.cause().map(|cause| &cause.code);
+            let key = (harm, &need.name, way, cause, &need.evidence, &need.uncertain);
+            alike.entry(key).or_default().push(need);
         }
+
         let mut all = Vec::from_iter(alike.into_iter().map(|((harm, ..), needs)| (harm, needs)));
-        all.iter_mut()
-            .for_each(|(_, needs)| sort_by_key(needs, |need| (Reverse(need.hosts()), &need.who)));
+        for (_, needs) in &mut all {
+            sort_by_key(needs, |need| (Reverse(need.hosts()), &need.who));
+        }
         sort_by_key(&mut all, |(harm, needs)| {
             let sum = |of: fn(&NameNeed) -> u64| {
                 Reverse(needs.iter().map(|need| u128::from(of(need))).sum::<u128>())

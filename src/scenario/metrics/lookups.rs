@@ -315,7 +315,8 @@ impl LookupCounts {
     fn line(&self, name: &str, sites: Range<usize>, slow_is_good: bool) -> Option<Series> {
         let mut points = Vec::new();
         for (index, row) in self.windows.chunks(self.sites.len().max(1)).enumerate() {
-            let (mut right, mut evaluated) = (0u64, 0u64);
+            let mut right = 0u64;
+            let mut evaluated = 0u64;
             for w in &row[sites.clone()] {
                 let late = if slow_is_good { 0 } else { w.slow };
                 right += u64::from(w.answers[LookupResult::Right as usize] - late);

@@ -88,10 +88,12 @@ impl Losses {
     /// Returns the metrics for unresolved time and stale answers. Ongoing failures are counted up
     /// to `end`. `stale` is the number of answers that led to no running holder.
     pub fn metrics(&self, end: SimTime, stale: u64) -> [Metric; 2] {
-        let open =
-            self.clients.iter().filter_map(|it| Some(end.since(it.failing?.max(it.counted))));
+        let open = self
+            .clients
+            .iter()
+            .filter_map(|client| Some(end.since(client.failing?.max(client.counted))));
         let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
-        let is_open = self.clients.iter().any(|it| it.failing.is_some());
+        let is_open = self.clients.iter().any(|client| client.failing.is_some());
         [UNRESOLVED_TIME.time(&[], unresolved, is_open), STALE_ANSWERS.count(&[], stale as f64)]
     }
 }

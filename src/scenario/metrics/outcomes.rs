@@ -254,17 +254,19 @@ impl FaultSpan {
     /// Returns the text for the start of the fault in a timeline or trace. A fault without a label
     /// of its own is described, because its default name is scenario syntax.
     pub fn start_text(&self) -> String {
-        match self.has_default_name {
-            true => self.description.clone(),
-            false => format!("{}: starts", self.title()),
+        if self.has_default_name {
+            self.description.clone()
+        } else {
+            format!("{}: starts", self.title())
         }
     }
 
     /// Returns the text for the end of the fault in a timeline or trace.
     pub fn end_text(&self) -> String {
-        match self.has_default_name {
-            true => format!("ends: {}", self.description),
-            false => format!("{}: ends", self.title()),
+        if self.has_default_name {
+            format!("ends: {}", self.description)
+        } else {
+            format!("{}: ends", self.title())
         }
     }
 

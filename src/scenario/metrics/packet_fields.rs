@@ -51,7 +51,8 @@ impl PacketFields {
     where
         T: PartialEq + Display,
     {
-        let meaning = meanings.iter().find(|it| it.0 == code).map_or("unknown", |it| it.1);
+        let found = meanings.iter().find(|(known, _)| *known == code);
+        let meaning = found.map_or("unknown", |&(_, meaning)| meaning);
         self.field(name, format!("{meaning} ({code})"))
     }
 
@@ -61,8 +62,8 @@ impl PacketFields {
     where
         T: Copy + Into<u32> + LowerHex,
     {
-        let set = meanings.iter().filter(|it| bits.into() & it.0.into() != 0);
-        match Vec::from_iter(set.map(|it| it.1)).join(", ").as_str() {
+        let set = meanings.iter().filter(|&&(mask, _)| bits.into() & mask.into() != 0);
+        match Vec::from_iter(set.map(|&(_, meaning)| meaning)).join(", ").as_str() {
             "" => self.hex(name, bits),
             words => self.field(name, format!("{} ({words})", padded_hex(bits))),
         }
@@ -75,7 +76,8 @@ impl PacketFields {
         items: impl IntoIterator<Item = T>,
         mut add: impl FnMut(&mut Self, T) -> &mut Self,
     ) -> &mut Self {
-        let (depth, mut items) = (self.depth(), items.into_iter().fuse());
+        let depth = self.depth();
+        let mut items = items.into_iter().fuse();
         for item in items.by_ref().take(Self::LIST_MAX) {
             add(self, item);
         }

@@ -50,8 +50,9 @@ impl TimeLane {
     /// Sets the state from `at` on. This replaces a change made at the same instant, and adds no
     /// span if the state is unchanged.
     pub fn set(&mut self, at: SimTime, tone: LaneTone, description: &str) {
-        self.spans.pop_if(|last| last.0 == at);
-        if self.spans.last().is_none_or(|last| (last.1, &*last.2) != (tone, description)) {
+        self.spans.pop_if(|(start, ..)| *start == at);
+        let current = self.spans.last().map(|(_, tone, description)| (*tone, &**description));
+        if current != Some((tone, description)) {
             self.spans.push((at, tone, description.into()));
         }
     }

@@ -30,7 +30,10 @@ pub fn current_name(old: &str) -> Option<String> {
     let mut parts: Vec<&str> = old.split('.').collect();
     match &mut parts[..] {
         ["cluster", word @ "broken", _] | ["cluster", _, word @ "broken", _] => *word = "violated",
-        [first, .., last] => *last = RENAMED.iter().find(|it| it.0 == *first && it.1 == *last)?.2,
+        [first, .., last] => {
+            let (_, _, new) = RENAMED.iter().find(|(area, old, _)| area == first && old == last)?;
+            *last = new;
+        }
         _ => return None,
     }
     Some(parts.join("."))

@@ -5,6 +5,7 @@
 use crate::plan::service_description::ServiceRole;
 use crate::{FaultPlan, Plan};
 
+/// The reason why a requirement is not met, or `None` if it is.
 type Unmet = Option<&'static str>;
 
 /// Returns `None`, which means that no requirement is unmet. Use this function as the requirement
@@ -60,16 +61,20 @@ pub(super) fn hits_server(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
 }
 
 pub(super) fn disturbs_replication(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
-    let lasts = faults.iter().any(|it| it.length().is_some() || !it.what.is_instantaneous);
+    if let Some(reason) = has_two_servers(plan, faults) {
+        return Some(reason);
+    }
+    let lasts = faults.iter().any(|fault| fault.length().is_some() || !fault.what.is_instantaneous);
+    if !lasts {
+        return Some("the fault is instantaneous; add `lasts` to it");
+    }
     let hits_only_hosts = faults.iter().all(|fault| fault.what.hosts.is_some());
-    has_two_servers(plan, faults)
-        .or((!lasts).then_some("the fault is instantaneous; add `lasts` to it"))
-        .or(hits_server(plan, faults).filter(|_| hits_only_hosts))
+    if hits_only_hosts { hits_server(plan, faults) } else { None }
 }
 
 fn has_budget(plan: &Plan, withholds: bool) -> Unmet {
-    let swarm = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty());
-    swarm
-        .is_none_or(|it| it.withholds != withholds)
-        .then_some("the scenario has no swarm with this kind of fault budget")
+    match &plan.swarm {
+        Some(swarm) if !swarm.budgets.is_empty() && swarm.withholds == withholds => None,
+        _ => Some("the scenario has no swarm with this kind of fault budget"),
+    }
 }

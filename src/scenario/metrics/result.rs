@@ -105,23 +105,28 @@ pub struct RunResult {
 impl RunResult {
     /// Converts the names in all texts to the characters of `page`.
     pub fn decode_names(&mut self, page: CodePage) {
-        let verdicts = self.expectations.iter_mut().flat_map(|it| {
-            let violation = it.violation.iter_mut().flat_map(|violation| {
+        let verdicts = self.expectations.iter_mut().flat_map(|expectation| {
+            let violation = expectation.violation.iter_mut().flat_map(|violation| {
                 violation.objects.iter_mut().chain([&mut violation.description])
             });
-            [&mut it.name, &mut it.detail].into_iter().chain(violation)
+            [&mut expectation.name, &mut expectation.detail].into_iter().chain(violation)
         });
         let lanes = self.lanes.iter_mut().chain(&mut self.activity.other_lanes).flat_map(|lane| {
             lane.spans.iter_mut().map(|(.., label)| label).chain([&mut lane.name])
         });
         let needs = self.impact.iter_mut().flat_map(|impact| &mut impact.needs);
-        (verdicts.chain(lanes).chain(self.labels.values_mut()).chain(&mut self.warnings))
+        let texts = verdicts
+            .chain(lanes)
+            .chain(self.labels.values_mut())
+            .chain(&mut self.warnings)
             .chain(needs.map(|need| &mut need.name))
-            .chain(self.series.iter_mut().flat_map(|it| [&mut it.chart, &mut it.line]))
+            .chain(self.series.iter_mut().flat_map(|series| [&mut series.chart, &mut series.line]))
             .chain(self.faults.iter_mut().map(|fault| &mut fault.hit))
-            .chain(self.interruptions.iter_mut().map(|it| &mut it.title))
-            .chain(self.notable.iter_mut().map(|event| &mut event.what))
-            .for_each(|text| page.decode_escapes(text));
+            .chain(self.interruptions.iter_mut().map(|service| &mut service.title))
+            .chain(self.notable.iter_mut().map(|event| &mut event.what));
+        for text in texts {
+            page.decode_escapes(text);
+        }
     }
 
     /// Returns the run's impact analysis in the same form as `Sweep::impacts`. The list has one

@@ -30,10 +30,11 @@ impl StateTables {
     ///
     /// Panics unless there is one cell for each column heading.
     pub fn row(&mut self, head: StateTableHeader, cells: &[&dyn ToString]) {
-        assert_eq!(head.1.len(), cells.len(), "{}", head.0);
+        let (title, headings) = head;
+        assert_eq!(headings.len(), cells.len(), "{title}");
         let cells = cells.iter().map(|cell| cell.to_string());
         let row = [self.host.clone()].into_iter().chain(cells).collect();
-        match self.tables.iter_mut().find(|table| table.head.0 == head.0) {
+        match self.tables.iter_mut().find(|StateTable { head: (known, _), .. }| *known == title) {
             Some(table) => table.rows.push(row),
             None => self.tables.push(StateTable { head, rows: vec![row] }),
         }

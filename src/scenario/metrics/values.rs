@@ -94,7 +94,8 @@ pub struct StepSeries {
 impl StepSeries {
     /// Sets the value from `now` on. Changes within `grain` are drawn as one.
     pub fn set(&mut self, now: SimTime, value: u64, grain: SimDuration) {
-        let (at, value) = (now.as_secs_f64(), value as f64);
+        let at = now.as_secs_f64();
+        let value = value as f64;
         match self.points.last_mut() {
             Some((_, last)) if *last == value => {}
             Some((since, last)) if at - *since < grain.as_secs_f64() => *last = value,

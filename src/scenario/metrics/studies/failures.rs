@@ -153,11 +153,12 @@ impl Sweep {
                 // A run counts once per group, however often it fails in that way.
                 let mut counted = SortedSet::new();
                 for failure @ RowFailure { expectation: id, detail, .. } in &row.failures {
-                    let key = (*id, row.signature_of(failure));
+                    let signature = row.signature_of(failure);
+                    let key = (*id, signature);
                     let group = found.entry(key).or_insert_with(|| FailureGroup {
                         combination: combination as u32,
                         expectation: self.expectation_name(*id).to_string(),
-                        signature: key.1.to_string(),
+                        signature: signature.to_string(),
                         cause: row.cause_of(*id).map(|cause| cause.summary.clone()),
                         detail: detail.clone(),
                         count: 0,

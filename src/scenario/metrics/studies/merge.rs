@@ -116,7 +116,9 @@ impl Sweep {
         let ids: Vec<u32> = metrics.iter().map(|(n, u)| self.metric_id(n, u)).collect();
         for mut row in rows {
             row.combination += first;
-            row.figures.iter_mut().for_each(|(id, _)| *id = ids[*id as usize]);
+            for (id, _) in &mut row.figures {
+                *id = ids[*id as usize];
+            }
             self.rows.push(row);
         }
     }

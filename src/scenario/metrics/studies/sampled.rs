@@ -82,7 +82,7 @@ pub fn sample(
     faults: &[FaultSpan],
     duration: SimDuration,
 ) -> Vec<SampledSeries> {
-    let finite = |s: &&Series| s.points.iter().any(|p| p.1.is_finite());
+    let finite = |series: &&Series| series.points.iter().any(|(_, value)| value.is_finite());
     let end = duration.as_secs_f64();
     let one = |s: &Series| {
         let mut kept = vec![between(s, (0.0, end))];
@@ -106,7 +106,8 @@ pub fn close_up(chart: &str, fault: &FaultSpan, end: f64) -> Option<(f64, f64)> 
         return None;
     }
     let long = (fault.until - fault.from).max(end / 400.0);
-    let (from, until) = ((fault.from - long / 3.0).max(0.0), (fault.until + long).min(end));
+    let from = (fault.from - long / 3.0).max(0.0);
+    let until = (fault.until + long).min(end);
     (until - from <= end * CLOSE_UP_FRACTION_MAX).then_some((from, until))
 }
 
@@ -114,9 +115,10 @@ fn between(series: &Series, (from, until): (f64, f64)) -> SampledSeries {
     let (chart, line, unit) = (series.chart.clone(), series.line.clone(), series.unit.clone());
     let mut sampled = SampledSeries { chart, line, unit, from, until, values: Vec::new() };
     let moments = sampled.times();
-    sampled.values = match series.steps {
-        true => steps(&series.points, &moments),
-        false => windows(&series.points, &moments),
+    sampled.values = if series.steps {
+        steps(&series.points, &moments)
+    } else {
+        windows(&series.points, &moments)
     };
     sampled
 }
@@ -124,7 +126,8 @@ fn between(series: &Series, (from, until): (f64, f64)) -> SampledSeries {
 /// Returns the value of a step series at each of the ascending `moments`, or NaN before its first
 /// point.
 fn steps(points: &[(f64, f64)], moments: &[f64]) -> Vec<f32> {
-    let (mut later, mut value) = (points, f32::NAN);
+    let mut later = points;
+    let mut value = f32::NAN;
     let value_at = |&at: &f64| {
         if later.first().is_some_and(|p| p.0 <= at + TIME_EPSILON) {
             let passed = 1 + later[1..].partition_point(|p| p.0 <= at + TIME_EPSILON);

@@ -14,7 +14,8 @@ pub fn axis_label<'a>(axis: &'a str, axes: &[String]) -> &'a str {
     if endings.peek().is_some_and(|last| PREPOSITIONS.contains(&&last[1..])) {
         return axis;
     }
-    let is_unique = |ending: &&str| axes.iter().all(|it| it == axis || !it.ends_with(ending));
+    let is_unique =
+        |ending: &&str| axes.iter().all(|other| other == axis || !other.ends_with(ending));
     endings.find(is_unique).map_or(axis, |ending| &ending[1..])
 }
 
@@ -26,9 +27,10 @@ impl Combination {
     /// lists the overrides instead.
     pub fn label(&self, axes: &[String]) -> String {
         if self.values.is_empty() {
-            return match self.overrides.is_empty() {
-                true => "no overrides".to_string(),
-                false => self.overrides.join(", "),
+            return if self.overrides.is_empty() {
+                "no overrides".to_string()
+            } else {
+                self.overrides.join(", ")
             };
         }
         let one = |(axis, value): (&String, &String)| {

@@ -107,9 +107,12 @@ impl SinglePoint {
     ) -> SinglePoint {
         let impacts = baseline.impact.as_ref().zip(failed.impact.as_ref());
         let measured = impacts.filter(|(_, failed)| failed.lookups > 0);
+        let services = failed
+            .interruptions
+            .iter()
+            .filter_map(|service| service_loss(service, baseline, failed));
         let services =
-            failed.interruptions.iter().filter_map(|it| service_loss(it, baseline, failed));
-        let services = sorted_by_key(services, |it| Reverse((it.is_lower_bound, it.duration_ns)));
+            sorted_by_key(services, |loss| Reverse((loss.is_lower_bound, loss.duration_ns)));
         SinglePoint {
             job,
             kind: kind.into(),
@@ -125,17 +128,21 @@ impl SinglePoint {
     pub fn severity(&self) -> [u64; 7] {
         let count = |of: fn(&LookupLosses) -> u64| self.lookups.as_ref().map_or(0, of);
         let longest = |effect| {
-            let losses = self.lookups.iter().flat_map(|it| &it.losses.first);
-            losses.filter(|it| it.effect == effect).map(|it| it.duration_ns).max().unwrap_or(0)
+            let losses = self.lookups.iter().flat_map(|lookups| &lookups.losses.first);
+            losses
+                .filter(|loss| loss.effect == effect)
+                .map(|loss| loss.duration_ns)
+                .max()
+                .unwrap_or(0)
         };
-        let downtime = self.services.first.first().map_or(0, |it| it.duration_ns);
+        let downtime = self.services.first.first().map_or(0, |loss| loss.duration_ns);
         [
-            self.services.first.iter().filter(|it| it.is_lower_bound).count() as u64,
-            count(|it| it.hosts_cut_off),
-            count(|it| it.names_lost),
-            count(|it| it.hosts_interrupted),
+            self.services.first.iter().filter(|loss| loss.is_lower_bound).count() as u64,
+            count(|lookups| lookups.hosts_cut_off),
+            count(|lookups| lookups.names_lost),
+            count(|lookups| lookups.hosts_interrupted),
             longest(NameEffect::Lost).max(longest(NameEffect::Interrupted)).max(downtime),
-            count(|it| it.hosts_slowed),
+            count(|lookups| lookups.hosts_slowed),
             longest(NameEffect::Slower),
         ]
     }
@@ -160,52 +167,81 @@ impl<T> FromIterator<T> for Listed<T> {
     }
 }
 
+/// The hosts of one entry that suffer one effect, and the names for which they suffer it.
+#[derive(Default)]
+struct EntryLoss<'a> {
+    hosts: SortedSet<&'a str>,
+    names: SortedSet<&'a str>,
+    longest_ns: u64,
+}
+
+/// The entries that suffer one effect for the same names.
+#[derive(Default)]
+struct SharedLoss<'a> {
+    entries: Vec<&'a str>,
+    hosts: u64,
+    longest_ns: u64,
+}
+
 impl LookupLosses {
     fn between(baseline: &Impact, failed: &Impact) -> LookupLosses {
-        let (mut worst, mut lost) = (SortedMap::new(), SortedSet::new());
-        let mut by_entry: SortedMap<_, (SortedSet<&str>, SortedSet<&str>, u64)> = SortedMap::new();
-        for (pair, outcome) in &failed.pairs {
+        let mut worst_by_host = SortedMap::new();
+        let mut lost = SortedSet::new();
+        let mut by_entry: SortedMap<_, EntryLoss<'_>> = SortedMap::new();
+        for (pair @ (host, _), outcome) in &failed.pairs {
             let Some(own) = outcome.effect else { continue };
-            let usual = baseline.pairs.get(pair).and_then(|it| it.effect);
+            let usual = baseline.pairs.get(pair).and_then(|outcome| outcome.effect);
             let Some((effect, duration_ns)) = added_effect(usual, own) else { continue };
-            let (host, need) = (pair.0.as_str(), &failed.needs[own.need]);
-            let known = worst.entry(host).or_insert(effect);
-            *known = effect.min(*known);
-            lost.extend((effect == NameEffect::Lost).then_some(&need.name));
-            let (hosts, names, longest) = by_entry.entry((effect, &need.who)).or_default();
-            hosts.insert(host);
-            names.insert(&need.name);
-            *longest = duration_ns.max(*longest);
+            let need = &failed.needs[own.need];
+
+            // The worst effect is the least in the order of `NameEffect`.
+            let worst = worst_by_host.entry(host.as_str()).or_insert(effect);
+            *worst = effect.min(*worst);
+            if effect == NameEffect::Lost {
+                lost.insert(&need.name);
+            }
+            let loss = by_entry.entry((effect, need.who.as_str())).or_default();
+            loss.hosts.insert(host);
+            loss.names.insert(&need.name);
+            loss.longest_ns = loss.longest_ns.max(duration_ns);
         }
-        let mut by_names: SortedMap<_, (Vec<&String>, u64, u64)> = SortedMap::new();
-        for ((effect, entry), (hosts, names, duration_ns)) in by_entry {
-            let key = (effect, Vec::from_iter(names));
-            let (entries, count, longest) = by_names.entry(key).or_default();
-            entries.push(entry);
-            (*count, *longest) = (*count + hosts.len() as u64, duration_ns.max(*longest));
-        }
-        let losses =
-            by_names.into_iter().map(|((effect, names), (entries, hosts, duration_ns))| {
-                let entries = entries.into_iter().cloned().collect();
-                let names = names.into_iter().map(String::from).collect();
-                NameLoss { effect, hosts, entries, names, duration_ns }
-            });
-        let losses = sorted_by_key(losses, |it| (it.effect, Reverse((it.hosts, it.names.count))));
-        let hosts_with = |effect| worst.values().filter(|it| **it == effect).count() as u64;
+
+        let hosts_with =
+            |effect| worst_by_host.values().filter(|&&worst| worst == effect).count() as u64;
         LookupLosses {
             is_estimated: failed.is_estimated,
             hosts_cut_off: hosts_with(NameEffect::Lost),
             hosts_interrupted: hosts_with(NameEffect::Interrupted),
             hosts_slowed: hosts_with(NameEffect::Slower),
             names_lost: lost.len() as u64,
-            losses: losses.into_iter().collect(),
+            losses: merge_entries(by_entry).into_iter().collect(),
         }
     }
 }
 
+/// Merges the entries that suffer the same effect for the same names. The worst loss comes first.
+fn merge_entries(by_entry: SortedMap<(NameEffect, &str), EntryLoss<'_>>) -> Vec<NameLoss> {
+    let mut by_names: SortedMap<_, SharedLoss<'_>> = SortedMap::new();
+    for ((effect, entry), loss) in by_entry {
+        let shared = by_names.entry((effect, Vec::from_iter(loss.names))).or_default();
+        shared.entries.push(entry);
+        shared.hosts += loss.hosts.len() as u64;
+        shared.longest_ns = shared.longest_ns.max(loss.longest_ns);
+    }
+
+    let losses = by_names.into_iter().map(|((effect, names), shared)| NameLoss {
+        effect,
+        hosts: shared.hosts,
+        entries: shared.entries.into_iter().map(String::from).collect(),
+        names: names.into_iter().map(String::from).collect(),
+        duration_ns: shared.longest_ns,
+    });
+    sorted_by_key(losses, |loss| (loss.effect, Reverse((loss.hosts, loss.names.count))))
+}
+
 /// Returns the effect and duration by which `own` is worse than `usual`, the effect in the baseline.
 fn added_effect(usual: Option<PairEffect>, own: PairEffect) -> Option<(NameEffect, u64)> {
-    let kind = |it: PairEffect| match it.harm {
+    let kind = |effect: PairEffect| match effect.harm {
         ImpactKind::Slower => NameEffect::Slower,
         ImpactKind::Interrupted => NameEffect::Interrupted,
         _ => NameEffect::Lost,
@@ -214,8 +250,11 @@ fn added_effect(usual: Option<PairEffect>, own: PairEffect) -> Option<(NameEffec
         return Some((kind(own), own.duration_ns));
     };
     let added = own.duration_ns.saturating_sub(usual.duration_ns);
+    if kind(usual) != kind(own) || added < NOTICEABLE.nanos() {
+        return None;
+    }
     let duration_ns = if kind(own) == NameEffect::Slower { own.duration_ns } else { added };
-    (kind(usual) == kind(own) && added >= NOTICEABLE.nanos()).then_some((kind(own), duration_ns))
+    Some((kind(own), duration_ns))
 }
 
 /// Returns the downtime that `service`, of the run `failed`, has in addition to that in `baseline`.
@@ -224,23 +263,40 @@ fn service_loss(
     baseline: &RunResult,
     failed: &RunResult,
 ) -> Option<ServiceLoss> {
-    let since_ns = failed.impact.as_ref().map_or(0, |it| it.since_ns);
-    // The total and the longest downtime since the failure, and the number of unfinished periods.
-    let measure = |service: &Interruptions, run: &RunResult| {
-        service.periods.iter().fold((0_u64, 0, 0), |(total, longest, open), ((from, until), _)| {
-            let end = until.map_or(run.sim_time.nanos(), |it| it.0);
-            let length = end.saturating_sub(from.0.max(since_ns));
-            (total.saturating_add(length), length.max(longest), open + u64::from(until.is_none()))
-        })
+    let since_ns = failed.impact.as_ref().map_or(0, |impact| impact.since_ns);
+    let own = Downtime::of(service, failed, since_ns);
+    let usual = match baseline.interruptions.iter().find(|other| other.title == service.title) {
+        Some(same) => Downtime::of(same, baseline, since_ns),
+        None => Downtime::default(),
     };
-    let (total, longest, open) = measure(service, failed);
-    let usual = baseline.interruptions.iter().find(|it| it.title == service.title);
-    let (usual_total, _, usual_open) = usual.map(|it| measure(it, baseline)).unwrap_or_default();
-    let duration_ns = total.saturating_sub(usual_total).min(longest);
-    let (title, is_lower_bound) = (service.title.clone(), open > usual_open);
-    (duration_ns >= NOTICEABLE.nanos()).then_some(ServiceLoss {
-        title,
-        duration_ns,
-        is_lower_bound,
-    })
+
+    let duration_ns = own.total_ns.saturating_sub(usual.total_ns).min(own.longest_ns);
+    if duration_ns < NOTICEABLE.nanos() {
+        return None;
+    }
+    let is_lower_bound = own.unfinished > usual.unfinished;
+    Some(ServiceLoss { title: service.title.clone(), duration_ns, is_lower_bound })
+}
+
+/// The downtime of a service in one run, from the time of the failure on.
+#[derive(Default)]
+struct Downtime {
+    total_ns: u64,
+    longest_ns: u64,
+    /// The number of periods that last until the end of the run.
+    unfinished: u64,
+}
+
+impl Downtime {
+    fn of(service: &Interruptions, run: &RunResult, since_ns: u64) -> Downtime {
+        let mut downtime = Downtime::default();
+        for ((from, until), _) in &service.periods {
+            let end = until.map_or(run.sim_time.nanos(), |until| until.0);
+            let length = end.saturating_sub(from.0.max(since_ns));
+            downtime.total_ns = downtime.total_ns.saturating_add(length);
+            downtime.longest_ns = downtime.longest_ns.max(length);
+            downtime.unfinished += u64::from(until.is_none());
+        }
+        downtime
+    }
 }

@@ -322,43 +322,51 @@ impl Sweep {
         // The tables of `winstorm run` are a sweep of one run, which must keep that run's verdict.
         let is_sweep = self.combinations[row.combination as usize].plan.is_some();
         row.verdict = if is_sweep { result.verdict_in_sweep() } else { result.verdict() };
+
+        // In reverse, so that the first of several expectations with one name is kept.
         let ids = (0..self.expectations.len() as u32).rev();
         let ids = SortedMap::from_iter(ids.map(|id| (&*self.expectations[id as usize], id)));
         let id_of = |name: &str| ids.get(name).copied();
         let has =
             |of: &MetricDefinition| result.metrics.iter().any(|m| of.parts(&m.name).is_some());
         let groups = self.catalogue.invariants().iter().filter(|group| has(group.violations));
-        let groups = Vec::from_iter(groups.filter_map(|it| Some((id_of(it.title)?, it))));
+        let groups = Vec::from_iter(groups.filter_map(|group| Some((id_of(group.title)?, group))));
         row.verdicts.extend(groups.iter().map(|&(id, _)| (id, Verdict::Pass)));
-        let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
-        let names = distinct(titles.iter().map(String::as_str));
         // The position of each expectation in `row.verdicts`.
         let mut places = vec![None; self.expectations.len()];
-        (0..).zip(&groups).for_each(|(place, &(id, _))| places[id as usize] = Some(place));
-        for (index, (name, e)) in names.iter().zip(&result.expectations).enumerate() {
-            let rule = e.violation.as_ref().and_then(|violation| violation.invariant);
+        for (place, &(id, _)) in groups.iter().enumerate() {
+            places[id as usize] = Some(place);
+        }
+
+        let titles = Vec::from_iter(result.expectations.iter().map(|outcome| outcome.title()));
+        let names = distinct(titles.iter().map(String::as_str));
+        for (index, (name, outcome)) in names.iter().zip(&result.expectations).enumerate() {
+            let rule = outcome.violation.as_ref().and_then(|violation| violation.invariant);
             let group = rule.and_then(|rule| groups.iter().find(|(_, all)| all.contains(rule)));
             let (id, detail) = match (id_of(name), group) {
-                (Some(id), _) => (id, e.describe()),
-                (None, Some(&(id, _))) => (id, format!("{name}: {}", e.describe())),
+                (Some(id), _) => (id, outcome.describe()),
+                (None, Some(&(id, _))) => (id, format!("{name}: {}", outcome.describe())),
                 // A history may report a violation that belongs to no group of invariants.
                 (None, None) => continue,
             };
             let place = *places[id as usize].get_or_insert_with(|| {
-                row.verdicts.push((id, e.verdict));
+                row.verdicts.push((id, outcome.verdict));
                 row.verdicts.len() - 1
             });
-            row.verdicts[place].1 = e.verdict.max(row.verdicts[place].1);
-            let causes = result.causes.iter().filter(|it| it.expectation as usize == index);
-            row.causes.extend(causes.map(|it| FailureCause { expectation: id, ..it.clone() }));
-            row.caveats.extend(e.caveats.iter().map(|caveat| (id, caveat.clone())));
-            match e.verdict {
-                _ if is_sweep && e.kind == ExpectationKind::ReachInSomeRun => {
+            let (_, worst) = &mut row.verdicts[place];
+            *worst = outcome.verdict.max(*worst);
+
+            let causes = result.causes.iter().filter(|cause| cause.expectation as usize == index);
+            row.causes
+                .extend(causes.map(|cause| FailureCause { expectation: id, ..cause.clone() }));
+            row.caveats.extend(outcome.caveats.iter().map(|caveat| (id, caveat.clone())));
+            match outcome.verdict {
+                _ if is_sweep && outcome.kind == ExpectationKind::ReachInSomeRun => {
                     row.for_some_run.push(id)
                 }
                 Verdict::Fail => {
                     let signature =
-                        e.violation.as_ref().map(Violation::signature).unwrap_or_default();
+                        outcome.violation.as_ref().map(Violation::signature).unwrap_or_default();
                     row.failures.push(RowFailure { expectation: Some(id), detail, signature });
                 }
                 Verdict::Inconclusive => row.inconclusive.push((id, detail)),
@@ -381,7 +389,8 @@ impl Sweep {
     /// Adds explicit zeros for counters that a run reports only when they are non-zero, such as
     /// `events.ID`. A zero is added only to runs in which the counter could have been recorded.
     fn fill_unseen_counts(&mut self) {
-        let counter = |name: &str| self.catalogue.find(name).filter(|it| it.is_counted_when_seen());
+        let counter =
+            |name: &str| self.catalogue.find(name).filter(|metric| metric.is_counted_when_seen());
         let counters = Vec::from_iter(self.metrics.iter().map(|(name, _)| counter(name)));
         // A history that can record such a counter always records others with the same stem:
         // `cluster.violations` accompanies `cluster.violated.INVARIANT`, and any metric at all
@@ -393,13 +402,17 @@ impl Sweep {
             let stem = name.find(&format!("{words}.")).map_or("", |at| &name[..at]);
             by_stem.entry(stem).or_default().push(id);
         }
+
         // The index of the latest row that has each metric.
         let mut seen_in = vec![usize::MAX; self.metrics.len()];
         for (index, row) in self.rows.iter_mut().enumerate() {
-            row.figures.iter().for_each(|&(id, _)| seen_in[id as usize] = index);
+            for &(id, _) in &row.figures {
+                seen_in[id as usize] = index;
+            }
             for (stem, ids) in &by_stem {
                 let is_companion = |&(id, _): &(u32, _)| {
-                    counters[id as usize].is_none() && self.metrics[id as usize].0.starts_with(stem)
+                    let (name, _) = &self.metrics[id as usize];
+                    counters[id as usize].is_none() && name.starts_with(stem)
                 };
                 if row.figures.iter().any(is_companion) {
                     let unseen = ids.iter().filter(|&&id| seen_in[id as usize] != index);
@@ -432,7 +445,9 @@ impl Sweep {
             places[std::mem::replace(id, place) as usize] = place;
         }
         for row in &mut self.rows {
-            row.figures.iter_mut().for_each(|(id, _)| *id = places[*id as usize]);
+            for (id, _) in &mut row.figures {
+                *id = places[*id as usize];
+            }
             sort_by_key(&mut row.figures, |(id, _)| *id);
             sort_by_key(&mut row.verdicts, |(id, _)| *id);
         }
@@ -451,7 +466,9 @@ impl Sweep {
     pub fn columns(&self) -> Vec<Vec<(usize, &MetricValues)>> {
         let mut columns = vec![Vec::new(); self.metrics.len()];
         for (index, row) in self.rows.iter().enumerate() {
-            row.figures.iter().for_each(|(id, values)| columns[*id as usize].push((index, values)));
+            for (id, values) in &row.figures {
+                columns[*id as usize].push((index, values));
+            }
         }
         columns
     }
@@ -485,32 +502,43 @@ impl Sweep {
         if self.rows.iter().any(|row| row.verdict == Verdict::Fail) {
             return Verdict::Fail;
         }
-        let of_runs = match self.rows.is_empty() || !self.always_inconclusive().is_empty() {
-            true => Verdict::Inconclusive,
-            false => Verdict::Pass,
+        let of_runs = if self.rows.is_empty() || !self.always_inconclusive().is_empty() {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Pass
         };
-        self.some_run_results().iter().map(|it| it.verdict).fold(of_runs, Verdict::max)
+        self.some_run_results().iter().map(|result| result.verdict).fold(of_runs, Verdict::max)
     }
 
     /// Returns the expectations that were inconclusive in every run of a setting, as
     /// `(index, setting, first reason)`. An expectation that no setting could evaluate is listed
     /// once, without a setting.
     pub fn always_inconclusive(&self) -> Vec<(u32, Option<String>, &str)> {
-        if self.rows.iter().flat_map(|row| &row.verdicts).all(|it| it.1 != Verdict::Inconclusive) {
+        let mut verdicts = self.rows.iter().flat_map(|row| &row.verdicts);
+        if verdicts.all(|&(_, verdict)| verdict != Verdict::Inconclusive) {
             return Vec::new();
         }
+
         // For each expectation and combination, the first reason, or `None` after a conclusive run.
         let mut reasons: SortedMap<u32, SortedMap<u32, Option<&str>>> = SortedMap::new();
         for row in &self.rows {
-            let whys = SortedMap::from_iter(row.inconclusive.iter().rev().map(|it| (it.0, &*it.1)));
-            for &(id, verdict) in row.verdicts.iter().filter(|it| !row.for_some_run.contains(&it.0))
-            {
+            // In reverse, so that the first reason of each expectation is kept.
+            let whys = SortedMap::from_iter(
+                row.inconclusive.iter().rev().map(|(id, why)| (*id, why.as_str())),
+            );
+            for &(id, verdict) in &row.verdicts {
+                if row.for_some_run.contains(&id) {
+                    continue;
+                }
                 let why = whys.get(&id).copied().unwrap_or_default();
                 let first = reasons.entry(id).or_default().entry(row.combination);
                 let first = first.or_insert(Some(why));
-                *first = first.filter(|_| verdict == Verdict::Inconclusive);
+                if verdict != Verdict::Inconclusive {
+                    *first = None;
+                }
             }
         }
+
         let mut all = Vec::new();
         for (&id, by_setting) in reasons.iter() {
             let mut open = by_setting.iter().filter_map(|(&c, &why)| Some((c as usize, why?)));
@@ -527,7 +555,9 @@ impl Sweep {
     /// Returns the sum of the state coverage of all runs.
     pub fn coverage(&self) -> Coverage {
         let mut sum = Coverage::default();
-        self.rows.iter().for_each(|row| sum.merge(&row.coverage));
+        for row in &self.rows {
+            sum.merge(&row.coverage);
+        }
         sum
     }
 
