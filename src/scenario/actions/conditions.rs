@@ -242,7 +242,8 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let has = move |host: &Host| {
         host.is_up() && host.system().is_some_and(|system| test.holds(system.registry()))
     };
-    let (key, name) = (path.clone(), value.clone());
+    let key = path.clone();
+    let name = value.clone();
     let found =
         move |host: &Host, name: &str| describe_registry_value(host, name, &path, value.as_deref());
     Some(
@@ -291,7 +292,8 @@ fn service_runs(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let is_built_in = builder.require_service(&hosts.hosts, &program, keys.service.span());
     let description = format!("{program} is running on {}", builder.describer().target(&hosts));
     let question = ServiceRuns(hosts.clone(), program.clone());
-    let (wanted, object) = (program.clone(), program.clone());
+    let wanted = program.clone();
+    let object = program.clone();
     let concerns = move |what: &HostEventKind| {
         matches!(what, Program { .. } | Up | Down(_))
             || what.moves_roles()
@@ -331,7 +333,9 @@ fn host_condition(
     holds: impl Fn(&Host) -> bool + Clone + Send + Sync + 'static,
     found: impl Fn(&Host, &str) -> String + Send + Sync + 'static,
 ) -> Condition {
-    let (same, fits, about) = (hosts.clone(), holds.clone(), hosts.hosts.clone());
+    let same = hosts.clone();
+    let fits = holds.clone();
+    let about = hosts.hosts.clone();
     let now = move |view: &View<'_>| same.holds_for_all(view.world, &holds);
     let offender = move |view: &View<'_>| {
         let targets = hosts.resolve(&hosts.hosts, view.world);
@@ -340,7 +344,8 @@ fn host_condition(
     let example = offender.clone();
     let describe = move |view: &View<'_>| {
         let example = example(view)?;
-        let (host, name) = (view.world.host(example), view.plan.name_of(example));
+        let host = view.world.host(example);
+        let name = view.plan.name_of(example);
         Some(if host.is_up() { found(host, name) } else { format!("{name} is not running") })
     };
     Condition::level(description, about, concerns, now, describe)

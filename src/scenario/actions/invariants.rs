@@ -12,7 +12,8 @@ use winstorm_language::document::{Entry, Item, Toml};
 const PACKETS: &str = "packets";
 
 pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
-    let (mut applicable, mut of_packets) = (Vec::new(), Vec::new());
+    let mut applicable = Vec::new();
+    let mut of_packets = Vec::new();
     for set in builder.plan.plugins.invariant_sets().filter(|set| (set.apply_to)(&builder.plan)) {
         applicable.extend_from_slice(set.invariants);
         if matches!(set.checking, Checking::FromPackets) {
@@ -21,11 +22,13 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
     }
     let rules = match entry.node.value {
         Toml::Switch(_) if builder.plan.has_programs() => applicable,
-        Toml::Switch(_) => applicable.into_iter().filter(|it| !of_packets.contains(it)).collect(),
+        Toml::Switch(_) => {
+            applicable.into_iter().filter(|rule| !of_packets.contains(rule)).collect()
+        }
         _ => {
             let named = entry.node.items().iter().map(|item| match item.text() {
                 Some(PACKETS) => Some(of_packets.clone()),
-                _ => invariant_named(builder, item, &applicable).map(|it| vec![it]),
+                _ => invariant_named(builder, item, &applicable).map(|rule| vec![rule]),
             });
             Vec::from_iter(named).into_iter().collect::<Option<Vec<_>>>()?.concat()
         }
@@ -39,7 +42,9 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
         [only] => format!("{} (invariant {})", only.description, only.name),
         several => format!("these invariants hold: {}", names_of(several)),
     };
-    let (evaluated, checked, reported) = (rules.clone(), rules.clone(), rules.clone());
+    let evaluated = rules.clone();
+    let checked = rules.clone();
+    let reported = rules.clone();
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| evaluate(&evaluated, view, within)),
         inconclusive_reason: Box::new(move |view, within| {
@@ -52,7 +57,7 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
     condition.first_violation = Some(Box::new(move |view, within| {
         view.invariants.first_violation(&reported, within).cloned()
     }));
-    if rules.iter().any(|it| of_packets.contains(it)) {
+    if rules.iter().any(|rule| of_packets.contains(rule)) {
         condition.facts.add(ObservesPackets);
     }
     Some(condition.with_fact(RequestedInvariants(rules)))
@@ -93,9 +98,10 @@ fn invariant_named(
     let found = applicable.iter().copied().find(|rule| rule.name == name);
     if found.is_none() {
         let mut all = builder.plan.plugins.invariant_sets().flat_map(|set| set.invariants);
-        let message = match all.any(|rule| rule.name == name) {
-            true => format!("the invariant `{name}` does not apply to this scenario"),
-            false => format!("unknown invariant `{name}`"),
+        let message = if all.any(|rule| rule.name == name) {
+            format!("the invariant `{name}` does not apply to this scenario")
+        } else {
+            format!("unknown invariant `{name}`")
         };
         let known = if applicable.is_empty() { "none".into() } else { names_of(applicable) };
         builder.out.refuse(

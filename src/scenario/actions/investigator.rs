@@ -18,8 +18,15 @@ use winstorm_sim::{Host, HostEvent, HostEventKind, HostId};
 
 #[derive(Clone, Default)]
 struct RegistryHistory {
-    /// The values that conditions check or services need, each with its changes in order.
-    values: Vec<(ValueTest, Vec<Change>)>,
+    /// The values that conditions check or services need.
+    values: Vec<WatchedValue>,
+}
+
+/// A test of a registry value, and the changes of its result on all hosts, in order.
+#[derive(Clone)]
+struct WatchedValue {
+    test: ValueTest,
+    changes: Vec<Change>,
 }
 
 /// A change in whether a host's registry passes a [`ValueTest`].
@@ -31,6 +38,14 @@ struct Change {
     writer: Writer,
 }
 
+impl Change {
+    /// Returns whether a step or a program made the change.
+    fn is_edit(&self) -> bool {
+        matches!(self.writer, Writer::Step(_) | Writer::Program(_))
+    }
+}
+
+/// The author of a [`Change`].
 #[derive(Copy, Clone, PartialEq)]
 enum Writer {
     /// The registry that the host has at its first boot.
@@ -45,6 +60,13 @@ enum Writer {
     Other,
 }
 
+/// How closely the value that a step sets resembles the value of a test.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Resemblance {
+    KeyOrName,
+    KeyAndName,
+}
+
 /// Creates the history of the registry values, which serves only to explain failures.
 pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
     if detail < Detail::Answers {
@@ -55,8 +77,8 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     let programs = plan.by_group().flat_map(|(host, _)| &plan.group_of(host).programs);
     let mut history = RegistryHistory::default();
     for test in checked.chain(programs.flat_map(ValueTest::needed_by)) {
-        if history.values.iter().all(|(known, _)| *known != test) {
-            history.values.push((test, Vec::new()));
+        if history.values.iter().all(|value| value.test != test) {
+            history.values.push(WatchedValue { test, changes: Vec::new() });
         }
     }
     Some(Box::new(history))
@@ -68,7 +90,7 @@ impl History for RegistryHistory {
             return;
         }
         let Some(system) = run.world.host(host).system() else { return };
-        for (test, changes) in &mut self.values {
+        for WatchedValue { test, changes } in &mut self.values {
             let holds = test.holds(system.registry());
             let writer = match changes.iter().rfind(|change| change.host == host) {
                 None => Writer::Setup,
@@ -83,7 +105,8 @@ impl History for RegistryHistory {
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
         let is_wanted = inquiry.is_wanted;
         if let Some(RegistryCheck(hosts, test)) = question.downcast_ref() {
-            let holds = |host: &Host| host.system().is_some_and(|it| test.holds(it.registry()));
+            let holds =
+                |host: &Host| host.system().is_some_and(|system| test.holds(system.registry()));
             if let Some(host) = running_offender(hosts, holds, inquiry) {
                 self.wrong_value(host, test, is_wanted, inquiry);
             }
@@ -96,53 +119,39 @@ impl History for RegistryHistory {
 impl RegistryHistory {
     /// Explains why the result of `test` on `host` is not `wanted`.
     fn wrong_value(&self, host: HostId, test: &ValueTest, wanted: bool, inquiry: &mut Inquiry) {
-        let (plan, name, what) = (inquiry.view.plan, inquiry.name(host), test.subject());
-        let Some((_, changes)) = self.values.iter().find(|(known, _)| known == test) else {
-            return;
-        };
+        let plan = inquiry.view.plan;
+        let name = inquiry.name(host);
+        let what = test.subject();
+        let Some(value) = self.values.iter().find(|value| value.test == *test) else { return };
         let peers = plan.failover_set_of(host).map_or(&[][..], |set| &set.hosts);
-        let changes = changes.iter().filter(|it| it.host == host || peers.contains(&it.host));
-        let changes = Vec::from_iter(changes);
-        let Some(&last) = changes.iter().rfind(|it| it.host == host) else { return };
-        let is_edit = |it: &Change| matches!(it.writer, Writer::Step(_) | Writer::Program(_));
-        let good = || changes.iter().filter(|it| it.holds == wanted);
-        let source = good().rfind(|it| is_edit(it));
-        let Some(source) = source.or_else(|| good().find(|it| it.writer == Writer::Setup)) else {
+        let is_relevant = |change: &&Change| change.host == host || peers.contains(&change.host);
+        let changes = Vec::from_iter(value.changes.iter().filter(is_relevant));
+        let Some(&last) = changes.iter().rfind(|change| change.host == host) else { return };
+
+        // Find where the wanted state came from: the latest edit, or else the initial registry.
+        let good = || changes.iter().filter(|change| change.holds == wanted);
+        let source = good()
+            .rfind(|change| change.is_edit())
+            .or_else(|| good().find(|change| change.writer == Writer::Setup));
+        let Some(source) = source else {
             // Only the plugin that wrote a value could say why it is gone.
             let Some(had) = good().next_back() else { return never_written(host, test, inquiry) };
-            if blames_restore(&changes, wanted, &what, inquiry) {
-                return;
+            if !blames_restore(&changes, wanted, &what, inquiry) {
+                note_expected_state(had, &what, inquiry);
             }
-            let (on, at) = (inquiry.name(had.host), had.at);
-            return inquiry.passed(
-                had.host,
-                "registry.had-state",
-                format!("{on} had the expected state of {what} at {at}"),
-            );
-        };
-        let (on, at) = (inquiry.name(source.host), source.at);
-        inquiry.passed(
-            source.host,
-            "registry.had-state",
-            format!("{on} had the expected state of {what} at {at}"),
-        );
-
-        let matters = |it: &Change| it.host == host || last.writer != Writer::Setup;
-        let mut undone = changes.iter().filter(|it| it.holds != wanted && it.at >= at);
-        if let Some(edit) =
-            undone.rfind(|it| is_edit(it) && (matters(it) || it.host == source.host))
-        {
-            let by = match edit.writer {
-                Writer::Step(step) => format!("a step ({})", plan.steps[step].describe()),
-                Writer::Program(program) => {
-                    format!("the service {}", plan.group_of(edit.host).programs[program].name)
-                }
-                _ => unreachable!("only steps and programs edit a value"),
-            };
-            let on = inquiry.name(edit.host);
-            let summary = format!("At {}, {what} was overwritten on {on} by {by}.", edit.at);
-            inquiry.stopped(edit.host, Event, "registry.overwritten", summary);
             return;
+        };
+        note_expected_state(source, &what, inquiry);
+
+        // Find what undid that state, or kept it from reaching the host.
+        let at = source.at;
+        let overwrite = changes.iter().rfind(|change| {
+            let matters =
+                change.host == host || change.host == source.host || last.writer != Writer::Setup;
+            change.holds != wanted && change.at >= at && change.is_edit() && matters
+        });
+        if let Some(edit) = overwrite {
+            return blame_overwrite(edit, &what, inquiry);
         }
         if blames_restore(&changes, wanted, &what, inquiry) {
             return;
@@ -160,58 +169,83 @@ impl RegistryHistory {
             inquiry.stopped(host, Event, "registry.not-on-disk", summary);
             return;
         }
-        let (key, written_on) = (test.key.clone(), source.host);
-        let written_at = is_edit(source).then_some(at);
+        let key = test.key.clone();
+        let written_on = source.host;
+        let written_at = source.is_edit().then_some(at);
         inquiry.ask(&UnreplicatedValue { host, key, description: what, written_on, written_at });
     }
+}
+
+/// Records that the value `what` had the expected state after `change`.
+fn note_expected_state(change: &Change, what: &str, inquiry: &mut Inquiry<'_>) {
+    let on = inquiry.name(change.host);
+    let description = format!("{on} had the expected state of {what} at {}", change.at);
+    inquiry.passed(change.host, "registry.had-state", description);
+}
+
+/// Reports that `edit`, which a step or program made, overwrote the value `what`.
+fn blame_overwrite(edit: &Change, what: &str, inquiry: &mut Inquiry<'_>) {
+    let plan = inquiry.view.plan;
+    let by = match edit.writer {
+        Writer::Step(step) => format!("a step ({})", plan.steps[step].describe()),
+        Writer::Program(program) => {
+            format!("the service {}", plan.group_of(edit.host).programs[program].name)
+        }
+        _ => unreachable!("only steps and programs edit a value"),
+    };
+    let on = inquiry.name(edit.host);
+    let summary = format!("At {}, {what} was overwritten on {on} by {by}.", edit.at);
+    inquiry.stopped(edit.host, Event, "registry.overwritten", summary);
 }
 
 /// Reports the cause and returns `true` if a restore from an image has taken the `wanted` state of
 /// the value `what` from a host, which has come up without it and has not regained it. `changes`
 /// includes those of cluster peers, because such a host passes its outdated registry on to them.
 fn blames_restore(changes: &[&Change], wanted: bool, what: &str, inquiry: &mut Inquiry) -> bool {
-    let undone = changes.iter().rev().filter(|it| it.holds == wanted).find_map(|had| {
-        let fault = inquiry.restore_that_undid(had.host, (had.at, had.at))?;
-        let mut later = changes.iter().filter(|it| it.host == had.host && it.at > fault.from);
-        (later.next()?.holds != wanted && later.next().is_none()).then_some((had, fault))
-    });
-    let Some((had, fault)) = undone else { return false };
-    let (on, by) = (inquiry.name(had.host), inquiry.describe_fault(fault));
-    let summary = format!("{on} lost the change made to {what} at {} because of {by}.", had.at);
-    inquiry.stopped(had.host, Event, "registry.restored", summary).fault =
-        Some(fault.label.clone());
-    true
+    for had in changes.iter().rev().filter(|change| change.holds == wanted) {
+        let Some(fault) = inquiry.restore_that_undid(had.host, (had.at, had.at)) else { continue };
+        let mut later =
+            changes.iter().filter(|change| change.host == had.host && change.at > fault.from);
+        let is_lost = later.next().is_some_and(|change| change.holds != wanted);
+        if is_lost && later.next().is_none() {
+            let on = inquiry.name(had.host);
+            let by = inquiry.describe_fault(fault);
+            let summary =
+                format!("{on} lost the change made to {what} at {} because of {by}.", had.at);
+            inquiry.stopped(had.host, Event, "registry.restored", summary).fault =
+                Some(fault.label.clone());
+            return true;
+        }
+    }
+    false
 }
 
 /// Explains why neither `host` nor a host that could pass the value on ever had the expected data.
 fn never_written(host: HostId, test: &ValueTest, inquiry: &mut Inquiry<'_>) {
-    let (plan, name, what) = (inquiry.view.plan, inquiry.name(host), test.subject());
-    let registry = inquiry.view.world.host(host).system().map(|it| it.registry());
-    let data = registry.zip(test.name.as_ref()).and_then(|(it, name)| it.get(&test.key, name));
+    let plan = inquiry.view.plan;
+    let name = inquiry.name(host);
+    let what = test.subject();
+    let registry = inquiry.view.world.host(host).system().map(|system| system.registry());
+    let data =
+        registry.zip(test.name.as_ref()).and_then(|(registry, name)| registry.get(&test.key, name));
     let has = data.map_or(String::new(), |data| format!("; its data is {}", data_of(data)));
 
     // The step that comes closest to setting the value is probably the one that was meant to.
-    let closeness = |step: &StepPlan| {
-        let (key, value) = step.action.facts.of().find_map(|Edits(_, set)| set.as_ref())?;
-        let is_named = test.name.as_ref().is_some_and(|name| names_equal(name, value));
-        Some(u8::from(*key == test.key) + u8::from(is_named)).filter(|&score| score > 0)
-    };
-    let closest = plan.steps.iter().filter_map(|step| Some((closeness(step)?, step)));
-    let (kind, code, summary) = match closest.max_by_key(|&(score, _)| score) {
-        Some((2, step)) if step.at > inquiry.at => {
+    let candidates = plan.steps.iter().filter_map(|step| Some((resemblance(step, test)?, step)));
+    let (kind, code, summary) = match candidates.max_by_key(|&(resemblance, _)| resemblance) {
+        Some((Resemblance::KeyAndName, step)) if step.at > inquiry.at => {
             let summary = format!("The step that sets {what} does not run until {}.", step.at);
             (Timer, "registry.step-not-due", summary)
         }
-        Some((score, step)) => {
-            let (at, does) = (step.at, step.describe());
-            let (code, fault) = match (score, edits(step, host)) {
-                (2, false) => ("registry.other-host", format!("does not act on {name}")),
-                (2, true) => {
-                    ("registry.edit-missed", format!("did not give {name} the expected data"))
-                }
-                _ => ("registry.other-value", format!("sets another value than {what}")),
+        Some((resemblance, step)) => {
+            let (code, mistake) = if resemblance == Resemblance::KeyOrName {
+                ("registry.other-value", format!("sets another value than {what}"))
+            } else if edits(step, host) {
+                ("registry.edit-missed", format!("did not give {name} the expected data"))
+            } else {
+                ("registry.other-host", format!("does not act on {name}"))
             };
-            (Event, code, format!("The step at {at} ({does}) {fault}{has}."))
+            (Event, code, format!("The step at {} ({}) {mistake}{has}.", step.at, step.describe()))
         }
         None => {
             let summary = format!(
@@ -222,6 +256,17 @@ fn never_written(host: HostId, test: &ValueTest, inquiry: &mut Inquiry<'_>) {
         }
     };
     inquiry.stopped(host, kind, code, summary);
+}
+
+/// Returns `None` if `step` sets no value, or one that has neither the key nor the name of `test`.
+fn resemblance(step: &StepPlan, test: &ValueTest) -> Option<Resemblance> {
+    let (key, value) = step.action.facts.of().find_map(|Edits(_, set)| set.as_ref())?;
+    let is_named = test.name.as_ref().is_some_and(|name| names_equal(name, value));
+    match (*key == test.key, is_named) {
+        (true, true) => Some(Resemblance::KeyAndName),
+        (true, false) | (false, true) => Some(Resemblance::KeyOrName),
+        (false, false) => None,
+    }
 }
 
 /// Returns a running host of `target` on which `holds` has the unwanted result. If that host is
@@ -257,8 +302,8 @@ fn edits(step: &StepPlan, host: HostId) -> bool {
 fn writer_of(test: &ValueTest, host: HostId, run: &Recording<'_>) -> Writer {
     let step = run.plan.steps.iter().position(|step| step.at == run.now && edits(step, host));
     let program = run.plan.group_of(host).programs.iter().position(|program| {
-        let mut writes = program.writes.iter().filter(|_| program.hive.is_none());
-        writes.any(|write| write.key.is_within(&test.key))
+        program.hive.is_none()
+            && program.writes.iter().any(|write| write.key.is_within(&test.key))
             && runs(run.world.host(host), &program.name)
     });
     step.map(Writer::Step).or(program.map(Writer::Program)).unwrap_or(Writer::Other)

@@ -184,7 +184,8 @@ fn edit(
         context.note_no_effect(&hosts, |host, world| match world.host(host).system() {
             None => Some("has no registry"),
             // A host that is shutting down still has its registry.
-            Some(_) => unavailable_reason(host, world).filter(|_| !world.host(host).is_up()),
+            Some(_) if world.host(host).is_up() => None,
+            Some(_) => unavailable_reason(host, world),
         });
         for host in hosts {
             let mut error = None;

@@ -25,7 +25,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let hosts = builder.host_set(&entry.node);
             let description = format!("{} shut down cleanly", builder.describer().hosts(&hosts));
             let why_not = |host, world: &World| {
-                unavailable_reason(host, world).filter(|_| !is_on(host, world))
+                if is_on(host, world) { None } else { unavailable_reason(host, world) }
             };
             let step = Step::at_each(&hosts, description, why_not, |host, context| {
                 context.world.shut_down(host, context.sched);

@@ -11,7 +11,9 @@ pub(super) const LINK_DOWN: Keyword<Fault> = keyword(
         let (links, which) = builder.target_links(&entry.node);
         let parts = links.iter().map(|&link| AffectedPart::Carrier(Carrier::Link(link))).collect();
         let fault = Fault::new(format!("{which} is down"), move |hit, context| {
-            links.iter().for_each(|&link| hit.take_down(Carrier::Link(link), context));
+            for &link in &links {
+                hit.take_down(Carrier::Link(link), context);
+            }
             Undo::NOTHING
         });
         Some(fault.with_facts(parts))

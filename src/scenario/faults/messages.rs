@@ -111,7 +111,8 @@ fn fault(
         let content = selector.kind.map(|kind| -> ContentTest {
             Arc::new(move |header, payload| kind_of(header, payload) == kind)
         });
-        let (ends, positions) = (selector.ends.clone(), hit.message_positions.clone());
+        let ends = selector.ends.clone();
+        let positions = hit.message_positions.clone();
         let rule = MessageRule { ends, content, positions, effect };
         hit.add_rule("", RuleEffect::Messages(rule), context);
         Undo::NOTHING

@@ -139,5 +139,9 @@ pub(super) fn stop_hosts(
         }
         context.stop_by_fault(host, how);
     }
-    Undo::by(|hit, context| hit.hosts.iter().for_each(|&host| context.release_down(host)))
+    Undo::by(|hit, context| {
+        for &host in &hit.hosts {
+            context.release_down(host);
+        }
+    })
 }

@@ -75,7 +75,8 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         builder.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }
     let describer = builder.describer();
-    let (senders, receivers) = (from.describe(&describer), to.describe(&describer));
+    let senders = from.describe(&describer);
+    let receivers = to.describe(&describer);
     if from.role.is_some() && senders == receivers {
         builder.report_error(to_node.span, "both sides have the same role");
     }

@@ -16,7 +16,8 @@ pub(super) const SWITCH_DOWN: Keyword<Fault> = keyword(
     "A switch fails, or restarts after a firmware update. The computers that are plugged into it \
      keep running.",
     |builder, entry| {
-        let (mut hosts, mut names) = (SortedSet::new(), Vec::new());
+        let mut hosts = SortedSet::new();
+        let mut names = Vec::new();
         for item in entry.node.items() {
             let name = item.text()?;
             let found = builder.hosts_of_domain(FailureDomainKind::Switch, name, item.span);
