@@ -63,8 +63,7 @@ const SUPPLEMENTS: &[(&str, &str)] = &[
 
 /// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {
-    let mut page =
-        ReferencePage { plugins, text: String::new(), known: Vec::new(), index: Vec::new() };
+    let mut page = ReferencePage::new(plugins);
     page.text += include_str!("reference/values.md");
     page.write_top_level();
     page.write_metrics();
@@ -86,8 +85,7 @@ pub struct KeyHelp {
 
 /// Returns every key that the reference describes, in its order.
 pub fn key_index(plugins: &Plugins) -> Vec<KeyHelp> {
-    let mut page =
-        ReferencePage { plugins, text: String::new(), known: Vec::new(), index: Vec::new() };
+    let mut page = ReferencePage::new(plugins);
     page.write_top_level();
     page.index
 }
@@ -99,6 +97,13 @@ struct ReferencePage<'a> {
     /// The description and section title of each table that has been given a section.
     known: Vec<(&'static str, String)>,
     index: Vec<KeyHelp>,
+}
+
+/// A keyword of a plugin, which has a section of its own.
+struct KeywordHelp {
+    key: &'static Key,
+    /// What the keyword corresponds to in a real network.
+    real_life: &'static str,
 }
 
 /// The position of a value in a scenario file, and the section that describes it.
@@ -130,7 +135,8 @@ impl Place {
     /// Returns the tables that a value of `kind` at this place can contain directly.
     fn tables(&self, kind: &Kind) -> Vec<(Place, &'static Spec)> {
         match kind {
-            Kind::Table(spec) => match NESTED_SECTIONS.iter().find(|it| it.0 == self.path) {
+            Kind::Table(spec) => match NESTED_SECTIONS.iter().find(|(path, ..)| *path == self.path)
+            {
                 Some((path, title, noun)) => vec![(Place::section(path, title, noun), spec)],
                 None => vec![(self.clone(), spec)],
             },
@@ -148,20 +154,27 @@ impl Place {
     }
 }
 
-impl ReferencePage<'_> {
+impl<'a> ReferencePage<'a> {
+    fn new(plugins: &'a Plugins) -> Self {
+        ReferencePage { plugins, text: String::new(), known: Vec::new(), index: Vec::new() }
+    }
+
+    /// Lists the top-level keys, and then writes the sections of all tables.
     fn write_top_level(&mut self) {
         let keys = Vec::from_iter(ScenarioKeys::SPEC.all_keys(self.plugins.vocabulary()));
         let mut sections = Vec::new();
         for (name, title, noun) in SECTIONS {
-            let key = keys.iter().find(|key| key.name == *name);
-            sections.extend(key.map(|key| (*key, Place::section(name, title, noun))));
+            if let Some(&key) = keys.iter().find(|key| key.name == *name) {
+                sections.push((key, Place::section(name, title, noun)));
+            }
         }
-        for key in keys.iter().filter(|key| SECTIONS.iter().all(|it| it.0 != key.name)) {
+        for key in keys.iter().filter(|key| SECTIONS.iter().all(|(name, ..)| *name != key.name)) {
             let place = Place::section(key.name, &format!("Table `{}`", key.name), key.name);
             if !place.tables(&key.kind).is_empty() {
                 sections.push((key, place));
             }
         }
+
         self.text +=
             "\n## Top-level keys\n\nWrite single values before the first table header.\n\n";
         for key in &keys {
@@ -190,10 +203,12 @@ impl ReferencePage<'_> {
         if real_life.is_some() && !matches!(key.kind, Kind::Table(_)) {
             self.text += &format!("\nValue: {}.\n", type_name(&key.kind));
         }
-        if let Some((_, supplement)) = SUPPLEMENTS.iter().find(|it| it.0 == place.path) {
+        if let Some((_, supplement)) = SUPPLEMENTS.iter().find(|(path, _)| *path == place.path) {
             self.text += &format!("\n{supplement}");
         }
-        tables.iter().for_each(|(place, spec)| self.write_table(place, spec));
+        for (place, spec) in &tables {
+            self.write_table(place, spec);
+        }
     }
 
     /// Lists the keys of a table, and then writes the sections of its keywords and nested tables.
@@ -202,32 +217,56 @@ impl ReferencePage<'_> {
         self.known.push((spec.what, title.clone()));
         let header = if place.is_array { format!("[[{path}]]") } else { format!("[{path}]") };
         self.text += &format!("\nKeys of `{header}`:\n\n");
+
         let kinds = spec.choices.iter().map(|choice| choice.keywords).chain([spec.services]);
         let keywords = Vec::from_iter(kinds.flatten().flat_map(|kind| self.keywords(kind)));
-        let is_keyword = |key: &Key| keywords.iter().any(|(own, _)| own.name == key.name);
         let mut nested = Vec::new();
-        for key in spec.all_keys(vocabulary).filter(|key| !is_keyword(key)) {
+        for key in spec.all_keys(vocabulary).filter(|key| !is_keyword(key, &keywords)) {
             let place = place.of_key(key);
-            let section = place.tables(&key.kind).into_iter().next().map(|(inner, spec)| {
+            let mut section = None;
+            // A table that occurs in several places gets its section at the first.
+            if let Some((inner, spec)) = place.tables(&key.kind).into_iter().next() {
                 if let Some((_, title)) = self.known.iter().find(|(what, _)| *what == spec.what) {
-                    return title.clone();
+                    section = Some(title.clone());
+                } else {
+                    self.known.push((spec.what, inner.title.clone()));
+                    nested.push((key, place));
+                    section = Some(inner.title);
                 }
-                self.known.push((spec.what, inner.title.clone()));
-                nested.push((key, place));
-                inner.title
-            });
+            }
             self.write_key(key, format!("{path}.{}", key.name), section.as_deref());
         }
+        self.write_choices(place, spec, &keywords);
+
+        if place.keys.is_empty() {
+            for KeywordHelp { key, real_life } in keywords {
+                self.write_section(key, &place.of_key(key), Some(real_life));
+            }
+        }
+        // Subsections come before a nested table that starts a main section.
+        let is_main = |(key, place): &(&Key, Place)| {
+            place.tables(&key.kind).iter().any(|(inner, _)| inner.keys.is_empty())
+        };
+        let (main, minor): (Vec<_>, Vec<_>) = nested.into_iter().partition(is_main);
+        for (key, place) in minor.iter().chain(&main) {
+            self.write_section(key, place, None);
+        }
+    }
+
+    /// Lists the keys of a table that exclude each other, and those that install a service.
+    fn write_choices(&mut self, place: &Place, spec: &'static Spec, keywords: &[KeywordHelp]) {
+        let vocabulary = self.plugins.vocabulary();
         // An `each_of` entry accepts the same keywords as the table that contains it.
         let mut main = Place { keys: Vec::new(), ..place.clone() };
         // A trigger accepts the keywords of an expectation.
-        if spec.choices.iter().any(|it| it.keywords == Some(KeywordKind::Condition)) {
+        if spec.choices.iter().any(|choice| choice.keywords == Some(KeywordKind::Condition)) {
             main.noun = "Condition";
         }
+
         let mut write_list = |introduction: &str, keys: Vec<&Key>| {
-            let names = keys.iter().map(|key| match is_keyword(key) {
-                true => link(&format!("`{}`", key.name), &main.of_key(key).title),
-                false => format!("`{}`", key.name),
+            let names = keys.iter().map(|key| {
+                let name = format!("`{}`", key.name);
+                if is_keyword(key, keywords) { link(&name, &main.of_key(key).title) } else { name }
             });
             self.text += &format!("\n{introduction}: {}.\n", Vec::from_iter(names).join(", "));
         };
@@ -236,17 +275,9 @@ impl ReferencePage<'_> {
             write_list(&introduction, choice.keys(vocabulary));
         }
         if spec.services.is_some() && !keywords.is_empty() {
-            write_list("These keys install a service", keywords.iter().map(|it| it.0).collect());
+            let keys = keywords.iter().map(|keyword| keyword.key).collect();
+            write_list("These keys install a service", keys);
         }
-        for (key, help) in keywords.iter().filter(|_| place.keys.is_empty()) {
-            self.write_section(key, &place.of_key(key), Some(help));
-        }
-        // Subsections come before a nested table that starts a main section.
-        let is_main = |(key, place): &(&Key, Place)| {
-            place.tables(&key.kind).iter().any(|(inner, _)| inner.keys.is_empty())
-        };
-        let (main, minor): (Vec<_>, Vec<_>) = nested.into_iter().partition(is_main);
-        minor.iter().chain(&main).for_each(|(key, place)| self.write_section(key, place, None));
     }
 
     fn write_key(&mut self, key: &Key, path: String, section: Option<&str>) {
@@ -259,7 +290,8 @@ impl ReferencePage<'_> {
             value: format!("{kind}{required}"),
             description: key.help(),
         });
-        let (name, help) = (key.name, escape(&key.help()));
+        let name = key.name;
+        let help = escape(&key.help());
         let see = section.map(|title| format!(" See {}.", link(title, title))).unwrap_or_default();
         self.text += &format!("- `{name}` ({kind}{required}): {help}{see}\n");
     }
@@ -273,26 +305,34 @@ impl ReferencePage<'_> {
         for metric in self.plugins.catalogue().metrics() {
             let unit = if metric.unit == "1" { "" } else { metric.unit };
             let meaning = escape(metric.what).replace('|', "\\|");
-            let (name, title) = (metric.display_pattern(), metric.display_title());
+            let name = metric.display_pattern();
+            let title = metric.display_title();
             self.text += &format!("| `{name}` | {title} | {unit} | {meaning} |\n");
         }
     }
 
     /// Returns the keywords of one kind, each with its help text about real networks.
-    fn keywords(&self, kind: KeywordKind) -> Vec<(&'static Key, &'static str)> {
-        fn list<T>(plugins: &Plugins, of: KeywordSelector<T>) -> Vec<(&'static Key, &'static str)> {
-            plugins.keywords(of).map(|keyword| (&keyword.key, keyword.help)).collect()
+    fn keywords(&self, kind: KeywordKind) -> Vec<KeywordHelp> {
+        fn list<T>(plugins: &Plugins, of: KeywordSelector<T>) -> Vec<KeywordHelp> {
+            plugins
+                .keywords(of)
+                .map(|keyword| KeywordHelp { key: &keyword.key, real_life: keyword.help })
+                .collect()
         }
         match kind {
-            KeywordKind::Fault => list(self.plugins, |it| it.keywords.faults),
-            KeywordKind::Step => list(self.plugins, |it| it.keywords.steps),
-            KeywordKind::Workload => list(self.plugins, |it| it.keywords.workloads),
-            KeywordKind::Probe => list(self.plugins, |it| it.keywords.probes),
-            KeywordKind::Condition => list(self.plugins, |it| it.keywords.conditions),
-            KeywordKind::HostService => list(self.plugins, |it| it.keywords.hosts),
-            KeywordKind::RouterService => list(self.plugins, |it| it.keywords.routers),
+            KeywordKind::Fault => list(self.plugins, |plugin| plugin.keywords.faults),
+            KeywordKind::Step => list(self.plugins, |plugin| plugin.keywords.steps),
+            KeywordKind::Workload => list(self.plugins, |plugin| plugin.keywords.workloads),
+            KeywordKind::Probe => list(self.plugins, |plugin| plugin.keywords.probes),
+            KeywordKind::Condition => list(self.plugins, |plugin| plugin.keywords.conditions),
+            KeywordKind::HostService => list(self.plugins, |plugin| plugin.keywords.hosts),
+            KeywordKind::RouterService => list(self.plugins, |plugin| plugin.keywords.routers),
         }
     }
+}
+
+fn is_keyword(key: &Key, keywords: &[KeywordHelp]) -> bool {
+    keywords.iter().any(|keyword| keyword.key.name == key.name)
 }
 
 /// Names the type of a value, in the terms of the section "Values".
@@ -357,7 +397,8 @@ fn link(text: &str, title: &str) -> String {
 
 /// Escapes the characters that Markdown would interpret, except inside code spans.
 fn escape(text: &str) -> String {
-    let (mut escaped, mut is_code) = (String::new(), false);
+    let mut escaped = String::new();
+    let mut is_code = false;
     for c in text.chars() {
         is_code ^= c == '`';
         if !is_code && r"<>[]*\".contains(c) {

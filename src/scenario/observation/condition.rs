@@ -221,7 +221,8 @@ pub struct MetricCondition {
 impl MetricCondition {
     /// Returns the title of the metric, or its name if the metric has no definition.
     pub fn title(&self) -> String {
-        let title = self.definition.and_then(|it| Some(it.title_for(&it.parts(&self.name)?)));
+        let title =
+            self.definition.and_then(|metric| Some(metric.title_for(&metric.parts(&self.name)?)));
         title.unwrap_or_else(|| self.name.clone())
     }
 }

@@ -198,7 +198,8 @@ impl HostHistory {
     fn set_reachable(&mut self, host: HostId, at: SimTime, is_reachable: bool) {
         let periods = self.unreachable.entry(host).or_default();
         if is_reachable {
-            periods.last_mut().expect("a server starts out reachable").1 = Some(at);
+            let (_, until) = periods.last_mut().expect("a server starts out reachable");
+            *until = Some(at);
         } else {
             periods.push((at, None));
         }

@@ -103,7 +103,8 @@ impl InvariantLog {
     /// Creates an empty log of the invariants that a run of `plan` checks, and their ledgers.
     pub fn new(plan: &Plan) -> (InvariantLog, Vec<Box<dyn History>>) {
         let requested = requested_by(plan);
-        let (mut log, mut ledgers) = (InvariantLog::default(), Vec::new());
+        let mut log = InvariantLog::default();
+        let mut ledgers = Vec::new();
         for set in plan.plugins.invariant_sets() {
             let is_always_checked = set.is_always_checked() && (set.apply_to)(plan);
             let known = log.records.len();
@@ -118,7 +119,9 @@ impl InvariantLog {
                     });
                 }
             }
-            if let Some(new_ledger) = set.ledger.filter(|_| log.records.len() > known) {
+            if let Some(new_ledger) = set.ledger
+                && log.records.len() > known
+            {
                 ledgers.push(new_ledger());
             }
         }

@@ -65,5 +65,6 @@ pub fn host_name_at(plan: &WorldPlan, world: &World, address: Ipv4Addr) -> Strin
 
 /// Returns the host that has `address` now.
 pub fn host_at(address: Ipv4Addr, world: &World) -> Option<HostId> {
-    Some(HostId(world.net.interface(world.net.interface_at(address)?).2.0))
+    let (_, _, actor) = world.net.interface(world.net.interface_at(address)?);
+    Some(HostId(actor.0))
 }

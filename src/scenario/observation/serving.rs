@@ -137,7 +137,8 @@ impl Reachability {
         let mut lost = Vec::new();
         for (&destination, tracked) in &mut self.destinations {
             tracked.update(destination, &self.clients, plan, world, now);
-            let (server, is_cut_off) = (destination.host, tracked.is_cut_off);
+            let server = destination.host;
+            let is_cut_off = tracked.is_cut_off;
             if destination.subnet.is_some() || is_cut_off == is_unreachable(server, world) {
                 continue;
             }
@@ -348,24 +349,31 @@ pub fn update_isolation(
 ) -> Vec<HostId> {
     let mut lost = Vec::new();
     if !world.net.may_split_a_subnet(now)
-        && world.shared::<IsolatedHosts>().is_none_or(|it| it.0.is_empty())
+        && world.shared::<IsolatedHosts>().is_none_or(|IsolatedHosts(hosts)| hosts.is_empty())
     {
         return lost;
     }
+
     let peers = peers.iter().filter(|&&host| !is_spare(host, plan, world));
-    let ends = winstorm_base::sorted_by_key(peers.map(|&host| endpoint(host, world)), |it| it.0);
-    for subnet in ends.chunk_by(|a, b| a.0 == b.0) {
+    let ends = peers.map(|&host| endpoint(host, world));
+    let ends = winstorm_base::sorted_by_key(ends, |&(subnet, _)| subnet);
+    for subnet in ends.chunk_by(|(subnet, _), (next, _)| subnet == next) {
         for (index, &here) in subnet.iter().enumerate() {
             // The next host is usually on the same side of a partition, which ends the search.
             let mut others = subnet[index + 1..].iter().chain(&subnet[..index]);
             let is_alone =
                 subnet.len() > 2 && others.all(|&there| world.net.is_severed(here, there, now));
-            let host = HostId(here.1.0);
+            let (_, actor) = here;
+            let host = HostId(actor.0);
             if is_alone != is_isolated(host, world) {
-                let all = &mut world.shared_mut::<IsolatedHosts>().0;
-                _ = if is_alone { all.insert(host) } else { all.remove(&host) };
+                let IsolatedHosts(isolated) = world.shared_mut::<IsolatedHosts>();
+                if is_alone {
+                    isolated.insert(host);
+                    lost.push(host);
+                } else {
+                    isolated.remove(&host);
+                }
                 world.events.emit(now, host, Isolated(is_alone));
-                lost.extend(is_alone.then_some(host));
             }
         }
     }

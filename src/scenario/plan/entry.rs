@@ -37,14 +37,16 @@ impl Plan {
     pub fn trigger_of(&self, entry: EntryRef) -> Option<&Trigger> {
         match entry {
             EntryRef::Fault(fault) => self.faults[fault.index()].trigger.as_ref(),
-            EntryRef::Step(step) => self.steps[step.index()].trigger.as_ref().map(|it| &it.0),
+            EntryRef::Step(step) => {
+                self.steps[step.index()].trigger.as_ref().map(|(trigger, _)| trigger)
+            }
             EntryRef::Workload(_) | EntryRef::Bundle(_) => None,
         }
     }
 
     /// Returns the triggers of all faults and steps.
     pub fn triggers(&self) -> impl Iterator<Item = &Trigger> {
-        let steps = self.steps.iter().flat_map(|step| &step.trigger).map(|it| &it.0);
+        let steps = self.steps.iter().flat_map(|step| &step.trigger).map(|(trigger, _)| trigger);
         self.faults.iter().flat_map(|fault| &fault.trigger).chain(steps)
     }
 

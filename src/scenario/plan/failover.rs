@@ -74,7 +74,8 @@ impl WorldPlan {
 
     /// Finds the virtual server with the given name, whatever its suffix.
     pub fn virtual_server_named(&self, name: &NetbiosName) -> Option<VirtualServerRef> {
-        let index = self.virtual_servers().iter().position(|it| it.name.base() == name.base())?;
+        let index =
+            self.virtual_servers().iter().position(|server| server.name.base() == name.base())?;
         Some(VirtualServerRef(index as u32))
     }
 }

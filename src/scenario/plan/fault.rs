@@ -58,7 +58,7 @@ impl FaultPlan {
     pub fn schedule_images(&self, context: &mut ActionContext<'_>) {
         let Some((at, target)) = self.what.image_at.zip(self.what.hosts.as_ref()) else { return };
         for &host in &target.hosts {
-            context.defer(at, host, move |it| it.world.take_image(host, it.sched));
+            context.defer(at, host, move |context| context.world.take_image(host, context.sched));
         }
     }
 
@@ -136,7 +136,9 @@ impl Fault {
     /// Adds each of `facts` to [`Fault::facts`].
     #[must_use]
     pub fn with_facts<T: std::any::Any + Send + Sync>(mut self, facts: Vec<T>) -> Fault {
-        facts.into_iter().for_each(|fact| self.facts.add(fact));
+        for fact in facts {
+            self.facts.add(fact);
+        }
         self
     }
 

@@ -27,9 +27,11 @@ impl Plan {
     /// assumes that the run lasts long enough for all databases and lists to fill.
     pub fn memory(&self) -> MemoryEstimate {
         let mut uses = Vec::from(self.own_memory());
-        self.plugins.setups().for_each(|setup| uses.extend(setup.memory(self)));
-        let bytes = uses.iter().fold(FIXED_BYTES, |sum, it| sum.saturating_add(it.bytes()));
-        let largest = uses.into_iter().max_by_key(|it| it.bytes()).expect("hosts are listed");
+        for setup in self.plugins.setups() {
+            uses.extend(setup.memory(self));
+        }
+        let bytes = uses.iter().fold(FIXED_BYTES, |sum, item| sum.saturating_add(item.bytes()));
+        let largest = uses.into_iter().max_by_key(|item| item.bytes()).expect("hosts are listed");
         MemoryEstimate { bytes, largest }
     }
 
@@ -41,13 +43,17 @@ impl Plan {
         let network = self.subnets.len() + self.routers.len() + self.links.len();
         let registries = self.sum_over_hosts(|host| self.has_registry(host).into());
         // A short value takes about 150 bytes, and a line of 22 bytes in its file.
-        let registry_text = per_host(|group| group.registry.iter().map(|it| it.text.len()).sum());
-        let workers = self.workloads.iter().map(|it| it.workload.hosts.len() as u64).sum();
-        let samples = self.probes.iter().map(|it| {
-            self.duration.nanos() / it.every.nanos().max(1) * it.probe.lines.len().max(1) as u64
+        let registry_text =
+            per_host(|group| group.registry.iter().map(|file| file.text.len()).sum());
+        let workers = self.workloads.iter().map(|entry| entry.workload.hosts.len() as u64).sum();
+        let samples = self.probes.iter().map(|entry| {
+            self.duration.nanos() / entry.every.nanos().max(1)
+                * entry.probe.lines.len().max(1) as u64
         });
+
         let end = SimTime::ZERO + self.duration;
-        let (mut occurrences, mut targets) = (0, 0);
+        let mut occurrences = 0;
+        let mut targets = 0;
         for fault in &self.faults {
             let count = match fault.schedule {
                 FaultSchedule::Every { first, every, until } => {
@@ -60,7 +66,8 @@ impl Plan {
             occurrences += count;
             targets += count * fault.what.hosts.as_ref().map_or(0, HostTarget::drawn_count) as u64;
         }
-        let watched = self.expects.iter().map(|it| it.condition.about.len() as u64).sum();
+
+        let watched = self.expects.iter().map(|expect| expect.condition.about.len() as u64).sum();
         [
             MemoryUse::new("hosts", self.hosts.len() as u64, 1500),
             MemoryUse::new("subnets, routers and links", network as u64, 4500),

@@ -95,14 +95,18 @@ pub struct Plan {
 impl Plan {
     /// Converts the names in all descriptions to the characters of the plan's code page.
     pub(crate) fn decode_names(&mut self) {
-        let expects = self.expects.iter_mut().map(|it| Arc::get_mut(it).expect("not yet shared"));
-        (expects.map(|it| &mut it.condition.description))
-            .chain(self.workloads.iter_mut().map(|it| &mut it.workload.description))
-            .chain(self.faults.iter_mut().map(|it| &mut it.what.description))
-            .chain(self.steps.iter_mut().map(|it| &mut it.action.description))
-            .chain(self.probes.iter_mut().map(|it| &mut it.probe.description))
-            .chain(self.installed.iter_mut().map(|it| &mut it.what.description))
-            .for_each(|text| self.world.code_page.decode_escapes(text));
+        let expects =
+            self.expects.iter_mut().map(|expect| Arc::get_mut(expect).expect("not yet shared"));
+        let descriptions = expects
+            .map(|expect| &mut expect.condition.description)
+            .chain(self.workloads.iter_mut().map(|entry| &mut entry.workload.description))
+            .chain(self.faults.iter_mut().map(|fault| &mut fault.what.description))
+            .chain(self.steps.iter_mut().map(|step| &mut step.action.description))
+            .chain(self.probes.iter_mut().map(|entry| &mut entry.probe.description))
+            .chain(self.installed.iter_mut().map(|service| &mut service.what.description));
+        for text in descriptions {
+            self.world.code_page.decode_escapes(text);
+        }
     }
 
     /// Returns `true` if any workload, step or probe performs lookups.

@@ -86,7 +86,9 @@ impl Step {
         let all = hosts.to_vec();
         let step = Step::new(description, move |context| {
             context.note_no_effect(&all, &why_not);
-            all.iter().for_each(|&host| act(host, context));
+            for &host in &all {
+                act(host, context);
+            }
         });
         Step { performed_by: hosts.to_vec(), ..step }
     }

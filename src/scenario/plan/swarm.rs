@@ -50,8 +50,9 @@ impl SwarmPlan {
     /// Returns the names of the families enabled in a run. Each family draws from its own random
     /// number stream.
     pub fn families_of(&self, streams: &RngFactory) -> Vec<&str> {
-        let is_on =
-            |it: &&FaultFamily| streams.stream(&format!("swarm/{}", it.name)).bernoulli(it.odds);
+        let is_on = |family: &&FaultFamily| {
+            streams.stream(&format!("swarm/{}", family.name)).bernoulli(family.odds)
+        };
         self.families.iter().filter(is_on).map(|family| family.name.as_str()).collect()
     }
 }

@@ -54,7 +54,8 @@ pub struct Parts(Vec<(TypeId, Box<dyn PlanPart>)>);
 // The plan digest hashes this text, so it omits the type IDs, which differ between builds.
 impl Debug for Parts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Parts").field(&Vec::from_iter(self.0.iter().map(|it| &it.1))).finish()
+        let parts = Vec::from_iter(self.0.iter().map(|(_, part)| part));
+        f.debug_tuple("Parts").field(&parts).finish()
     }
 }
 
@@ -316,7 +317,8 @@ impl WorldPlan {
         let mut next = 0;
         // The hosts of a group are adjacent, so a search finds its end without visiting them.
         std::iter::from_fn(move || {
-            let (first, rest) = (HostId(next as u32), &self.hosts[next..]);
+            let first = HostId(next as u32);
+            let rest = &self.hosts[next..];
             let group = rest.first()?.group;
             let count = rest.partition_point(|host| host.group == group);
             next += count;
@@ -372,7 +374,8 @@ impl WorldPlan {
 
     /// Returns whether `host` has anything installed that requires a registry.
     pub fn has_registry(&self, host: HostId) -> bool {
-        let (own, group) = (&self.hosts[host.index()], self.group_of(host));
+        let own = &self.hosts[host.index()];
+        let group = self.group_of(host);
         let plain = group.registry.is_empty() && group.programs.is_empty();
         !plain || !own.interfaces.is_empty() || own.needs_registry
     }

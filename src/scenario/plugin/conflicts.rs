@@ -52,16 +52,16 @@ impl Plugins {
         let vocabulary = vocabulary_of(list);
         check_plugins(list, &vocabulary)?;
         let mut catalogue = Catalogue::new(
-            list.iter().flat_map(|it| it.instrumentation.metrics),
-            list.iter().flat_map(|it| it.reporting.ranks),
-            list.iter().flat_map(|it| it.reporting.charts),
-            list.iter().flat_map(|it| (it.reporting.events)()),
+            list.iter().flat_map(|plugin| plugin.instrumentation.metrics),
+            list.iter().flat_map(|plugin| plugin.reporting.ranks),
+            list.iter().flat_map(|plugin| plugin.reporting.charts),
+            list.iter().flat_map(|plugin| (plugin.reporting.events)()),
             list.iter()
                 .flat_map(|plugin| plugin.instrumentation.invariant_sets)
                 .filter_map(InvariantGroup::of),
         );
         catalogue.state_machines =
-            list.iter().flat_map(|it| it.instrumentation.state_machines).copied().collect();
+            list.iter().flat_map(|plugin| plugin.instrumentation.state_machines).copied().collect();
         let vocabulary = Arc::new(vocabulary);
         Ok(Plugins {
             list: list.into(),
@@ -117,7 +117,9 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
     let tables_of = |i: usize| {
         let mut found: Vec<&'static Spec> = Vec::new();
         let keys = tables.iter().flat_map(|table| own[i].added_to(table));
-        keys.for_each(|key| add_tables(&core, &key.kind, &mut found));
+        for key in keys {
+            add_tables(&core, &key.kind, &mut found);
+        }
         found
     };
     check(&names, all_tables(&core), tables_of, |a, b, _| {
@@ -141,15 +143,26 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
     check(&names, vec![], invariants, |a, b, _| (a == b).then(|| format!("the invariant `{a}`")))?;
 
     for (plugin, own) in list.iter().zip(&own) {
-        let invalid = |problem| Err(PluginError::Invalid { plugin: plugin.name, problem });
-        let mut targets = own.contributed.iter().map(|keys| keys.to);
-        if let Some(to) = targets.find(|to| tables.iter().all(|table| table.what != *to)) {
-            return invalid(format!("adds keys to `{to}`, which is not the name of a table"));
-        }
-        let mut metrics = plugin.metrics().map(|metric| metric.name);
-        if let Some(name) = metrics.find(|name| name.starts_with(char::is_uppercase)) {
-            return invalid(format!("has the metric `{name}`, which begins with a placeholder"));
-        }
+        check_declarations(plugin, own, &tables)?;
+    }
+    Ok(())
+}
+
+/// Checks that the declarations of `plugin` can take effect. `own` holds the keys that the plugin
+/// adds, and `tables` all tables of the language.
+fn check_declarations(
+    plugin: &'static Plugin,
+    own: &Vocabulary,
+    tables: &[&Spec],
+) -> Result<(), PluginError> {
+    let invalid = |problem| Err(PluginError::Invalid { plugin: plugin.name, problem });
+    let mut targets = own.contributed.iter().map(|keys| keys.to);
+    if let Some(to) = targets.find(|to| tables.iter().all(|table| table.what != *to)) {
+        return invalid(format!("adds keys to `{to}`, which is not the name of a table"));
+    }
+    let mut metrics = plugin.metrics().map(|metric| metric.name);
+    if let Some(name) = metrics.find(|name| name.starts_with(char::is_uppercase)) {
+        return invalid(format!("has the metric `{name}`, which begins with a placeholder"));
     }
     Ok(())
 }
@@ -196,7 +209,7 @@ pub(crate) fn vocabulary_of(list: &[&'static Plugin]) -> Vocabulary {
             (KeywordKind::HostService, keys(list, |plugin| plugin.keywords.hosts)),
             (KeywordKind::RouterService, keys(list, |plugin| plugin.keywords.routers)),
         ],
-        contributed: list.iter().filter_map(|it| it.setup).flat_map(Setup::keys).collect(),
+        contributed: list.iter().filter_map(|plugin| plugin.setup).flat_map(Setup::keys).collect(),
         synonyms: list.iter().map(|plugin| plugin.keywords.aliases).collect(),
     }
 }
