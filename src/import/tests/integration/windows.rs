@@ -3,6 +3,7 @@
 use crate::lab::try_load;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
+use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_import::ImportedScenario;
 use winstorm_import::facts::ClientFact;
 use winstorm_import::facts::ExportWarningKind::{Guessed, NotUnderstood};
@@ -327,7 +328,7 @@ fn dns_records_are_read_from_tables_and_csv_files() {
 #[test]
 fn windows_dhcp_exports_name_their_software() {
     for name in ["netsh-dhcp.txt", "netsh-options.txt", "dhcp.xml"] {
-        assert_eq!(parse(sample(name)).dhcp[0].software, Some("windows"), "{name}");
+        assert_eq!(parse(sample(name)).dhcp[0].software, Some(DhcpSoftware::Windows), "{name}");
     }
 }
 
