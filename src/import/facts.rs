@@ -508,8 +508,17 @@ impl RecordFact {
 impl ScopeFact {
     /// Creates an active scope without ranges or options.
     pub fn new(at: Citation, subnet: Prefix) -> ScopeFact {
-        let (origin, kind, ranges, excluded, options) = Default::default();
-        ScopeFact { at, subnet, name: None, origin, kind, active: true, ranges, excluded, options }
+        ScopeFact {
+            at,
+            subnet,
+            name: None,
+            origin: None,
+            kind: ScopeKind::Lan,
+            active: true,
+            ranges: Vec::new(),
+            excluded: Vec::new(),
+            options: OptionFacts::default(),
+        }
     }
 }
 
@@ -545,6 +554,13 @@ impl OptionFacts {
             lease: own.lease.or(wider.lease),
             alternatives: [own.alternatives, wider.alternatives].concat(),
         }
+    }
+}
+
+impl Citation {
+    /// Returns `true` if the fact comes from a line of text. Facts from captures have no line.
+    pub(crate) fn has_line(&self) -> bool {
+        self.line > 0
     }
 }
 

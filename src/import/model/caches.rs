@@ -44,7 +44,7 @@ impl ImportedNetwork {
         let answers = SortedMap::from_iter(answers);
         // Captured lookups have no line numbers.
         for lookup in
-            exports.iter().flat_map(|export| &export.lookups).filter(|lookup| lookup.at.line > 0)
+            exports.iter().flat_map(|export| &export.lookups).filter(|lookup| lookup.at.has_line())
         {
             let client = self.primary_address(lookup.client);
             let Some(&holder) = answers.get(&lookup.at) else { continue };

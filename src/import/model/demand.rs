@@ -1,5 +1,6 @@
 //! Derives the lookup workload: which hosts look up which names, and how often.
 
+use super::host_files::Applications;
 use super::network::{ImportedDemand, ImportedHost, ImportedNetwork};
 use crate::facts::Export;
 use std::net::Ipv4Addr;
@@ -54,12 +55,13 @@ impl ImportedNetwork {
                 let nearest = intervals
                     .min_by_key(|interval| interval.nanos().abs_diff(lookup.every.nanos()));
                 let interval = nearest.expect("there are intervals to choose from");
-                let (application, other_application) = if self.must_bypass_dns(lookup) {
-                    (Some("netbios"), None)
+                let Applications { likely, other } = if self.must_bypass_dns(lookup) {
+                    Applications { likely: Some("netbios"), other: None }
                 } else {
                     self.unix_applications(lookup)
                 };
-                let pattern = LookupPattern { interval, application, other_application };
+                let pattern =
+                    LookupPattern { interval, application: likely, other_application: other };
                 by_name.entry((pattern, lookup.name)).or_default().insert(client, lookup.every);
             }
         }
@@ -91,7 +93,7 @@ impl ImportedNetwork {
         let lacks_wins = self.live_servers().next().is_some()
             && !lookups().any(|lookup| lookup.asks_wins || lookup.needs_wins);
         // A name cache (which has line numbers) shows only ten minutes of one client's lookups.
-        if self.demands.is_empty() || lacks_wins || lookups().all(|lookup| lookup.at.line > 0) {
+        if self.demands.is_empty() || lacks_wins || lookups().all(|lookup| lookup.at.has_line()) {
             self.guess_demand(|_, _| true);
             let what = if self.demands.is_empty() {
                 "no lookups are simulated because no source contains names to look up"
@@ -171,7 +173,8 @@ impl ImportedNetwork {
         let statics = statics.filter(|record| !record.is_group() && record.scope.is_none());
         // Sort by address, so that renaming the hosts does not change the selection.
         let mut statics = sorted_by_key(statics, |record| {
-            let (suffix, address) = (record.name.suffix(), record.addresses.first().copied());
+            let suffix = record.name.suffix();
+            let address = record.addresses.first().copied();
             (Suffix::OF_COMPUTER.contains(&suffix), suffix != Suffix::SERVER, address, record.name)
         });
         let mut bases = SortedSet::new();

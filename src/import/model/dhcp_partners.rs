@@ -52,7 +52,8 @@ impl ImportedSubnet {
         let own = describe_options(&host.options);
         let agreements = |lease: &OptionFacts| {
             let pairs = own.iter().zip(describe_options(lease));
-            let equal = pairs.filter(|(own, leased)| own.1.is_some() && own.1 == leased.1).count();
+            let equal =
+                pairs.filter(|((_, own), (_, leased))| own.is_some() && own == leased).count();
             equal + lease.wins.iter().flatten().filter(|&&wins| Some(wins) == host.owner).count()
         };
         let mut lease = all().min_by_key(|lease| Reverse(agreements(lease)))?.clone();
@@ -152,7 +153,7 @@ impl ImportedNetwork {
                     "{} has too many DHCP servers to simulate each one's options",
                     subnet.prefix
                 );
-                self.findings.unchecked.push((what, OVERLAPPING_SITES_HINT));
+                self.findings.add_unchecked(what, OVERLAPPING_SITES_HINT);
             }
             let servers = SortedSet::from_iter(subnet.all_dhcp().map(|(server, scope)| {
                 format!("{} ({})", self.machines[server].id, scope.at.file)
@@ -201,7 +202,7 @@ impl ImportedNetwork {
             let remedy =
                 "change the option by hand, because the checklist has no step for that server";
             self.findings.warnings.push(format!("{what}; {remedy}"));
-            self.findings.unchecked.push((what, remedy));
+            self.findings.add_unchecked(what, remedy);
         }
     }
 
@@ -253,7 +254,7 @@ impl ImportedNetwork {
             let remedy = "import it too, because partners do not share their options, and its clients may \
                           need other steps";
             self.findings.warnings.push(format!("{what}; {remedy}"));
-            self.findings.unchecked.push((what, remedy));
+            self.findings.add_unchecked(what, remedy);
         }
     }
 }
@@ -262,7 +263,8 @@ impl Findings {
     /// Reports how two scopes of one subnet share its addresses, if no source says that their
     /// servers are partners.
     pub(super) fn compare_ranges(&mut self, one: &ScopeFact, other: &ScopeFact, may_be_pair: bool) {
-        let (subnet, both) = (one.subnet, format!("{} and {}", one.at, other.at));
+        let subnet = one.subnet;
+        let both = format!("{} and {}", one.at, other.at);
         let is_shared = subtract_ranges(&other.ranges, &one.ranges) != other.ranges;
         let has_other_router =
             one.options.router.zip(other.options.router).is_some_and(|(a, b)| a != b);
@@ -313,7 +315,7 @@ impl Findings {
         let mut differing = SortedSet::from_iter(first.keys().chain(second.keys()));
         differing.retain(|&address| first.get(address) != second.get(address));
         // A capture, which has no line numbers, does not show reservations.
-        if !differing.is_empty() && one.at.line > 0 && other.at.line > 0 {
+        if !differing.is_empty() && one.at.has_line() && other.at.has_line() {
             let what = format!("the reservations of {}", abbreviate_list(differing));
             self.add_partner_difference(&what, &one.at, &other.at);
         }

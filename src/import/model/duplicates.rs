@@ -17,7 +17,7 @@ impl ImportedNetwork {
         clients: impl Iterator<Item = &'a ClientFact> + Clone,
     ) {
         // Captures, which have no line numbers, show one client per address.
-        let is_listed = |client: &ClientFact| client.at.line > 0;
+        let is_listed = |client: &ClientFact| client.at.has_line();
         let mut users = SortedMap::<Ipv4Addr, SortedSet<_>>::new();
         for client in clients.clone().filter(|client| is_listed(client)) {
             let Some(name) = &client.name else { continue };
@@ -84,7 +84,7 @@ impl ImportedNetwork {
             return None;
         }
         let held = has(other.base())?;
-        let (_, at) = self.holders.get(&(held, host.scope.clone()))?;
+        let at = &self.holders.get(&(held, host.scope.clone()))?.at;
         Some((other.text_in(self.code_page), at.clone()))
     }
 }

@@ -1,6 +1,8 @@
 //! Determines which hosts exist and which names each of them owns.
 
-use super::network::{ImportedNetwork, ScopedName, comma_list, is_usable};
+use super::network::{
+    ImportedNetwork, NameHolder, ScopedName, StatedSetting, comma_list, is_usable,
+};
 use super::records::can_be_written;
 use crate::facts::{Citation, ClientFact, MachineRef, RecordFact};
 use crate::traffic::is_host_name;
@@ -15,6 +17,9 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 const HOST_NAMES_MAX: usize = 64;
 /// Maximum number of additional adapters per host.
 const ADAPTERS_MAX: usize = 8;
+/// The maximum number of characters in a computer name.
+const COMPUTER_NAME_MAX: usize = 15;
+/// The key of the node type in a host's `stated_settings`.
 const NODE_TYPE: &str = "node type";
 const SERVER_ROLES: ServerType = ServerType::NT_SERVER
     .with(ServerType::SQL_SERVER)
@@ -25,42 +30,51 @@ const SERVER_ROLES: ServerType = ServerType::NT_SERVER
 impl ImportedNetwork {
     /// Adds the hosts that registered the active records.
     pub(super) fn add_registrants(&mut self) {
-        let records = self.records.values().filter(|it| it.is_active()).cloned();
+        let records = self.records.values().filter(|record| record.is_active()).cloned();
         // Start with the records that show which addresses belong to the same host.
-        let records = sorted_by_key(records, |it| {
-            (it.is_group(), it.addresses.len() < 2, !is_host_name(&it.name))
+        let records = sorted_by_key(records, |record| {
+            (record.is_group(), record.addresses.len() < 2, !is_host_name(&record.name))
         });
-        records.iter().for_each(|record| self.add_holders(record));
+        for record in &records {
+            self.add_holders(record);
+        }
     }
 
     /// Adds the hosts that hold the name in `record`, which comes from a database or from a
     /// captured response.
     fn add_holders(&mut self, record: &RecordFact) {
-        let usable = record.addresses.iter().copied().filter(|&it| is_usable(it));
+        let usable = record.addresses.iter().copied().filter(|&address| is_usable(address));
         // In a server's own record, put the server's address first.
-        let mut addresses = sorted_by_key(usable, |&it| Some(it) != record.owner);
-        match record.kind {
-            NameKind::Group => return,
-            // Locating a domain succeeds only if a host exists at the address.
-            _ if record.is_static
-                && (record.is_group() || record.name.suffix().is_domain_suffix()) => {}
-            _ if record.is_static => return,
-            NameKind::InternetGroup => {}
-            _ => addresses = Vec::from_iter(self.merge_adapters(&addresses)),
+        let mut addresses = sorted_by_key(usable, |&address| Some(address) != record.owner);
+        // Locating a domain succeeds only if a host exists at the address.
+        let locates_domain = record.is_group() || record.name.suffix().is_domain_suffix();
+        if record.kind == NameKind::Group || record.is_static && !locates_domain {
+            return;
         }
+        if !record.is_static && !record.is_group() {
+            addresses = Vec::from_iter(self.merge_adapters(&addresses));
+        }
+
         for address in addresses {
-            if self.claim_name(address, record.key(), record.is_group(), &record.at)
-                && !record.is_static
-            {
-                let machine = self.machine(address);
-                machine.owner = machine.owner.or(record.owner);
-                let node_type = record.node_type.filter(|_| !record.is_group());
-                if let Some(node_type) = node_type.filter(|_| machine.options.node_type.is_none()) {
-                    machine.options.node_type = Some(node_type);
-                    let stated = (format!("{node_type:?}"), record.at.clone());
-                    machine.stated_settings.insert(NODE_TYPE, stated);
-                }
+            let is_held = self.claim_name(address, record.key(), record.is_group(), &record.at);
+            if is_held && !record.is_static {
+                self.learn_from_registration(address, record);
             }
+        }
+    }
+
+    /// Takes a host's WINS server and node type from a record that the host registered, unless they
+    /// are already known.
+    fn learn_from_registration(&mut self, address: Ipv4Addr, record: &RecordFact) {
+        let machine = self.machine(address);
+        machine.owner = machine.owner.or(record.owner);
+        if let Some(node_type) = record.node_type
+            && !record.is_group()
+            && machine.options.node_type.is_none()
+        {
+            machine.options.node_type = Some(node_type);
+            let stated = StatedSetting { text: format!("{node_type:?}"), at: record.at.clone() };
+            machine.stated_settings.insert(NODE_TYPE, stated);
         }
     }
 
@@ -72,19 +86,15 @@ impl ImportedNetwork {
         let clients =
             self.machines.iter().filter(|(address, _)| self.server_of(**address).is_some());
         let held =
-            clients.flat_map(|(_, it)| it.names.keys().map(|name| (*name, it.scope.clone())));
+            clients.flat_map(|(_, host)| host.names.keys().map(|name| (*name, host.scope.clone())));
         let held = SortedSet::from_iter(held);
-        let groups = self.records.values().filter(|it| it.kind == NameKind::Group);
-        let empty =
-            groups.filter(|it| it.is_active() && !it.is_static && !held.contains(&it.key()));
+        let groups = self.records.values().filter(|record| record.kind == NameKind::Group);
+        let empty = groups.filter(|record| {
+            record.is_active() && !record.is_static && !held.contains(&record.key())
+        });
+
         for record in Vec::from_iter(empty.cloned()) {
-            let last =
-                record.addresses.iter().chain(&record.owner).map(|&it| self.primary_address(it));
-            let fits = |it: &Ipv4Addr| {
-                self.machines.get(it).is_some_and(|it| it.scope == record.scope)
-                    && self.server_of(*it).is_some()
-            };
-            if let Some(member) = last.into_iter().find(fits)
+            if let Some(member) = self.likely_member(&record)
                 && self.claim_name(member, record.key(), true, &record.at)
                 && !record.addresses.contains(&member)
             {
@@ -95,12 +105,21 @@ impl ImportedNetwork {
         }
     }
 
+    /// Returns the first host among the addresses and the owner of `group` that can register it.
+    fn likely_member(&self, group: &RecordFact) -> Option<Ipv4Addr> {
+        let candidates = group.addresses.iter().chain(&group.owner);
+        candidates.map(|&address| self.primary_address(address)).find(|&address| {
+            self.machines.get(&address).is_some_and(|host| host.scope == group.scope)
+                && self.server_of(address).is_some()
+        })
+    }
+
     /// Treats `addresses` as the adapters of one multihomed host, skipping any address that belongs
     /// to another host.
     ///
     /// Returns the host's primary address, or `None` if `addresses` is empty.
     fn merge_adapters(&mut self, addresses: &[Ipv4Addr]) -> Option<Ipv4Addr> {
-        let known = addresses.iter().find(|&&it| self.is_taken(it));
+        let known = addresses.iter().find(|&&address| self.is_taken(address));
         let first = self.primary_address(*known.or(addresses.first())?);
         for &other in addresses {
             let has_room = self.machine(first).extra_addresses.len() < ADAPTERS_MAX;
@@ -120,55 +139,74 @@ impl ImportedNetwork {
         is_group: bool,
         at: &Citation,
     ) -> bool {
-        let (address, name) = (self.primary_address(address), key.0);
-        let record = self.records.get(&key).filter(|it| it.is_active());
-        // Registration builds a member list only for groups with the suffix `<1C>`.
-        let has_members = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
-        let group = if has_members { NameKind::InternetGroup } else { NameKind::Group };
-        if record.is_some_and(|it| if is_group { it.kind != group } else { it.is_group() })
-            || !can_be_written(&key)
-            || !is_kept_by_wins(name, is_group)
-        {
+        if !self.can_be_registered(&key, is_group) {
             return false;
         }
-        let elsewhere = record.filter(|it| {
-            !is_group && it.addresses.iter().all(|&it| self.primary_address(it) != address)
-        });
-        let holder = elsewhere.and_then(|it| Some((*it.addresses.first()?, it.at.clone())));
-        let holder = holder.or(self.holders.get(&key).cloned());
-        if let Some((holder, by)) = holder.filter(|(it, _)| *it != address) {
-            self.findings.add_conflict(
-                name.text_in(self.code_page),
-                (&holder, &by),
-                (&address, at),
-            );
+        let address = self.primary_address(address);
+        let (name, scope) = &key;
+        if let Some(holder) = self.rival_holder(address, &key, is_group) {
+            let what = name.text_in(self.code_page);
+            self.findings.add_conflict(what, (&holder.address, &holder.at), (&address, at));
             return false;
         }
+
         let machine = self.machine(address);
         if machine.names.is_empty() {
-            machine.scope = key.1.clone();
+            machine.scope = scope.clone();
         }
-        if machine.scope != key.1 || machine.names.len() >= HOST_NAMES_MAX {
+        if machine.scope != *scope || machine.names.len() >= HOST_NAMES_MAX {
             return false;
         }
-        machine.names.insert(name, is_group);
+        machine.names.insert(*name, is_group);
         if !is_group {
-            self.holders.entry(key).or_insert((address, at.clone()));
+            self.holders.entry(key).or_insert(NameHolder { address, at: at.clone() });
         }
         true
+    }
+
+    /// Returns `true` if a simulated host can register the name, and the result is of the same kind
+    /// as the imported record, if there is one.
+    fn can_be_registered(&self, key: &ScopedName, is_group: bool) -> bool {
+        let (name, _) = key;
+        // Registration builds a member list only for groups with the suffix `<1C>`.
+        let has_members = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
+        let group_kind = if has_members { NameKind::InternetGroup } else { NameKind::Group };
+        let matches_record = match self.active_record(key) {
+            Some(record) if is_group => record.kind == group_kind,
+            Some(record) => !record.is_group(),
+            None => true,
+        };
+        matches_record && can_be_written(key) && is_kept_by_wins(*name, is_group)
+    }
+
+    /// Returns the holder of the name that `host` claims, if the holder is a different host.
+    fn rival_holder(&self, host: Ipv4Addr, key: &ScopedName, is_group: bool) -> Option<NameHolder> {
+        let elsewhere = self.active_record(key).filter(|record| {
+            !is_group && record.addresses.iter().all(|&other| self.primary_address(other) != host)
+        });
+        let holder = elsewhere.and_then(RecordFact::holder).or(self.holders.get(key).cloned());
+        holder.filter(|holder| holder.address != host)
     }
 
     /// Chooses a computer name for each host that lacks one: the name that the host registers with
     /// the most suffixes.
     pub(super) fn choose_computer_names(&mut self) {
-        for (&address, machine) in self.machines.iter_mut().filter(|(_, it)| it.computer.is_none())
-        {
-            let own = || machine.names_of_kind(false).copied();
-            let all = own().filter(is_host_name).map(|it| it.with_suffix(Suffix::WORKSTATION));
-            let free = all.filter(|it| !self.computers.contains_key(it));
-            machine.computer =
-                free.rev().max_by_key(|it| own().filter(|own| own.base() == it.base()).count());
-            self.computers.extend(machine.computer.map(|name| (name, address)));
+        for (&address, machine) in &mut self.machines {
+            if machine.computer.is_some() {
+                continue;
+            }
+            let unique_names = || machine.names_of_kind(false).copied();
+            let suffix_count =
+                |name: &NetbiosName| unique_names().filter(|own| own.base() == name.base()).count();
+            let candidates = unique_names()
+                .filter(is_host_name)
+                .map(|name| name.with_suffix(Suffix::WORKSTATION))
+                .filter(|name| !self.computers.contains_key(name));
+            // Reversed, so that the first name wins a tie.
+            if let Some(name) = candidates.rev().max_by_key(suffix_count) {
+                machine.computer = Some(name);
+                self.computers.insert(name, address);
+            }
         }
     }
 
@@ -179,18 +217,19 @@ impl ImportedNetwork {
     pub(super) fn find_shared_addresses(&mut self) {
         for (address, machine) in &self.machines {
             let Some(computer) = machine.computer else { continue };
+            // The source of a computer name, and the WINS server that owns its record.
             let origin = |name: NetbiosName| {
-                let keys = [Suffix::WORKSTATION, Suffix::SERVER]
-                    .map(|it| (name.with_suffix(it), machine.scope.clone()));
-                keys.iter().find_map(|key| {
-                    Some((&self.holders.get(key)?.1, self.records.get(key).and_then(|it| it.owner)))
+                [Suffix::WORKSTATION, Suffix::SERVER].into_iter().find_map(|suffix| {
+                    let key = (name.with_suffix(suffix), machine.scope.clone());
+                    let holder = self.holders.get(&key)?;
+                    let owner = self.records.get(&key).and_then(|record| record.owner);
+                    Some((&holder.at, owner))
                 })
             };
             let Some((at, owner)) = origin(computer) else { continue };
-            for name in machine.names.keys().filter(|it| is_host_name(it)) {
-                if let Some((by, _)) =
-                    origin(*name).filter(|(by, other)| by.file != at.file || *other != owner)
-                {
+            for name in machine.names.keys().filter(|name| is_host_name(name)) {
+                let Some((by, other_owner)) = origin(*name) else { continue };
+                if by.file != at.file || other_owner != owner {
                     self.findings.conflicts.insert(format!(
                         "{address} is {} in {at}, but {} in {by}; the scenario gives one host \
                          both names. If two subnets use the same addresses, import each site \
@@ -226,17 +265,19 @@ impl ImportedNetwork {
         address
     }
 
+    /// Returns the primary address of the computer `name`, from the known hosts, WINS or DNS.
     pub(crate) fn address_of(&self, name: &str) -> Option<Ipv4Addr> {
         let computer = computer_name(name, self.code_page)?;
-        let keys = Suffix::OF_COMPUTER.map(|it| (computer.with_suffix(it), ScopeId::none()));
-        let records = keys.iter().filter_map(|key| self.records.get(key));
+        let keys =
+            Suffix::OF_COMPUTER.map(|suffix| (computer.with_suffix(suffix), ScopeId::none()));
+        let records = keys.iter().filter_map(|key| self.active_record(key));
         let in_wins =
-            records.filter(|it| it.is_active() && !it.is_group()).flat_map(|it| &it.addresses);
+            records.filter(|record| !record.is_group()).flat_map(|record| &record.addresses);
         let zones = self.zones.values().filter_map(|zone| zone.records.get(&name.to_lowercase()));
-        let in_dns = zones.flat_map(|(_, data)| data).filter_map(|it| it.parse().ok());
+        let in_dns = zones.flat_map(|record| &record.data).filter_map(|text| text.parse().ok());
         let mut all =
             self.computers.get(&computer).into_iter().chain(in_wins).copied().chain(in_dns);
-        all.find(|&it| is_usable(it)).map(|it| self.primary_address(it))
+        all.find(|&address| is_usable(address)).map(|address| self.primary_address(address))
     }
 
     /// Sets a host's computer name, unless the host already has one or the name belongs to another
@@ -246,7 +287,8 @@ impl ImportedNetwork {
         let is_free = |name: &NetbiosName| {
             let record = self.records.get(&(name.with_suffix(Suffix::SERVER), ScopeId::none()));
             !self.computers.contains_key(name)
-                && record.is_none_or(|it| !it.is_active() || it.addresses.contains(&address))
+                && record
+                    .is_none_or(|record| !record.is_active() || record.addresses.contains(&address))
         };
         if let Some(name) = computer_name(name, self.code_page).filter(is_free)
             && self.machine(address).computer.is_none()
@@ -256,27 +298,45 @@ impl ImportedNetwork {
         }
     }
 
+    /// Merges the facts about a host into the model, creating the host if necessary.
     pub(super) fn add_client(&mut self, client: &ClientFact) {
-        let addresses =
-            Vec::from_iter(client.addresses.iter().map(|it| it.0).filter(|&it| is_usable(it)));
+        let addresses = client.addresses.iter().map(|&(address, _)| address);
+        let addresses = Vec::from_iter(addresses.filter(|&address| is_usable(address)));
         let named = client.name.clone().map(MachineRef::Name);
         let address =
             self.merge_adapters(&addresses).unwrap_or_else(|| self.locate(named.as_ref(), "host"));
-        let scope = client.options.netbios_scope.clone().unwrap_or_default();
-        let computer = client.name.as_deref().and_then(|it| computer_name(it, self.code_page));
+        let roles = ServerType(client.server_type.unwrap_or(0));
+
+        self.claim_client_names(address, client, roles);
+        if let Some(name) = &client.name {
+            self.set_computer_name(address, name);
+        }
+        self.machine(address).is_server |= roles.intersects(SERVER_ROLES);
+        self.add_wins_servers(address, client);
+        // Skip captures, because they show only part of each setting.
+        if client.at.has_line() {
+            self.compare_stated_settings(address, client);
+        }
+        self.add_settings(address, client);
+    }
+
+    /// Gives a host the names that `client` lists, and those implied by its name and `roles`.
+    fn claim_client_names(&mut self, address: Ipv4Addr, client: &ClientFact, roles: ServerType) {
+        let computer = client.name.as_deref().and_then(|name| computer_name(name, self.code_page));
         let mut names = client.names.clone();
         // If a database was imported, it already shows which hosts register names.
         if !self.has_database
             && self.machine(address).names.is_empty()
             && names.is_empty()
             && client.options.netbios != Some(false)
+            && let Some(computer) = computer
         {
-            let both = computer.into_iter().flat_map(|it| [it, it.with_suffix(Suffix::SERVER)]);
-            names.extend(both.map(|it| (it, false)));
+            names.push((computer, false));
+            names.push((computer.with_suffix(Suffix::SERVER), false));
         }
-        let roles = ServerType(client.server_type.unwrap_or(0));
+
         let workgroup = client.workgroup.as_deref();
-        if let Some(domain) = workgroup.and_then(|it| computer_name(it, self.code_page)) {
+        if let Some(domain) = workgroup.and_then(|name| computer_name(name, self.code_page)) {
             names.push((domain, true));
             if roles.intersects(ServerType::PDC | ServerType::BDC) {
                 names.push((domain.with_suffix(Suffix::DOMAIN_CONTROLLERS), true));
@@ -285,48 +345,58 @@ impl ImportedNetwork {
                 names.push((domain.with_suffix(Suffix::DOMAIN_MASTER), false));
             }
         }
+
+        let scope = client.options.netbios_scope.clone().unwrap_or_default();
         for (name, is_group) in names {
             self.claim_name(address, (name, scope.clone()), is_group, &client.at);
         }
-        client.name.iter().for_each(|name| self.set_computer_name(address, name));
-        self.machine(address).is_server |= roles.intersects(SERVER_ROLES);
-        self.add_settings(address, client);
     }
 
-    fn add_settings(&mut self, address: Ipv4Addr, client: &ClientFact) {
+    /// Takes a host's WINS servers from the first file that lists them. Records a contradiction if
+    /// a later source shows another server.
+    fn add_wins_servers(&mut self, address: Ipv4Addr, client: &ClientFact) {
+        let Some(wins) = &client.options.wins else { return };
         let machine = self.machines.entry(address).or_default();
-        if let Some(wins) = &client.options.wins {
-            match machine.options.wins.as_ref().zip(machine.settings_at.as_ref()) {
-                Some((known, by)) if wins.iter().any(|it| !known.contains(it)) => {
-                    let what = format_args!("WINS servers of {address}");
-                    let (known, other) = (comma_list(known), comma_list(wins));
-                    self.findings.add_conflict(what, (&known, by), (&other, &client.at));
-                }
-                None if client.at.line > 0 => {
-                    machine.options.wins = Some(wins.clone());
-                    machine.settings_at = Some(client.at.clone());
-                }
-                _ => {}
+        if let (Some(known), Some(by)) = (&machine.options.wins, &machine.settings_at) {
+            if wins.iter().any(|server| !known.contains(server)) {
+                self.findings.add_conflict(
+                    format_args!("WINS servers of {address}"),
+                    (&comma_list(known), by),
+                    (&comma_list(wins), &client.at),
+                );
             }
+        } else if client.at.has_line() {
+            machine.options.wins = Some(wins.clone());
+            machine.settings_at = Some(client.at.clone());
         }
-        let (options, on) = (&client.options, |on| String::from(if on { "on" } else { "off" }));
+    }
+
+    /// Records the settings that `client` states, and their contradictions with earlier sources.
+    fn compare_stated_settings(&mut self, address: Ipv4Addr, client: &ClientFact) {
+        let machine = self.machines.entry(address).or_default();
+        let options = &client.options;
+        let on_or_off = |is_on| String::from(if is_on { "on" } else { "off" });
         let settings = [
-            (NODE_TYPE, options.node_type.map(|it| format!("{it:?}"))),
+            (NODE_TYPE, options.node_type.map(|node_type| format!("{node_type:?}"))),
             ("DNS servers", options.dns.as_ref().map(comma_list)),
             ("DNS domain", options.domain.clone()),
-            ("NetBIOS", options.netbios.map(on)),
-            ("DHCP", client.by_dhcp.map(on)),
+            ("NetBIOS", options.netbios.map(on_or_off)),
+            ("DHCP", client.by_dhcp.map(on_or_off)),
         ];
-        // Skip captures (which have no line numbers), because they show only part of each setting.
-        for (what, text) in settings.into_iter().filter(|_| client.at.line > 0) {
+        for (what, text) in settings {
             let Some(text) = text else { continue };
-            let (taken, by) =
-                machine.stated_settings.entry(what).or_insert((text.clone(), client.at.clone()));
-            if *taken != text {
+            let stated = StatedSetting { text: text.clone(), at: client.at.clone() };
+            let taken = machine.stated_settings.entry(what).or_insert(stated);
+            if taken.text != text {
                 let what = format_args!("{what} of {address}");
-                self.findings.add_conflict(what, (taken, by), (&text, &client.at));
+                self.findings.add_conflict(what, (&taken.text, &taken.at), (&text, &client.at));
             }
         }
+    }
+
+    /// Fills in the settings of a host that earlier sources left open.
+    fn add_settings(&mut self, address: Ipv4Addr, client: &ClientFact) {
+        let machine = self.machines.entry(address).or_default();
         machine.options = machine.options.or(&client.options);
         machine.by_dhcp = machine.by_dhcp.or(client.by_dhcp);
         machine.profile = machine.profile.or(client.profile).or(client.is_samba.then_some("samba"));
@@ -344,16 +414,17 @@ impl ImportedNetwork {
     /// If an imported WINS database already has the name, no host is added. A contradiction is then
     /// recorded if the response disagrees with the database.
     pub(super) fn add_answer(&mut self, answer: &RecordFact) {
-        match self.records.get(&answer.key()).filter(|it| it.is_active()) {
-            None => self.add_holders(answer),
-            Some(known)
-                if known.is_group()
-                    || answer.addresses.iter().any(|it| known.addresses.contains(it)) => {}
-            Some(known) => self.findings.add_conflict(
+        let Some(known) = self.records.get(&answer.key()).filter(|known| known.is_active()) else {
+            self.add_holders(answer);
+            return;
+        };
+        let agrees = answer.addresses.iter().any(|address| known.addresses.contains(address));
+        if !known.is_group() && !agrees {
+            self.findings.add_conflict(
                 answer.name.text_in(self.code_page),
                 (&known.describe_answer(), &known.at),
                 (&answer.describe_answer(), &answer.at),
-            ),
+            );
         }
     }
 }
@@ -371,6 +442,7 @@ fn is_kept_by_wins(name: NetbiosName, is_group: bool) -> bool {
 /// Converts a host name to a NetBIOS computer name, truncating it to 15 characters.
 pub(super) fn computer_name(text: &str, page: CodePage) -> Option<NetbiosName> {
     let read = |text: &str| NetbiosName::new_in(text, Suffix::WORKSTATION, page).ok();
-    let name = read(text).or_else(|| read(&String::from_iter(text.chars().take(15))));
+    let name =
+        read(text).or_else(|| read(&String::from_iter(text.chars().take(COMPUTER_NAME_MAX))));
     name.filter(|&name| can_be_written(&(name, ScopeId::none())))
 }

@@ -38,8 +38,8 @@ pub(crate) struct ImportedNetwork {
     pub machines: SortedMap<Ipv4Addr, ImportedHost>,
     /// Maps each additional address of a multihomed host to its primary address.
     pub adapters: SortedMap<Ipv4Addr, Ipv4Addr>,
-    /// The holder of each unique name, with the source of that fact.
-    pub holders: SortedMap<ScopedName, (Ipv4Addr, Citation)>,
+    /// The holder of each unique name.
+    pub holders: SortedMap<ScopedName, NameHolder>,
     /// Host addresses by computer name (suffix `<00>`).
     pub computers: SortedMap<NetbiosName, Ipv4Addr>,
     /// The host of each folder that holds the files of one computer.
@@ -71,6 +71,19 @@ pub(crate) struct ImportedNetwork {
     placeholder_count: u32,
 }
 
+/// The address to which a unique NetBIOS name resolves, and the source of that fact.
+#[derive(Clone)]
+pub(crate) struct NameHolder {
+    pub address: Ipv4Addr,
+    pub at: Citation,
+}
+
+/// The value of a host's setting as text, and the first source that states the setting.
+pub(crate) struct StatedSetting {
+    pub text: String,
+    pub at: Citation,
+}
+
 #[derive(Default)]
 pub(crate) struct ImportedHost {
     /// The host's identifier in the scenario.
@@ -91,8 +104,8 @@ pub(crate) struct ImportedHost {
     /// The source that lists the host's WINS servers.
     pub settings_at: Option<Citation>,
     /// The settings that files state for this host, such as its node type and DNS servers, keyed by
-    /// the setting's name. Each entry holds the value as text and the first source that states it.
-    pub stated_settings: SortedMap<&'static str, (String, Citation)>,
+    /// the setting's name.
+    pub stated_settings: SortedMap<&'static str, StatedSetting>,
     pub search: Vec<String>,
     /// Whether a source shows all of the host's DNS suffixes, so that none must be guessed.
     pub has_known_suffixes: bool,
@@ -162,8 +175,14 @@ pub(crate) struct ImportedZone {
     pub has_file: bool,
 }
 
-/// A DNS record's source and data. The data is a set of addresses or one fully qualified name.
-pub(crate) type ImportedName = (Citation, SortedSet<String>);
+/// The DNS records of one name.
+#[derive(Clone)]
+pub(crate) struct ImportedName {
+    /// The source of the first record.
+    pub at: Citation,
+    /// A set of addresses, or one fully qualified name.
+    pub data: SortedSet<String>,
+}
 
 /// A lookup workload in which every one of `hosts` looks up every one of `names`.
 pub(crate) struct ImportedDemand {
@@ -189,8 +208,8 @@ pub(crate) struct Findings {
     pub warnings: Vec<String>,
     /// Caveats printed with the result.
     pub caveats: Vec<String>,
-    /// The gaps in the scenario that could change the result, each with its remedy.
-    pub unchecked: Vec<(String, &'static str)>,
+    /// The gaps in the scenario that could change the result.
+    pub unchecked: Vec<Gap>,
     /// The number of `conflicts` whose effect the scenario simulates, because it keeps both values.
     pub simulated_conflicts: usize,
     /// The names of the imported records that will be different or missing on the simulated WINS
@@ -198,7 +217,18 @@ pub(crate) struct Findings {
     pub differences: SortedMap<&'static str, Vec<String>>,
 }
 
+/// Something about the real network that the scenario does not check.
+pub(crate) struct Gap {
+    pub what: String,
+    /// What the user can do to close the gap.
+    pub remedy: &'static str,
+}
+
 impl Findings {
+    pub(crate) fn add_unchecked(&mut self, what: String, remedy: &'static str) {
+        self.unchecked.push(Gap { what, remedy });
+    }
+
     /// Records that two sources disagree about `what`. The value in `taken` is the one used.
     pub(crate) fn add_conflict(
         &mut self,
@@ -225,8 +255,8 @@ impl ImportedNetwork {
     /// Returns a label for a host in messages. Prefers the computer name, because the address may
     /// be a placeholder.
     pub(crate) fn display_name(&self, address: Ipv4Addr) -> String {
-        let computer = self.machines.get(&address).and_then(|it| it.computer);
-        computer.map_or(address.to_string(), |it| it.text_in(self.code_page))
+        let computer = self.machines.get(&address).and_then(|host| host.computer);
+        computer.map_or(address.to_string(), |name| name.text_in(self.code_page))
     }
 
     /// Returns `name` without its suffix and in lower case, as DNS would hold it.
@@ -277,7 +307,10 @@ impl ImportedNetwork {
 
     /// Returns every active DHCP scope with its subnet and its server's address.
     pub(crate) fn scopes(&self) -> impl Iterator<Item = (&ImportedSubnet, Ipv4Addr, &ScopeFact)> {
-        self.subnets.values().filter_map(|it| it.dhcp.as_ref().map(|(at, scope)| (it, *at, scope)))
+        self.subnets.values().filter_map(|subnet| {
+            let (server, scope) = subnet.dhcp.as_ref()?;
+            Some((subnet, *server, scope))
+        })
     }
 
     pub(crate) fn dhcp_servers(&self) -> SortedSet<Ipv4Addr> {
@@ -295,7 +328,7 @@ impl ImportedNetwork {
 
     /// Returns the addresses of the WINS servers that respond.
     pub(crate) fn live_servers(&self) -> impl Iterator<Item = Ipv4Addr> {
-        self.servers.iter().filter(|(_, it)| !it.is_silent).map(|(address, _)| *address)
+        self.servers.iter().filter(|(_, server)| !server.is_silent).map(|(address, _)| *address)
     }
 
     /// Returns a host's effective options: its manual settings combined with those from its lease.
@@ -305,14 +338,15 @@ impl ImportedNetwork {
     /// Panics if `address` is not the primary address of a host.
     pub(crate) fn options_at(&self, address: Ipv4Addr) -> OptionFacts {
         let machine = &self.machines[&address];
-        let scope = self.scope_at(address).filter(|_| machine.is_leased());
-        let all = scope.map_or(machine.options.clone(), |scope| machine.options.or(&scope.options));
+        let mut options = match self.scope_at(address) {
+            Some(scope) if machine.is_leased() => machine.options.or(&scope.options),
+            _ => machine.options.clone(),
+        };
         // Samba and Windows before 2000 do not support the DHCP option that disables NetBIOS.
-        let ignores_option = machine.is_before_2000() || machine.profile == Some("samba");
-        OptionFacts {
-            netbios: if ignores_option { machine.options.netbios } else { all.netbios },
-            ..all
+        if machine.is_before_2000() || machine.is_samba() {
+            options.netbios = machine.options.netbios;
         }
+        options
     }
 
     /// Returns the WINS server with which a host registers, if any.
@@ -322,13 +356,40 @@ impl ImportedNetwork {
     /// Panics if `address` is not the primary address of a host.
     pub(crate) fn server_of(&self, address: Ipv4Addr) -> Option<Ipv4Addr> {
         let options = self.options_at(address);
-        let asks = options.netbios != Some(false) && options.node_type != Some(NodeType::B);
-        let mut all = options.wins?.into_iter().map(|it| self.primary_address(it));
-        all.find(|it| asks && self.servers.get(it).is_some_and(|it| !it.is_silent))
+        if options.forbids_wins() {
+            return None;
+        }
+        let mut servers = options.wins?.into_iter().map(|server| self.primary_address(server));
+        servers.find(|&server| self.is_live_server(server))
+    }
+
+    /// Returns `true` if `address` is the primary address of a WINS server that responds.
+    pub(super) fn is_live_server(&self, address: Ipv4Addr) -> bool {
+        self.servers.get(&address).is_some_and(|server| !server.is_silent)
+    }
+
+    pub(super) fn active_record(&self, name: &ScopedName) -> Option<&RecordFact> {
+        self.records.get(name).filter(|record| record.is_active())
+    }
+}
+
+impl OptionFacts {
+    /// Returns `true` if a host with these options uses no WINS server, even if it is given one.
+    pub(super) fn forbids_wins(&self) -> bool {
+        self.netbios == Some(false) || self.node_type == Some(NodeType::B)
     }
 }
 
 impl ImportedHost {
+    pub(super) fn is_samba(&self) -> bool {
+        self.profile == Some("samba")
+    }
+
+    /// Returns `true` if no source gives the host's address.
+    pub(super) fn has_placeholder_address(&self) -> bool {
+        self.guessed.contains_key("address")
+    }
+
     pub(crate) fn is_leased(&self) -> bool {
         self.by_dhcp == Some(true)
     }
@@ -342,7 +403,7 @@ impl ImportedHost {
     }
 
     pub(crate) fn has_manual_wins_servers(&self) -> bool {
-        self.has_netbios() && self.options.wins.iter().any(|it| !it.is_empty())
+        self.has_netbios() && self.options.wins.as_ref().is_some_and(|list| !list.is_empty())
     }
 
     /// Returns `true` if the host registers its computer name with `suffix`.
@@ -354,7 +415,9 @@ impl ImportedHost {
     /// lowercase `<1C>` group that web servers register.
     pub(crate) fn controlled_domain(&self) -> Option<NetbiosName> {
         let mut groups = self.names_of_kind(true).copied();
-        groups.find(|it| it.suffix() == Suffix::DOMAIN_CONTROLLERS && !it.base().contains(&b'~'))
+        groups.find(|name| {
+            name.suffix() == Suffix::DOMAIN_CONTROLLERS && !name.base().contains(&b'~')
+        })
     }
 
     /// Returns the host's group names if `is_group` is `true`, and its unique names otherwise.
@@ -362,7 +425,7 @@ impl ImportedHost {
         &self,
         is_group: bool,
     ) -> impl DoubleEndedIterator<Item = &NetbiosName> {
-        self.names.iter().filter(move |it| *it.1 == is_group).map(|(name, _)| name)
+        self.names.iter().filter(move |(_, kind)| **kind == is_group).map(|(name, _)| name)
     }
 }
 
@@ -370,10 +433,10 @@ impl ImportedHost {
 pub(crate) fn is_usable(address: Ipv4Addr) -> bool {
     is_host_address(address)
         && !matches!(address.octets()[0], 0 | 255)
-        && Prefix::new(address, 8).is_some_and(|it| it.has_host(address))
+        && Prefix::new(address, 8).is_some_and(|network| network.has_host(address))
 }
 
 pub(crate) fn comma_list(all: impl IntoIterator<Item = impl ToString>) -> String {
-    let all = Vec::from_iter(all.into_iter().map(|it| it.to_string()));
+    let all = Vec::from_iter(all.into_iter().map(|item| item.to_string()));
     if all.is_empty() { "none".into() } else { all.join(", ") }
 }

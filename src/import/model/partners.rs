@@ -1,7 +1,7 @@
 //! Determines the replication topology: the configured partners, plus the links needed to explain
 //! where records were found.
 
-use super::network::ImportedNetwork;
+use super::network::{ImportedNetwork, PartnerSettings};
 use crate::facts::{NMBD, PartnerFact, SettingValue};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
@@ -28,7 +28,10 @@ impl ImportedNetwork {
         let server = self.servers.entry(own).or_default();
         // A capture shows only some partners, whereas a configuration lists all of them.
         let listed = server.partners_at.clone();
-        server.partners_at = listed.clone().or((fact.at.line > 0).then(|| fact.at.clone()));
+        if listed.is_none() && fact.at.has_line() {
+            server.partners_at = Some(fact.at.clone());
+        }
+
         for (all, settings) in
             [(&mut server.pull_from, &fact.pull), (&mut server.push_to, &fact.push)]
         {
@@ -36,7 +39,10 @@ impl ImportedNetwork {
             let known = all.entry(other).or_default();
             for (key, &value) in settings {
                 let taken = *known.entry(key).or_insert(value);
-                if let Some(by) = listed.as_ref().filter(|_| taken != value && fact.at.line > 0) {
+                if let Some(by) = &listed
+                    && taken != value
+                    && fact.at.has_line()
+                {
                     let what = format_args!("{key} of {pair}");
                     self.findings.add_conflict(what, (&taken, by), (&value, &fact.at));
                 }
@@ -49,11 +55,12 @@ impl ImportedNetwork {
     fn mirror_partners(&mut self) {
         for own in Vec::from_iter(self.live_servers()) {
             let server = &self.servers[&own];
-            let pulls = server.pull_from.keys().map(|&other| (other, false));
-            let pushes = server.push_to.keys().map(|&other| (other, true));
-            for (other, pulls) in Vec::from_iter(pulls.chain(pushes)) {
+            // A server that `own` pulls from pushes to `own`, and the other way round.
+            let sources = server.pull_from.keys().map(|&other| (other, false));
+            let targets = server.push_to.keys().map(|&other| (other, true));
+            for (other, other_pulls) in Vec::from_iter(sources.chain(targets)) {
                 let theirs = self.server(other);
-                let list = if pulls { &mut theirs.pull_from } else { &mut theirs.push_to };
+                let list = if other_pulls { &mut theirs.pull_from } else { &mut theirs.push_to };
                 if theirs.partners_at.is_none() && !list.contains_key(&own) {
                     list.entry(own).or_default();
                     self.machine(other)
@@ -67,27 +74,28 @@ impl ImportedNetwork {
     /// Guesses the replication links that the sources imply but do not list.
     pub(super) fn complete_partners(&mut self) {
         self.mirror_partners();
-        let replicates = |it: &Ipv4Addr| self.servers[it].software != Some(NMBD);
+        let replicates = |server: &Ipv4Addr| self.servers[server].software != Some(NMBD);
         let all = Vec::from_iter(self.live_servers().filter(replicates));
         for &own in &all {
             let reached = self.replication_sources(own);
             for owner in self.servers[&own].owners.clone().into_iter().flatten() {
                 let replicates =
-                    self.servers.get(&owner).is_some_and(|it| it.software != Some(NMBD));
+                    self.servers.get(&owner).is_some_and(|server| server.software != Some(NMBD));
                 if !reached.contains_key(&owner) && replicates {
                     self.guess_pull(own, owner, "one server has records owned by the other");
                 }
             }
         }
-        let hub = all.iter().find(|it| self.servers[it].owners.is_some()).or(all.first());
+
+        let hub = all.iter().find(|server| self.servers[server].owners.is_some()).or(all.first());
         let Some(&hub) = hub else { return };
-        for &own in all.iter().filter(|&&it| it != hub) {
-            let it = &self.servers[&own];
+        for &own in all.iter().filter(|&&server| server != hub) {
+            let server = &self.servers[&own];
             let hub = self.hub_within_tag(own, hub);
             if hub != own
-                && it.owners.is_none()
-                && it.partners_at.is_none()
-                && it.pull_from.is_empty()
+                && server.owners.is_none()
+                && server.partners_at.is_none()
+                && server.pull_from.is_empty()
             {
                 self.guess_pull(own, hub, "WINS servers in one network usually replicate");
             }
@@ -97,48 +105,30 @@ impl ImportedNetwork {
     /// Applies each server's server-wide replication settings to its partners, then removes
     /// settings that equal the defaults.
     pub(super) fn resolve_partner_settings(&mut self) {
-        let interval = SettingValue::Time(PULL_INTERVAL);
-        let changes = SettingValue::Number(UPDATE_COUNT.into());
-        for (address, server) in &mut self.servers {
+        let default_interval = Some(SettingValue::Time(PULL_INTERVAL));
+        let guesses = &mut self.findings.guesses;
+        for (&own, server) in &mut self.servers {
             // Samba has no default update count, and accepts any.
-            let (changes, counts) = match server.software {
+            let (default_count, counts) = match server.software {
                 Some(_) => (None, 1..=*UPDATE_COUNTS.end()),
-                None => (Some(changes), UPDATE_COUNTS),
+                None => (Some(SettingValue::Number(UPDATE_COUNT.into())), UPDATE_COUNTS),
             };
-            let ways = [
-                (&mut server.pull_from, "pull_interval", "interval", Some(interval)),
-                (&mut server.push_to, "push_after_changes", "after_changes", changes),
+            let directions = [
+                (&mut server.pull_from, "pull_interval", "interval", default_interval),
+                (&mut server.push_to, "push_after_changes", "after_changes", default_count),
             ];
-            for (partners, key_for_all, key, usual) in ways {
-                let for_all = server.settings.remove(key_for_all).map(|it| it.1).or(usual);
-                for (other, how) in partners {
-                    if let Some(for_all) = for_all {
-                        how.entry(key).or_insert(for_all);
+            for (partners, server_key, key, default) in directions {
+                let server_wide = server.settings.remove(server_key).map(|(_, value)| value);
+                for (&other, settings) in partners {
+                    if let Some(inherited) = server_wide.or(default) {
+                        settings.entry(key).or_insert(inherited);
                     }
-                    if let Some(SettingValue::Number(count)) = how.get_mut(key)
-                        && !counts.contains(count)
+                    if let Some(value) = settings.get_mut(key)
+                        && let Some(guess) = clamp_setting(value, &counts, own, other)
                     {
-                        let limit = (*count).clamp(*counts.start(), *counts.end());
-                        self.findings.guesses.push(format!(
-                            "{address} notifies {other} after {limit} changes (the limit) instead \
-                             of {count}"
-                        ));
-                        *count = limit;
+                        guesses.push(guess);
                     }
-                    if let Some(SettingValue::Time(time)) = how.get_mut(key)
-                        && *time > PULL_INTERVAL_MAX
-                    {
-                        self.findings.guesses.push(format!(
-                            "{address} pulls from {other} every {} (the limit) instead of every {}",
-                            PULL_INTERVAL_MAX.to_exact_string(),
-                            time.to_exact_string()
-                        ));
-                        *time = PULL_INTERVAL_MAX;
-                    }
-                    how.retain(|own, value| match *value {
-                        SettingValue::Flag(on) => on != (*own == "on_start" && key == "interval"),
-                        value => (*own, Some(value)) != (key, usual),
-                    });
+                    remove_defaults(settings, key, default);
                 }
             }
         }
@@ -156,21 +146,25 @@ impl ImportedNetwork {
             self.server(puller).pull_from.entry(source).or_default();
             self.server(source).push_to.entry(puller).or_default();
         }
-        [own, from].into_iter().for_each(|it| _ = self.machine(it).guessed.insert("partners", why));
+        for server in [own, from] {
+            self.machine(server).guessed.insert("partners", why);
+        }
     }
 
     /// Returns the servers whose records replicate, directly or indirectly, to the server `own`.
     /// Each maps to its worst-case replication delay.
     fn replication_sources(&self, own: Ipv4Addr) -> SortedMap<Ipv4Addr, SimDuration> {
-        let (mut found, mut open) = (SortedMap::new(), SortedSet::from([(SimDuration::ZERO, own)]));
+        // Dijkstra's algorithm, with the longest wait for a pull as the length of a link.
+        let mut found = SortedMap::new();
+        let mut open = SortedSet::from([(SimDuration::ZERO, own)]);
         while let Some((time, server)) = open.pop_first() {
             if found.contains_key(&server) {
                 continue;
             }
             found.insert(server, time);
-            for (&source, how) in &self.servers[&server].pull_from {
-                let wait = match how.get("interval") {
-                    _ if how.contains_key("at") => DAY,
+            for (&source, settings) in &self.servers[&server].pull_from {
+                let wait = match settings.get("interval") {
+                    _ if settings.contains_key("at") => DAY,
                     Some(SettingValue::Time(interval)) => DAY.min(*interval),
                     _ => PULL_INTERVAL,
                 };
@@ -187,4 +181,44 @@ impl ImportedNetwork {
             self.servers.keys().flat_map(|&own| self.replication_sources(own).into_values()).max();
         SimDuration::from_hours((longest.unwrap_or_default() + STARTUP_TIME).secs().div_ceil(3600))
     }
+}
+
+/// Limits the update count or pull interval that the server `own` has for its partner `other`.
+/// `counts` is the range of valid update counts. Returns a description of the change, if any.
+fn clamp_setting(
+    value: &mut SettingValue,
+    counts: &RangeInclusive<u64>,
+    own: Ipv4Addr,
+    other: Ipv4Addr,
+) -> Option<String> {
+    match *value {
+        SettingValue::Number(count) if !counts.contains(&count) => {
+            let limit = count.clamp(*counts.start(), *counts.end());
+            *value = SettingValue::Number(limit);
+            Some(format!(
+                "{own} notifies {other} after {limit} changes (the limit) instead of {count}"
+            ))
+        }
+        SettingValue::Time(interval) if interval > PULL_INTERVAL_MAX => {
+            *value = SettingValue::Time(PULL_INTERVAL_MAX);
+            Some(format!(
+                "{own} pulls from {other} every {} (the limit) instead of every {}",
+                PULL_INTERVAL_MAX.to_exact_string(),
+                interval.to_exact_string()
+            ))
+        }
+        _ => None,
+    }
+}
+
+/// Removes the flags that have their default values, and `main_key` if its value is `default`.
+fn remove_defaults(settings: &mut PartnerSettings, main_key: &str, default: Option<SettingValue>) {
+    let is_pull = main_key == "interval";
+    settings.retain(|&key, value| match *value {
+        SettingValue::Flag(is_on) => {
+            let is_on_by_default = is_pull && key == "on_start";
+            is_on != is_on_by_default
+        }
+        value => key != main_key || Some(value) != default,
+    });
 }

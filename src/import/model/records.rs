@@ -1,7 +1,7 @@
 //! Merges the WINS databases, then accounts for every record: a host registers it, it becomes a
 //! static mapping, or it is reported as a difference.
 
-use super::network::{ImportedNetwork, ScopedName, comma_list};
+use super::network::{ImportedNetwork, NameHolder, ScopedName, comma_list};
 use crate::facts::{Export, RecordFact};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
@@ -27,6 +27,11 @@ impl RecordFact {
 
     pub(crate) fn is_group(&self) -> bool {
         matches!(self.kind, NameKind::Group | NameKind::InternetGroup)
+    }
+
+    /// Returns the record's first address as the holder of its name.
+    pub(super) fn holder(&self) -> Option<NameHolder> {
+        Some(NameHolder { address: *self.addresses.first()?, at: self.at.clone() })
     }
 
     /// Describes the response that a query for this record would receive.
@@ -57,7 +62,8 @@ impl ImportedNetwork {
         if is_better {
             std::mem::swap(known, &mut record);
         }
-        let (taken, other) = (known.describe_answer(), record.describe_answer());
+        let taken = known.describe_answer();
+        let other = record.describe_answer();
         if taken != other {
             self.findings.add_conflict(record.name, (&taken, &known.at), (&other, &record.at));
         }
@@ -71,8 +77,10 @@ impl ImportedNetwork {
             for (name, kind) in names_of(line) {
                 let new = RecordFact { kind, ..RecordFact::new(at.clone(), name) };
                 let record = own.entry(name).or_insert(new);
+                if record.addresses.contains(&line.address) {
+                    continue;
+                }
                 match record.addresses.first() {
-                    _ if record.addresses.contains(&line.address) => {}
                     Some(first) if record.kind == NameKind::Unique => {
                         let what = name.text();
                         self.findings.add_conflict(what, (first, &record.at), (&line.address, at))
@@ -81,16 +89,17 @@ impl ImportedNetwork {
                 }
             }
         }
+
         for record in own.into_values() {
-            match self.records.get(&record.key()).filter(|known| known.is_active()) {
-                Some(known) if record.addresses.iter().any(|it| !known.addresses.contains(it)) => {
-                    self.findings.add_conflict(
-                        record.name.text_in(self.code_page),
-                        (&known.describe_answer(), &known.at),
-                        (&record.describe_answer(), &record.at),
-                    )
-                }
-                _ => {}
+            if let Some(known) = self.records.get(&record.key())
+                && known.is_active()
+                && record.addresses.iter().any(|address| !known.addresses.contains(address))
+            {
+                self.findings.add_conflict(
+                    record.name.text_in(self.code_page),
+                    (&known.describe_answer(), &known.at),
+                    (&record.describe_answer(), &record.at),
+                );
             }
         }
     }
@@ -101,47 +110,79 @@ impl ImportedNetwork {
         let mut registered = self.expected_registrations();
         let records = std::mem::take(&mut self.records);
         for (key, record) in &records {
-            let owner = record.owner.map(|it| self.primary_address(it));
-            let why = match registered.remove(key) {
-                Some(_) if !record.is_active() => {
-                    "active in the scenario (released or tombstoned, but their computers were \
-                     seen)"
-                }
-                None if !record.is_active() => "omitted (released or tombstoned)",
-                _ if record.name.suffix() == Suffix::LOCAL_MASTER => {
-                    "omitted (master browser names)"
-                }
-                Some(Registration { servers, addresses }) if !record.is_static => {
-                    if record.kind != NameKind::Group
-                        && addresses != record.addresses.iter().copied().collect()
-                    {
-                        "different addresses (a host has one address per subnet, and uses its \
-                         first address in groups)"
-                    } else if !record.is_group()
-                        && addresses.len() > 1
-                        && addresses.iter().any(|it| self.servers.contains_key(it))
-                    {
-                        "possibly only one address (multihomed WINS servers)"
-                    } else if !record.is_group() && owner.is_some_and(|it| !servers.contains(&it)) {
-                        "different owner (their computers register with another server first)"
-                    } else {
-                        continue;
-                    }
-                }
-                _ if !self.add_static_mapping(record, owner) => {
-                    "omitted (cannot be represented in a scenario)"
-                }
-                _ if record.is_static => continue,
-                _ => "static in the scenario (no host can register them)",
-            };
-            self.findings.add_difference(key, why);
-        }
-        for key in registered.keys().filter(|_| self.has_database) {
-            let why =
-                "registered in the scenario (not in any database, but found in other sources)";
-            self.findings.add_difference(key, why);
+            if let Some(why) = self.account_for_record(record, registered.remove(key)) {
+                self.findings.add_difference(key, why);
+            }
         }
         self.records = records;
+
+        if self.has_database {
+            let why =
+                "registered in the scenario (not in any database, but found in other sources)";
+            for key in registered.keys() {
+                self.findings.add_difference(key, why);
+            }
+        }
+    }
+
+    /// Adds a static mapping for `record` if it needs one. Returns how the simulated record will
+    /// differ from the imported one, if at all.
+    fn account_for_record(
+        &mut self,
+        record: &RecordFact,
+        registration: Option<Registration>,
+    ) -> Option<&'static str> {
+        if !record.is_active() {
+            return Some(if registration.is_some() {
+                "active in the scenario (released or tombstoned, but their computers were seen)"
+            } else {
+                "omitted (released or tombstoned)"
+            });
+        }
+        if record.name.suffix() == Suffix::LOCAL_MASTER {
+            return Some("omitted (master browser names)");
+        }
+
+        let owner = record.owner.map(|owner| self.primary_address(owner));
+        if let Some(registration) = registration
+            && !record.is_static
+        {
+            return self.compare_registration(record, owner, registration);
+        }
+        if !self.add_static_mapping(record, owner) {
+            return Some("omitted (cannot be represented in a scenario)");
+        }
+        if record.is_static {
+            None
+        } else {
+            Some("static in the scenario (no host can register them)")
+        }
+    }
+
+    /// Returns how the result of `registration` will differ from `record`, if at all.
+    fn compare_registration(
+        &self,
+        record: &RecordFact,
+        owner: Option<Ipv4Addr>,
+        registration: Registration,
+    ) -> Option<&'static str> {
+        let Registration { servers, addresses } = registration;
+        let is_wins_server = |address| self.servers.contains_key(address);
+        if record.kind != NameKind::Group && addresses != record.addresses.iter().copied().collect()
+        {
+            Some(
+                "different addresses (a host has one address per subnet, and uses its first \
+                 address in groups)",
+            )
+        } else if record.is_group() {
+            None
+        } else if addresses.len() > 1 && addresses.iter().any(is_wins_server) {
+            Some("possibly only one address (multihomed WINS servers)")
+        } else if owner.is_some_and(|owner| !servers.contains(&owner)) {
+            Some("different owner (their computers register with another server first)")
+        } else {
+            None
+        }
     }
 
     /// Predicts how the simulated hosts will register each name.
@@ -153,7 +194,9 @@ impl ImportedNetwork {
                 let entry = all.entry((*name, machine.scope.clone())).or_default();
                 entry.servers.insert(server);
                 entry.addresses.insert(address);
-                entry.addresses.extend(machine.extra_addresses.iter().filter(|_| !is_group));
+                if !is_group {
+                    entry.addresses.extend(&machine.extra_addresses);
+                }
             }
         }
         all
@@ -167,11 +210,14 @@ impl ImportedNetwork {
             NameKind::Unique => 1..=1,
             _ => 1..=MEMBERS_MAX,
         };
-        let server =
-            owner.filter(|it| self.servers.contains_key(it)).or(self.live_servers().next());
-        let fits = allowed.contains(&record.addresses.len()) && can_be_written(&record.key());
-        let server = server.filter(|_| fits).and_then(|it| self.servers.get_mut(&it));
-        server.map(|it| it.statics.push(record.clone())).is_some()
+        if !allowed.contains(&record.addresses.len()) || !can_be_written(&record.key()) {
+            return false;
+        }
+        let owner = owner.filter(|owner| self.servers.contains_key(owner));
+        let Some(address) = owner.or(self.live_servers().next()) else { return false };
+        let server = self.servers.get_mut(&address).expect("the address is that of a server");
+        server.statics.push(record.clone());
+        true
     }
 }
 
@@ -180,15 +226,17 @@ impl ImportedNetwork {
 pub(super) fn can_be_written((name, scope): &ScopedName) -> bool {
     let is_label = |label: &[u8]| {
         (1..=ScopeId::LABEL_MAX).contains(&label.len())
-            && label.iter().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(it))
+            && label.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(byte))
     };
-    let (text, mut labels) = (name.text(), scope.as_bytes().split(|&byte| byte == b'.'));
+    let text = name.text();
+    let mut labels = scope.as_bytes().split(|&byte| byte == b'.');
     (scope.is_none() || labels.all(is_label))
         && !text.contains("{n}")
         && text != "*"
         && !text.trim().is_empty()
 }
 
+/// Returns the names that a line of an LMHOSTS file maps, each with its kind.
 fn names_of(line: &LmhostsMapping) -> Vec<(NetbiosName, NameKind)> {
     let kind = match line.name.suffix() {
         Suffix::DOMAIN_CONTROLLERS => NameKind::InternetGroup,

@@ -20,7 +20,7 @@ impl ImportedServer {
     fn sends_real_static(&self) -> bool {
         self.statics
             .iter()
-            .any(|it| it.is_static && (it.version.is_some() || self.software.is_none()))
+            .any(|record| record.is_static && (record.version.is_some() || self.software.is_none()))
     }
 
     fn switch_off(&mut self, key: &'static str) {
@@ -48,9 +48,11 @@ impl ImportedNetwork {
         let mut replicating = SortedSet::new();
         for (&own, server) in &self.servers {
             let partners = server.pull_from.keys().chain(server.push_to.keys());
-            let others = partners.chain(server.owners.iter().flatten()).filter(|&&it| it != own);
+            let others =
+                partners.chain(server.owners.iter().flatten()).filter(|&&other| other != own);
             replicating.extend(others.flat_map(|&other| [own, other]));
         }
+
         for address in Vec::from_iter(self.servers.keys().copied()) {
             let is_unix = self.dhcp_platform(address) == Some(Platform::Unix);
             let host = self.machine(address);
@@ -58,7 +60,7 @@ impl ImportedNetwork {
                 host.profile = Some("samba");
                 host.guessed.insert("profile", "its DHCP server does not run on Windows");
             }
-            if host.profile == Some("samba") && self.server(address).software.is_none() {
+            if host.is_samba() && self.server(address).software.is_none() {
                 let software = if replicating.contains(&address) { SAMBA_AD } else { NMBD };
                 self.server(address).software = Some(software);
                 self.machine(address).guessed.insert("wins.software", "import its smb.conf");
@@ -68,24 +70,24 @@ impl ImportedNetwork {
 
     /// Removes the partners of nmbd, and the partner settings that Samba lacks.
     pub(super) fn fit_samba_partners(&mut self) {
-        let nmbd = self.servers.iter().filter(|(_, it)| it.software == Some(NMBD));
+        let nmbd = self.servers.iter().filter(|(_, server)| server.software == Some(NMBD));
         let nmbd = SortedSet::from_iter(nmbd.map(|(address, _)| *address));
         let mut listed = SortedSet::new();
         for (own, server) in &mut self.servers {
             for partners in [&mut server.pull_from, &mut server.push_to] {
-                partners.retain(|other, how| {
-                    how.retain(|key, _| {
+                partners.retain(|other, settings| {
+                    settings.retain(|key, _| {
                         server.software.is_none() || SAMBA_PARTNER_KEYS.contains(key)
                     });
-                    let culprit = [own, other].into_iter().find(|it| nmbd.contains(it));
+                    let culprit = [own, other].into_iter().find(|end| nmbd.contains(end));
                     listed.extend(culprit.copied());
                     culprit.is_none()
                 });
             }
             // Without an update count, an entry in `push_to` only suggests notifications.
-            server.push_to.retain(|other, how| {
+            server.push_to.retain(|other, settings| {
                 let is_listed = server.pull_from.get(other).is_some_and(|pull| !pull.is_empty());
-                server.software.is_none() || !how.is_empty() || !is_listed
+                server.software.is_none() || !settings.is_empty() || !is_listed
             });
         }
         self.findings.caveats.extend(listed.iter().map(|address| {
@@ -97,9 +99,9 @@ impl ImportedNetwork {
     /// mapping, because no host registers the name or answers a broadcast for it.
     pub(super) fn add_answers(&mut self, exports: &[Export]) {
         let has_samba_database =
-            exports.iter().any(|it| it.database_software.is_some() && it.is_database());
-        for answer in exports.iter().flat_map(|it| &it.answers) {
-            let is_unknown = !self.records.get(&answer.key()).is_some_and(RecordFact::is_active)
+            exports.iter().any(|export| export.database_software.is_some() && export.is_database());
+        for answer in exports.iter().flat_map(|export| &export.answers) {
+            let is_unknown = self.active_record(&answer.key()).is_none()
                 && !self.holders.contains_key(&answer.key());
             if is_unknown && (answer.is_static || has_samba_database && self.repeats_dns(answer)) {
                 self.records.insert(answer.key(), RecordFact { is_static: true, ..answer.clone() });
@@ -118,25 +120,34 @@ impl ImportedNetwork {
         let label = self.dns_label(&answer.name);
         let mut records = self.zones.values().filter_map(|zone| zone.records.get(&label));
         let ([address], Some(_)) = (&answer.addresses[..], answer.owner) else { return false };
-        is_host_name(&answer.name) && records.any(|(_, data)| data.contains(&address.to_string()))
+        is_host_name(&answer.name)
+            && records.any(|record| record.data.contains(&address.to_string()))
     }
 
     /// Makes static mappings stop Samba's replication in the scenario only if they do in reality.
     /// Other mappings stand in for records that no simulated host can register.
     pub(super) fn account_for_samba_statics(&mut self) {
         let has_real = self.servers.values().any(ImportedServer::sends_real_static);
-        let has_stand_in = self.servers.values().flat_map(|it| &it.statics).any(|it| !it.is_static);
-        let blocking = self.servers.iter().filter(|(_, it)| it.sends_real_static());
+        let has_stand_in = self
+            .servers
+            .values()
+            .flat_map(|server| &server.statics)
+            .any(|record| !record.is_static);
+        let blocking = self.servers.iter().filter(|(_, server)| server.sends_real_static());
         let blocking = SortedSet::from_iter(blocking.map(|(address, _)| *address));
-        for (own, server) in self.servers.iter_mut().filter(|it| it.1.software == Some(SAMBA_AD)) {
+
+        for (own, server) in &mut self.servers {
+            if server.software != Some(SAMBA_AD) {
+                continue;
+            }
             let statics = &server.statics;
-            if !statics.is_empty() && statics.iter().all(|it| it.version.is_none()) {
+            if !statics.is_empty() && statics.iter().all(|record| record.version.is_none()) {
                 server.switch_off("sends_statics");
             }
             if has_stand_in && !has_real {
                 server.switch_off("static_stops_pull");
             }
-            for other in server.pull_from.keys().filter(|it| blocking.contains(it)) {
+            for other in server.pull_from.keys().filter(|other| blocking.contains(other)) {
                 self.findings.caveats.push(format!(
                     "Samba on {own} aborts every pull from {other} at the first static record; the \
                      real server may still have older names that the simulated one lacks"
@@ -149,21 +160,24 @@ impl ImportedNetwork {
     pub(super) fn add_software_caveats(&mut self) {
         let replaced = self.machines.values();
         let replaced =
-            replaced.filter(|it| it.guessed.get("profile") == Some(&SUBSTITUTED_PROFILE));
-        let replaced = Vec::from_iter(replaced.map(|it| &it.id));
+            replaced.filter(|host| host.guessed.get("profile") == Some(&SUBSTITUTED_PROFILE));
+        let replaced = Vec::from_iter(replaced.map(|host| &host.id));
         if !replaced.is_empty() {
             let hosts = abbreviate_list(replaced);
             let caveat =
                 format!("simulated as Windows Server, because {SUBSTITUTED_PROFILE}: {hosts}");
             self.findings.caveats.push(caveat);
         }
-        for (address, server) in self.servers.iter().filter(|(_, it)| it.software.is_some()) {
-            if server.settings.get("dns_proxy").is_none_or(|it| it.1 == SettingValue::Flag(true)) {
+
+        for (address, server) in self.servers.iter().filter(|(_, server)| server.software.is_some())
+        {
+            let dns_proxy = server.settings.get("dns_proxy");
+            if dns_proxy.is_none_or(|(_, value)| *value == SettingValue::Flag(true)) {
                 // A scenario with a DNS server adds this caveat to its results itself.
-                let findings = &mut self.findings;
-                let notes = match self.dns_servers.is_empty() {
-                    true => &mut findings.caveats,
-                    false => &mut findings.guesses,
+                let notes = if self.dns_servers.is_empty() {
+                    &mut self.findings.caveats
+                } else {
+                    &mut self.findings.guesses
                 };
                 notes.push(format!(
                     "`dns proxy` on {address} is not simulated; its clients may depend on WINS for \

@@ -15,29 +15,52 @@ use winstorm_netbios::wins::{WinsProfile, WinsVersion};
 impl ImportedNetwork {
     pub(super) fn add_servers(&mut self, exports: &[Export]) {
         let named = self.referenced_servers();
-        let facts = || exports.iter().flat_map(|it| &it.servers);
-        let known = facts().filter_map(|it| it.address).chain(named.iter().copied());
-        let mut candidates = Vec::from_iter(known.filter(|&it| is_usable(it)));
+        let facts = exports.iter().flat_map(|export| &export.servers);
+        let known = facts.filter_map(|fact| fact.address).chain(named.iter().copied());
+        // The servers that a file may describe if it identifies none, likeliest first.
+        let mut candidates = Vec::from_iter(known.filter(|&address| is_usable(address)));
         let mut homes = SortedMap::new();
-        for export in exports.iter().filter(|it| it.database_of.is_some() || !it.records.is_empty())
-        {
-            let home = self.add_database(export, &candidates);
-            homes.insert(export.file.clone(), home);
-            candidates.insert(0, home);
+        for export in exports {
+            if export.database_of.is_some() || !export.records.is_empty() {
+                let home = self.add_database(export, &candidates);
+                homes.insert(export.file.clone(), home);
+                candidates.insert(0, home);
+            }
         }
-        let mut configured = SortedSet::new();
-        for (export, fact) in
-            exports.iter().flat_map(|it| it.servers.iter().map(move |fact| (it, fact)))
-        {
-            let server = match self.host_named_by_path(export) {
-                Some(address) => address,
-                None => self.identify_server(fact, &candidates, &configured),
-            };
-            self.configure(server, fact);
-            configured.extend((!fact.partners.is_empty() && fact.at.line > 0).then_some(server));
-        }
+
+        self.add_configurations(exports, &candidates);
         self.drop_readers(&named);
-        for address in named {
+        self.add_implied_servers(&named);
+        self.assign_missing_owners(&homes);
+        self.settle_software();
+        self.complete_partners();
+        self.resolve_partner_settings();
+        self.fit_samba_partners();
+        self.drop_impossible_settings();
+    }
+
+    /// Applies each server configuration in `exports` to the server that it describes.
+    fn add_configurations(&mut self, exports: &[Export], candidates: &[Ipv4Addr]) {
+        // The servers whose partners a file has listed.
+        let mut configured = SortedSet::new();
+        for export in exports {
+            for fact in &export.servers {
+                let server = match self.host_named_by_path(export) {
+                    Some(address) => address,
+                    None => self.identify_server(fact, candidates, &configured),
+                };
+                self.configure(server, fact);
+                if !fact.partners.is_empty() && fact.at.has_line() {
+                    configured.insert(server);
+                }
+            }
+        }
+    }
+
+    /// Adds the `named` servers that no source describes, or a placeholder if the records would
+    /// otherwise have no server.
+    fn add_implied_servers(&mut self, named: &[Ipv4Addr]) {
+        for &address in named {
             if !self.servers.contains_key(&self.primary_address(address)) {
                 self.server(address);
                 self.machine(address).guessed.insert(
@@ -50,12 +73,6 @@ impl ImportedNetwork {
             let address = self.add_placeholder_host("wins");
             self.server(address);
         }
-        self.assign_missing_owners(&homes);
-        self.settle_software();
-        self.complete_partners();
-        self.resolve_partner_settings();
-        self.fit_samba_partners();
-        self.drop_impossible_settings();
     }
 
     /// Removes from the list of WINS servers each replication partner that only pulls records and
@@ -63,21 +80,27 @@ impl ImportedNetwork {
     ///
     /// Such a partner is a tool that reads the database, usually winstorm itself.
     fn drop_readers(&mut self, named: &[Ipv4Addr]) {
-        let sources = self.servers.values().flat_map(|it| it.pull_from.keys());
-        let needed = SortedSet::from_iter(sources.chain(named).map(|&it| self.primary_address(it)));
-        let is_notified =
-            |address: &Ipv4Addr| self.servers.values().any(|it| it.push_to.contains_key(address));
-        let readers = self.servers.iter().filter(|(address, it)| {
-            let is_known =
-                it.owners.is_some() || it.partners_at.is_some() || !it.settings.is_empty();
+        let sources = self.servers.values().flat_map(|server| server.pull_from.keys());
+        let needed =
+            SortedSet::from_iter(sources.chain(named).map(|&server| self.primary_address(server)));
+        let is_notified = |address: &Ipv4Addr| {
+            self.servers.values().any(|server| server.push_to.contains_key(address))
+        };
+        let readers = self.servers.iter().filter(|(address, server)| {
+            let is_known = server.owners.is_some()
+                || server.partners_at.is_some()
+                || !server.settings.is_empty();
             self.has_database
                 && !is_known
                 && !needed.contains(address)
-                && (is_notified(address) || !it.pull_from.is_empty())
+                && (is_notified(address) || !server.pull_from.is_empty())
         });
-        for address in Vec::from_iter(readers.map(|it| *it.0)) {
+
+        for address in Vec::from_iter(readers.map(|(address, _)| *address)) {
             self.servers.remove(&address);
-            self.servers.values_mut().for_each(|it| _ = it.push_to.remove(&address));
+            for server in self.servers.values_mut() {
+                server.push_to.remove(&address);
+            }
             self.machine(address).purpose = Some("reader");
             self.findings.guesses.push(format!(
                 "the partner {address} only pulls records and is not treated as a WINS server"
@@ -87,12 +110,15 @@ impl ImportedNetwork {
 
     /// Assigns each record without an owner to the server whose export contains it.
     fn assign_missing_owners(&mut self, homes: &SortedMap<Arc<str>, Ipv4Addr>) {
-        for record in self.records.values_mut().filter(|it| it.owner.is_none()) {
+        for record in self.records.values_mut().filter(|record| record.owner.is_none()) {
             record.owner = homes.get(&record.at.file).copied();
-            let is_registered = !record.is_static && record.is_active();
-            for address in record.addresses.iter().filter(|_| is_registered) {
-                let machine = self.machines.get_mut(address);
-                machine.into_iter().for_each(|it| it.owner = it.owner.or(record.owner));
+            if record.is_static || !record.is_active() {
+                continue;
+            }
+            for address in &record.addresses {
+                if let Some(host) = self.machines.get_mut(address) {
+                    host.owner = host.owner.or(record.owner);
+                }
             }
         }
     }
@@ -107,26 +133,33 @@ impl ImportedNetwork {
     /// duplicates.
     fn referenced_servers(&self) -> Vec<Ipv4Addr> {
         let scopes = self.placed_scopes().into_iter().map(|placed| &placed.scope.options);
-        let options = scopes.chain(self.machines.values().map(|it| &it.options));
-        let possible = options
-            .flat_map(|it| [it].into_iter().chain(it.alternatives.iter().map(|it| &it.options)));
-        let configured = possible.flat_map(|it| &it.wins);
-        let zones = self.zones.values().flat_map(|it| &it.wins).map(|it| &it.servers);
-        let owners = self.records.values().filter(|it| it.is_active()).flat_map(|it| &it.owner);
-        let answering = self.machines.values().flat_map(|it| &it.owner);
-        let all = configured.chain(zones).flatten().chain(owners).chain(answering);
-        unique_in_order(all.copied().filter(|&it| is_usable(it)))
+        let mut servers: Vec<Ipv4Addr> = Vec::new();
+        for options in scopes.chain(self.machines.values().map(|host| &host.options)) {
+            servers.extend(options.wins.iter().flatten());
+            for alternative in &options.alternatives {
+                servers.extend(alternative.options.wins.iter().flatten());
+            }
+        }
+        for lookup in self.zones.values().filter_map(|zone| zone.wins.as_ref()) {
+            servers.extend(&lookup.servers);
+        }
+        let active = self.records.values().filter(|record| record.is_active());
+        servers.extend(active.filter_map(|record| record.owner));
+        servers.extend(self.machines.values().filter_map(|host| host.owner));
+        unique_in_order(servers.into_iter().filter(|&server| is_usable(server)))
     }
 
     /// Adds the server whose database `export` contains, and returns its address.
     fn add_database(&mut self, export: &Export, candidates: &[Ipv4Addr]) -> Ipv4Addr {
         let mut owners: SortedMap<Ipv4Addr, usize> = SortedMap::new();
-        let active = export.records.iter().filter(|it| it.is_active());
-        for owner in active.filter_map(|it| it.owner).filter(|&it| is_usable(it)) {
+        let active = export.records.iter().filter(|record| record.is_active());
+        for owner in active.filter_map(|record| record.owner).filter(|&owner| is_usable(owner)) {
             *owners.entry(self.primary_address(owner)).or_default() += 1;
         }
+        // Reversed, so that the lowest address wins a tie.
         let largest = owners.iter().rev().max_by_key(|(_, count)| **count).map(|(owner, _)| owner);
         let likely = largest.or(candidates.first()).copied();
+
         let home = match (&export.database_of, export.servers.first()) {
             (Some(MachineRef::Address(_)), _) => self.locate(export.database_of.as_ref(), "wins"),
             (_, Some(fact)) if fact.name.is_some() || fact.address.is_some() => {
@@ -138,12 +171,17 @@ impl ImportedNetwork {
                 self.locate(export.database_of.as_ref(), "wins")
             }
             _ => {
-                let guess = likely.map(|it| format!("{} is the database of {it}", export.file));
-                self.findings.guesses.extend(guess);
+                if let Some(server) = likely {
+                    let guess = format!("{} is the database of {server}", export.file);
+                    self.findings.guesses.push(guess);
+                }
                 self.locate(likely.map(MachineRef::Address).as_ref(), "wins")
             }
         };
-        export.database_software.into_iter().for_each(|it| self.set_software(home, it));
+
+        if let Some(software) = export.database_software {
+            self.set_software(home, software);
+        }
         let server = self.server(home);
         if export.is_database() {
             server.owners.get_or_insert_default().extend(owners.into_keys());
@@ -161,22 +199,29 @@ impl ImportedNetwork {
         candidates: &[Ipv4Addr],
         configured: &SortedSet<Ipv4Addr>,
     ) -> Ipv4Addr {
-        let known = fact.address.or_else(|| self.address_of(fact.name.as_ref()?));
-        let partners = Vec::from_iter(fact.partners.iter().filter_map(|it| match &it.partner {
-            MachineRef::Address(address) => Some(*address),
-            MachineRef::Name(name) => self.address_of(name),
-        }));
-        let may_be = |address: &Ipv4Addr| {
-            let has_name = self.machines.get(address).is_some_and(|it| it.computer.is_some());
-            !(partners.contains(address)
-                || !partners.is_empty() && configured.contains(address)
-                || has_name && fact.name.is_some())
+        let mut address = fact.address.or_else(|| self.address_of(fact.name.as_ref()?));
+        let partners =
+            Vec::from_iter(fact.partners.iter().filter_map(|entry| match &entry.partner {
+                MachineRef::Address(address) => Some(*address),
+                MachineRef::Name(name) => self.address_of(name),
+            }));
+        let is_plausible = |candidate: &Ipv4Addr| {
+            let has_name = self.machines.get(candidate).is_some_and(|host| host.computer.is_some());
+            let has_other_name = has_name && fact.name.is_some();
+            let has_other_partners = !partners.is_empty() && configured.contains(candidate);
+            !partners.contains(candidate) && !has_other_partners && !has_other_name
         };
-        let likely = candidates.iter().copied().find(may_be).filter(|_| known.is_none());
-        let guess = likely.map(|it| format!("{} describes the server {it}", fact.at.file));
-        self.findings.guesses.extend(guess);
-        let address = self.locate(known.or(likely).map(MachineRef::Address).as_ref(), "wins");
-        fact.name.iter().for_each(|name| self.set_computer_name(address, name));
+        if address.is_none()
+            && let Some(likely) = candidates.iter().copied().find(is_plausible)
+        {
+            self.findings.guesses.push(format!("{} describes the server {likely}", fact.at.file));
+            address = Some(likely);
+        }
+
+        let address = self.locate(address.map(MachineRef::Address).as_ref(), "wins");
+        if let Some(name) = &fact.name {
+            self.set_computer_name(address, name);
+        }
         address
     }
 
@@ -184,17 +229,27 @@ impl ImportedNetwork {
         if fact.is_samba {
             self.machine(address).profile = Some("samba");
         }
-        fact.software.into_iter().for_each(|it| self.set_software(address, it));
-        // Samba's responses depend on the TTL that the client requests, so a capture does not show
-        // its timers.
-        let is_samba = self.machine(address).profile == Some("samba");
-        let owns = fact.is_silent && self.machines.values().any(|it| it.owner == Some(address));
+        if let Some(software) = fact.software {
+            self.set_software(address, software);
+        }
+        let owns = fact.is_silent && self.machines.values().any(|host| host.owner == Some(address));
         let server = self.server(address);
         server.is_silent = fact.is_silent && server.owners.is_none() && !owns;
         server.persona_non_grata.extend(&fact.persona_non_grata);
-        for (key, (at, value)) in
-            fact.settings.iter().filter(|_| !is_samba || fact.software.is_some())
-        {
+
+        // Samba's responses depend on the TTL that the client requests, so a capture does not show
+        // its timers.
+        if !self.machine(address).is_samba() || fact.software.is_some() {
+            self.add_server_settings(address, fact);
+        }
+        for partner in &fact.partners {
+            self.add_partner(address, partner);
+        }
+    }
+
+    /// Adds the settings in `fact`, and records their contradictions with earlier sources.
+    fn add_server_settings(&mut self, address: Ipv4Addr, fact: &WinsServerFact) {
+        for (key, (at, value)) in &fact.settings {
             let (by, taken) =
                 self.server(address).settings.entry(key).or_insert((at.clone(), *value)).clone();
             if taken != *value {
@@ -202,26 +257,26 @@ impl ImportedNetwork {
                 self.findings.add_conflict(what, (&taken, &by), (value, at));
             }
         }
-        fact.partners.iter().for_each(|partner| self.add_partner(address, partner));
     }
 
     /// Removes imported WINS server settings whose values the simulated server would reject. Such
     /// values occur because Samba and the Windows registry accept them.
     fn drop_impossible_settings(&mut self) {
         for (address, server) in &mut self.servers {
-            let (version, sp) = match server.software.or(self.machines[address].profile) {
+            let (version, service_pack) = match server.software.or(self.machines[address].profile) {
                 Some(SAMBA_AD) => (WinsVersion::SambaAd, 0),
                 Some(NMBD) => (WinsVersion::Nmbd, 0),
                 Some("nt40") => (WinsVersion::Nt40, 6),
                 Some("w2k") => (WinsVersion::W2k, 0),
                 _ => (WinsVersion::W2k3, 0),
             };
-            let (mut profile, mut open) = (WinsProfile::new(version, sp), server.settings.clone());
+            let mut profile = WinsProfile::new(version, service_pack);
+            let mut rejected = server.settings.clone();
             // Repeat, because the limits of one timer depend on the value of another.
-            for _ in 0..open.len() {
-                open.retain(|key, (_, value)| !try_setting(&mut profile, key, *value));
+            for _ in 0..rejected.len() {
+                rejected.retain(|key, (_, value)| !try_setting(&mut profile, key, *value));
             }
-            for (key, (at, value)) in open {
+            for (key, (at, value)) in rejected {
                 server.settings.remove(key);
                 let who = if version.is_samba() { "the simulator" } else { "Windows" };
                 self.findings.guesses.push(format!(

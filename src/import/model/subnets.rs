@@ -9,15 +9,21 @@ use winstorm_base::{Prefix, SortedSet, sorted_by_key};
 /// Sorted, non-adjacent address ranges, each given by its first and last address.
 pub(crate) type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
 
+/// The preferred prefix length of a guessed subnet.
 const DEFAULT_PREFIX_LEN: u8 = 24;
-pub(super) const OVERLAPPING_SITES_HINT: &str = "if two subnets use the same addresses, import each site separately, because addresses in a \
-     scenario must be unique";
+const PREFIX_LEN_MIN: u8 = 8;
+/// The longest prefix that leaves room for a host and a router.
+const PREFIX_LEN_MAX: u8 = 30;
+pub(super) const OVERLAPPING_SITES_HINT: &str = "if two subnets use the same addresses, import \
+    each site separately, because addresses in a scenario must be unique";
 
 impl ImportedNetwork {
     pub(super) fn add_known_subnets(&mut self, exports: &[Export]) {
         let mut known = Vec::new();
         for (index, fact) in self.dhcp_facts.clone().iter().enumerate() {
-            for scope in fact.scopes.iter().filter(|it| it.active && it.kind == ScopeKind::Lan) {
+            for scope in
+                fact.scopes.iter().filter(|scope| scope.active && scope.kind == ScopeKind::Lan)
+            {
                 if !self.add_subnet(scope.subnet, &scope.at) {
                     continue;
                 }
@@ -33,6 +39,7 @@ impl ImportedNetwork {
                     continue;
                 }
                 known.push(key);
+
                 let server = match self.server_in_other_source(fact, &scope) {
                     Some(server) => server,
                     None => self.locate_dhcp_server(index),
@@ -41,8 +48,10 @@ impl ImportedNetwork {
                 self.add_scope(server, scope);
             }
         }
-        let scopes = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.scopes);
-        for scope in scopes.filter(|it| !it.active) {
+
+        let servers = exports.iter().flat_map(|export| &export.dhcp);
+        let scopes = servers.flat_map(|server| &server.scopes);
+        for scope in scopes.filter(|scope| !scope.active) {
             self.add_subnet(scope.subnet, &scope.at);
         }
         self.add_masks(exports);
@@ -53,8 +62,8 @@ impl ImportedNetwork {
     fn server_in_other_source(&self, fact: &DhcpServerFact, scope: &ScopeFact) -> Option<Ipv4Addr> {
         let candidates =
             self.subnets[&scope.subnet.network()].all_dhcp().filter(|(server, known)| {
-                known.at.line == 0 && fact.server.is_none()
-                    || scope.at.line == 0 && self.machines[server].guessed.contains_key("address")
+                !known.at.has_line() && fact.server.is_none()
+                    || !scope.at.has_line() && self.machines[server].has_placeholder_address()
             });
         candidates.min_by_key(|(_, known)| !known.has_options_of(scope)).map(|(server, _)| *server)
     }
@@ -67,14 +76,23 @@ impl ImportedNetwork {
     /// If subnets overlap in any other way, the narrowest is kept, so that simulated broadcasts
     /// never reach further than real ones.
     fn add_masks(&mut self, exports: &[Export]) {
-        let clients = exports.iter().flat_map(|it| &it.clients);
-        let all = clients.flat_map(|it| it.addresses.iter().map(|on| (on, &it.at)));
-        // No host has an address that was left out as internal to several computers.
-        let all = all.filter_map(|(on, at)| Some((on.1.filter(|_| self.is_taken(on.0))?, at)));
+        let mut all = Vec::new();
+        for client in exports.iter().flat_map(|export| &export.clients) {
+            for &(address, prefix) in &client.addresses {
+                // No host has an address that was left out as internal to several computers.
+                if let Some(prefix) = prefix
+                    && self.is_taken(address)
+                {
+                    all.push((prefix, &client.at));
+                }
+            }
+        }
+
         let mut all = sorted_by_key(all, |(prefix, _)| (prefix.broadcast(), prefix.bits()));
         all.dedup_by_key(|(prefix, _)| prefix.broadcast());
         for (prefix, at) in all {
-            if !self.overlapping(prefix).any(|it| it.prefix.broadcast() == prefix.broadcast()) {
+            if !self.overlapping(prefix).any(|known| known.prefix.broadcast() == prefix.broadcast())
+            {
                 self.add_subnet(prefix, at);
             }
         }
@@ -83,17 +101,19 @@ impl ImportedNetwork {
     /// Adds the subnet `prefix`, unless its addresses are unusable or it overlaps a different
     /// subnet. Returns `true` if the subnet was added or was already present.
     fn add_subnet(&mut self, prefix: Prefix, at: &Citation) -> bool {
-        let known = self.overlapping(prefix).next();
-        match known.map(|it| (it.prefix, it.at.clone().unwrap_or_default())) {
-            None if !is_usable(next_address(prefix.network())) => return false,
-            None => _ = self.put_subnet(prefix, Some(at.clone())),
-            Some((other, _)) if other == prefix => {}
-            Some((other, by)) => {
-                self.findings.add_conflict(OVERLAPPING_SITES_HINT, (&other, &by), (&prefix, at));
+        let Some(known) = self.overlapping(prefix).next() else {
+            if !is_usable(next_address(prefix.network())) {
                 return false;
             }
+            self.put_subnet(prefix, Some(at.clone()));
+            return true;
+        };
+        let other = known.prefix;
+        if other != prefix {
+            let by = known.at.clone().unwrap_or_default();
+            self.findings.add_conflict(OVERLAPPING_SITES_HINT, (&other, &by), (&prefix, at));
         }
-        true
+        other == prefix
     }
 
     pub(super) fn put_subnet(
@@ -101,15 +121,21 @@ impl ImportedNetwork {
         prefix: Prefix,
         at: Option<Citation>,
     ) -> &mut ImportedSubnet {
-        let (id, router, dhcp, other_dhcp) = Default::default();
-        let subnet = ImportedSubnet { id, prefix, at, router, dhcp, other_dhcp };
+        let subnet = ImportedSubnet {
+            id: String::new(),
+            prefix,
+            at,
+            router: None,
+            dhcp: None,
+            other_dhcp: Vec::new(),
+        };
         self.subnets.insert(prefix.network(), subnet);
         self.subnets.get_mut(&prefix.network()).expect("the subnet was just added")
     }
 
     pub(super) fn overlapping(&self, prefix: Prefix) -> impl Iterator<Item = &ImportedSubnet> {
-        let before = self.subnets.range(..=prefix.broadcast()).rev().map(|(_, it)| it);
-        before.take_while(move |it| it.prefix.overlaps(prefix))
+        let before = self.subnets.range(..=prefix.broadcast()).rev().map(|(_, subnet)| subnet);
+        before.take_while(move |subnet| subnet.prefix.overlaps(prefix))
     }
 
     /// Adds a scope of `server` to its subnet, or merges it into the scope that the server already
@@ -124,19 +150,23 @@ impl ImportedNetwork {
             }
             return;
         };
+
         let [taken, other] = [&known.options, &scope.options].map(describe_options);
         for ((what, taken), (_, other)) in taken.into_iter().zip(other) {
-            if let Some((taken, other)) = taken.zip(other).filter(|(a, b)| a != b) {
+            if let (Some(taken), Some(other)) = (taken, other)
+                && taken != other
+            {
                 let what = format_args!("{what} of {subnet}");
                 self.findings.add_conflict(what, (&taken, &known.at), (&other, &scope.at));
             }
         }
         self.findings.compare_ranges(known, &scope, false);
+
         known.options = known.options.or(&scope.options);
         known.origin = known.origin.take().or(scope.origin);
         known.ranges = merge_ranges(known.ranges.iter().chain(&scope.ranges).copied());
         // A captured server has now found its configuration, and must not absorb its partner's too.
-        if known.at.line == 0 {
+        if !known.at.has_line() {
             known.at = scope.at;
         }
     }
@@ -144,37 +174,43 @@ impl ImportedNetwork {
     /// Guesses a subnet for every host that has none, and chooses the router address of each subnet.
     pub(super) fn add_other_subnets(&mut self) {
         let taken = SortedSet::from_iter(self.machines.keys().chain(self.adapters.keys()).copied());
-        let free = |prefix: Prefix| {
-            (next_address(prefix.network())..prefix.broadcast()).find(|it| !taken.contains(it))
-        };
-        // No host may have the network or broadcast address, and the router needs a free address.
-        let holds_all = |prefix: &Prefix| {
-            !taken.contains(&prefix.network())
-                && !taken.contains(&prefix.broadcast())
-                && free(*prefix).is_some()
-        };
-        let mut done: Option<Prefix> = None;
+        // The subnet of the previous address.
+        let mut current: Option<Prefix> = None;
         for &address in &taken {
-            if done.is_some_and(|it| it.contains(address)) {
+            if current.is_some_and(|prefix| prefix.contains(address)) {
                 continue;
             }
-            done = self.subnet_of(address).map(|it| it.prefix).filter(holds_all);
-            if done.is_none() {
-                let sizes = (8..=DEFAULT_PREFIX_LEN).rev().chain(DEFAULT_PREFIX_LEN + 1..=30);
-                let mut all = sizes.filter_map(|bits| Prefix::new(address, bits)).filter(holds_all);
-                let swallows =
-                    |new: &Prefix| self.overlapping(*new).all(|it| it.prefix.bits() > new.bits());
-                let is_open = |new: &Prefix| self.overlapping(*new).all(|it| it.at.is_none());
-                done = all.clone().filter(swallows).find(is_open).or_else(|| all.find(swallows));
-                done.into_iter().for_each(|prefix| self.widen(prefix, address));
+            let known = self.subnet_of(address).map(|subnet| subnet.prefix);
+            current = known.filter(|&prefix| has_room(prefix, &taken));
+            if current.is_none()
+                && let Some(prefix) = self.guess_prefix(address, &taken)
+            {
+                self.widen(prefix, address);
+                current = Some(prefix);
             }
         }
+
         for subnet in self.subnets.values_mut() {
             let configured = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.options.router);
             subnet.router = configured
-                .filter(|it| subnet.prefix.has_host(*it) && !taken.contains(it))
-                .or_else(|| free(subnet.prefix));
+                .filter(|router| subnet.prefix.has_host(*router) && !taken.contains(router))
+                .or_else(|| first_free(subnet.prefix, &taken));
         }
+    }
+
+    /// Chooses a subnet for `address` that is wider than every subnet that it overlaps. Prefers one
+    /// that replaces only guessed subnets.
+    fn guess_prefix(&self, address: Ipv4Addr, taken: &SortedSet<Ipv4Addr>) -> Option<Prefix> {
+        let widening = (PREFIX_LEN_MIN..=DEFAULT_PREFIX_LEN).rev();
+        let narrowing = DEFAULT_PREFIX_LEN + 1..=PREFIX_LEN_MAX;
+        let mut candidates = widening
+            .chain(narrowing)
+            .filter_map(|bits| Prefix::new(address, bits))
+            .filter(|&new| has_room(new, taken))
+            .filter(|&new| self.overlapping(new).all(|old| old.prefix.bits() > new.bits()));
+        let replaces_only_guesses =
+            |&new: &Prefix| self.overlapping(new).all(|old| old.at.is_none());
+        candidates.clone().find(replaces_only_guesses).or_else(|| candidates.next())
     }
 
     /// Removes adapters so that each host has at most one per subnet, as the simulator requires.
@@ -184,22 +220,22 @@ impl ImportedNetwork {
                 self.subnets.range(..=*address).next_back().map(|(network, _)| *network)
             };
             let mut seen = SortedSet::from([subnet(address)]);
-            machine.extra_addresses.retain(|it| seen.insert(subnet(it)));
+            machine.extra_addresses.retain(|extra| seen.insert(subnet(extra)));
         }
     }
 
     /// Adds `prefix` as a guessed subnet for the host at `address`. Existing subnets that lie
     /// within `prefix` are removed.
     fn widen(&mut self, prefix: Prefix, address: Ipv4Addr) {
-        let within = self.overlapping(prefix).map(|it| (it.prefix, it.at.clone()));
+        let within = self.overlapping(prefix).map(|subnet| (subnet.prefix, subnet.at.clone()));
         for (old, at) in Vec::from_iter(within) {
             self.subnets.remove(&old.network());
-            self.findings.conflicts.extend(at.map(|at| {
-                format!(
+            if let Some(at) = at {
+                self.findings.conflicts.insert(format!(
                     "{old} in {at} has no room for the computer at {address}; {prefix} is used \
                      instead, without DHCP"
-                )
-            }));
+                ));
+            }
         }
         self.put_subnet(prefix, None);
     }
@@ -209,13 +245,25 @@ impl ImportedNetwork {
 pub(super) fn describe_options(options: &OptionFacts) -> [(&'static str, Option<String>); 7] {
     [
         ("WINS servers", options.wins.as_ref().map(comma_list)),
-        ("node type", options.node_type.map(|it| format!("{it:?}"))),
-        ("NetBIOS", options.netbios.map(|it| it.to_string())),
+        ("node type", options.node_type.map(|node_type| format!("{node_type:?}"))),
+        ("NetBIOS", options.netbios.map(|is_on| is_on.to_string())),
         ("NetBIOS scope", options.netbios_scope.as_ref().map(|scope| scope.text().to_string())),
-        ("router", options.router.map(|it| it.to_string())),
+        ("router", options.router.map(|router| router.to_string())),
         ("DNS servers", options.dns.as_ref().map(comma_list)),
         ("DNS domain", options.domain.clone()),
     ]
+}
+
+/// Returns `true` if `prefix` can be the subnet of the `taken` addresses that lie within it.
+fn has_room(prefix: Prefix, taken: &SortedSet<Ipv4Addr>) -> bool {
+    // No host may have the network or broadcast address, and the router needs a free address.
+    !taken.contains(&prefix.network())
+        && !taken.contains(&prefix.broadcast())
+        && first_free(prefix, taken).is_some()
+}
+
+fn first_free(prefix: Prefix, taken: &SortedSet<Ipv4Addr>) -> Option<Ipv4Addr> {
+    (next_address(prefix.network())..prefix.broadcast()).find(|address| !taken.contains(address))
 }
 
 fn next_address(address: Ipv4Addr) -> Ipv4Addr {
@@ -239,14 +287,19 @@ pub(crate) fn subtract_ranges(
     ranges: &[(Ipv4Addr, Ipv4Addr)],
     holes: &[(Ipv4Addr, Ipv4Addr)],
 ) -> AddressRanges {
-    let (holes, mut left) = (merge_ranges(holes.iter().copied()), AddressRanges::new());
+    let holes = merge_ranges(holes.iter().copied());
+    let mut left = AddressRanges::new();
     for (mut first, last) in merge_ranges(ranges.iter().copied()) {
-        let later = &holes[holes.partition_point(|hole| hole.1 < first)..];
-        for &(from, to) in later.iter().take_while(|hole| hole.0 <= last) {
-            left.extend((first < from).then(|| (first, Ipv4Addr::from_bits(from.to_bits() - 1))));
+        let later = &holes[holes.partition_point(|&(_, to)| to < first)..];
+        for &(from, to) in later.iter().take_while(|&&(from, _)| from <= last) {
+            if first < from {
+                left.push((first, Ipv4Addr::from_bits(from.to_bits() - 1)));
+            }
             first = next_address(to);
         }
-        left.extend((first <= last).then_some((first, last)));
+        if first <= last {
+            left.push((first, last));
+        }
     }
     left
 }

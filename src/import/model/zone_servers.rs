@@ -19,7 +19,7 @@ impl ImportedNetwork {
         let mut splits = name.match_indices('.').map(|(at, _)| (&name[..at], &name[at + 1..]));
         let record = splits.find_map(|(own, zone)| self.zones.get(zone)?.records.get(own));
         let mut all = Vec::from_iter(
-            record.iter().flat_map(|(_, values)| values).filter_map(|value| value.parse().ok()),
+            record.iter().flat_map(|record| &record.data).filter_map(|value| value.parse().ok()),
         );
         if all.is_empty() {
             all.push(match MachineRef::of(name)? {
@@ -89,10 +89,10 @@ impl ImportedNetwork {
         });
         let unplaced = SortedSet::from_iter(unplaced.map(|fact| &fact.name));
         if !unplaced.is_empty() {
-            self.findings.unchecked.push((
+            self.findings.add_unchecked(
                 format!("whether the clients' DNS servers hold {}", abbreviate_list(unplaced)),
                 "import the zone that has the addresses of the name servers",
-            ));
+            );
         }
         self.dns_servers = sorted_by_key(all, |server| !self.is_primary_dns(*server));
     }
@@ -173,7 +173,7 @@ impl ImportedNetwork {
 
     /// Warns that the lookup times of Linux clients depend on whether DNS reaches the Internet.
     fn add_internet_caveat(&mut self) {
-        if self.machines.values().any(|host| host.profile == Some("samba")) {
+        if self.machines.values().any(|host| host.is_samba()) {
             self.findings.caveats.push(
                 "no source shows whether DNS reaches the Internet; if not, each unknown short name \
                  costs a Linux client 10 s (set `dns_server.reaches_internet = false`)"

@@ -210,7 +210,7 @@ pub(super) fn bounded(time: SimDuration) -> String {
 }
 
 fn write_records(key: &str, records: &SortedMap<String, ImportedName>, page: &mut TomlWriter) {
-    for (name, (_, data)) in records {
+    for (name, ImportedName { data, .. }) in records {
         let key = format!("{key}.{}", quoted_key(name));
         match data.first() {
             Some(only) if data.len() == 1 => page.string(&key, only),

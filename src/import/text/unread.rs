@@ -51,8 +51,8 @@ impl ImportedNetwork {
         for (what, remedy) in self.unsimulated_options() {
             items.push(item(&what, &remedy));
         }
-        for (what, remedy) in &self.findings.unchecked {
-            items.push(item(what, remedy));
+        for gap in &self.findings.unchecked {
+            items.push(item(&gap.what, gap.remedy));
         }
         page.list("impact.unread", items);
     }
