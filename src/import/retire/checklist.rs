@@ -8,7 +8,8 @@ use super::placeholders::manual_step;
 use super::rollout::{by_host, search_list, servers_of};
 use super::site::nbt_key;
 use super::site::{Host, Site};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
+use std::fmt;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
 use winstorm_dns::DnsSoftware;
@@ -48,7 +49,7 @@ pub(super) struct Step {
     pub script: Script,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait_s: Option<u64>,
-    pub notes: Vec<String>,
+    pub notes: Vec<Note>,
     /// The guess that makes this step necessary if it is wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guess: Option<String>,
@@ -59,14 +60,45 @@ pub(super) struct Step {
 
 impl Step {
     pub(super) fn new(phase: Phase, title: String, hosts: Vec<String>, script: Script) -> Step {
-        let (wait_s, notes, guess, variants) = Default::default();
-        Step { phase, title, hosts, script, wait_s, notes, guess, variants }
+        Step {
+            phase,
+            title,
+            hosts,
+            script,
+            wait_s: None,
+            notes: Vec::new(),
+            guess: None,
+            variants: SortedMap::new(),
+        }
     }
 
     pub(super) fn wait(phase: Phase, time: SimDuration, reason: &str, note: &str) -> Step {
         let title = format!("Wait {}, {reason}", duration(time.as_secs_f64()));
         let step = Step::new(phase, title, Vec::new(), Script::new(Shell::Manual, vec![], vec![]));
-        Step { wait_s: Some(time.secs()), notes: vec![note.into()], ..step }
+        Step { wait_s: Some(time.secs()), notes: vec![Note::Remark(note.into())], ..step }
+    }
+}
+
+/// A paragraph that accompanies a step. A note is serialized as the text that it displays.
+#[derive(Debug)]
+pub(super) enum Note {
+    Remark(String),
+    /// A risk of the step. Unlike remarks, warnings also appear in the summary.
+    Warning(String),
+}
+
+impl fmt::Display for Note {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Note::Remark(text) => f.write_str(text),
+            Note::Warning(text) => write!(f, "Warning: {text}"),
+        }
+    }
+}
+
+impl Serialize for Note {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
     }
 }
 
@@ -116,7 +148,7 @@ pub(super) fn steps(
                     "If the record is not replicated (`LOCAL`), omit `-Replicate`, and repeat this on \
                      every server of the zone."
                 };
-                all.push(Step { notes: vec![note.into()], ..step });
+                all.push(Step { notes: vec![Note::Remark(note.into())], ..step });
             }
             Change::StopServer(id) => {
                 let script = hosts::stop_wins(&site.hosts[id]);
@@ -133,13 +165,13 @@ pub(super) fn steps(
     let stale = site.stale_names();
     if !stale.is_empty() {
         let warning = format!(
-            "Warning: DNS has another address than NetBIOS for {}. A client that finds such a \
+            "DNS has another address than NetBIOS for {}. A client that finds such a \
              name by broadcast, unseen by any server, may get the address from DNS afterward.",
             abbreviate_list(&stale)
         );
         for step in &mut all {
             if matches!(step.phase, Phase::DnsOptions | Phase::Resolvers) {
-                step.notes.push(warning.clone());
+                step.notes.push(Note::Warning(warning.clone()));
             }
         }
     }
@@ -199,38 +231,38 @@ fn record_steps(
                     .into();
         }
         if !others.is_empty() && zone != GLOBAL_NAMES {
-            step.notes.push(format!(
+            step.notes.push(Note::Remark(format!(
                 "Use the zone's primary server, and check that the records reach {}.",
                 abbreviate_list(others)
-            ));
+            )));
         }
         let holders = servers_of(site, zone);
         let forwarders = site.plan.dns_servers().map(|(host, _)| site.plan.name_of(host));
         let forwarders =
             Vec::from_iter(forwarders.filter(|id| holders.iter().all(|holder| holder != id)));
         if !forwarders.is_empty() {
-            step.notes.push(format!(
+            step.notes.push(Note::Remark(format!(
                 "Check with `nslookup` that these DNS servers resolve the new names too: {}. If one \
                  of them is the zone's primary server, add the records there instead.",
                 forwarders.join(", ")
-            ));
+            )));
         }
         for (label, data) in added {
             match data {
                 RecordData::Addresses(all)
                     if all.iter().any(|&address| site.is_leased(label, address)) =>
                 {
-                    step.notes.push(format!(
-                        "Warning: {label} gets its address from DHCP. Reserve {} for it if you have \
+                    step.notes.push(Note::Warning(format!(
+                        "{label} gets its address from DHCP. Reserve {} for it if you have \
                          not yet, or the record will lead to another computer later.",
                         join(all, " and ")
-                    ));
+                    )));
                 }
                 RecordData::Alias(_) if label.contains('_') && software != DnsSoftware::Windows => {
-                    step.notes.push(format!(
+                    step.notes.push(Note::Remark(format!(
                         "{label} must be an alias: BIND refuses the whole zone if an A record has \
                          an underscore in its name."
-                    ));
+                    )));
                 }
                 _ => {}
             }
@@ -256,7 +288,7 @@ fn global_names_step(
     let servers = servers.map(|(host, _)| plan.name_of(host).to_string());
     let others = Vec::from_iter(servers.filter(|server| *server != first));
     let title = "Enable GlobalNames on the other DNS servers".into();
-    let notes = vec![format!("Check that the zone has arrived from {first}.")];
+    let notes = vec![Note::Remark(format!("Check that the zone has arrived from {first}."))];
     let step = Step::new(Phase::Records, title, others, dns::enable_global_names());
     (!step.hosts.is_empty()).then_some(Step { guess, notes, ..step })
 }
@@ -364,7 +396,8 @@ fn host_steps(
         }
     }
     let step = |((phase, guess, title, script), hosts): ((_, _, _, Script), Vec<String>)| {
-        let notes = Vec::from_iter(note_on(&script, hosts.len()).map(String::from));
+        let note = note_on(&script, hosts.len());
+        let notes = Vec::from_iter(note.map(|text| Note::Remark(text.into())));
         Step { guess, notes, ..Step::new(phase, title, unique_in_order(hosts.into_iter()), script) }
     };
     shared.into_iter().map(step).collect()

@@ -5,7 +5,7 @@
 //! scope, so the scopes with which it shares a wider level keep their values.
 
 use super::changes::{Change, Changes, ScopeChange, StatementChange};
-use super::checklist::{Phase, Step};
+use super::checklist::{Note, Phase, Step};
 use super::commands::dhcp::{self, DhcpOption, Edit, Place, Value};
 use super::commands::{Script, Shell};
 use super::origins::Statement;
@@ -114,7 +114,7 @@ pub(super) fn dhcp_steps(
             if number == 0 {
                 step.notes = work.notes(step.script.shell, site.statements_of(server));
                 if has_partner && step.script.shell == Shell::Sh {
-                    step.notes.push(PARTNER_NOTE.into());
+                    step.notes.push(Note::Remark(PARTNER_NOTE.into()));
                 }
             } else {
                 step.title += " (the rest, by hand)";
@@ -199,7 +199,7 @@ impl Work<'_> {
         }
     }
 
-    fn notes(&self, shell: Shell, statements: &[Statement]) -> Vec<String> {
+    fn notes(&self, shell: Shell, statements: &[Statement]) -> Vec<Note> {
         let mut notes = Vec::new();
         let known = self.edits.iter().filter(|edit| edit.place.is_known);
         let places = unique_in_order(known.clone().map(|edit| edit.place.to_string()));
@@ -230,7 +230,7 @@ impl Work<'_> {
                 ));
             }
         }
-        unique_in_order(notes.into_iter())
+        unique_in_order(notes.into_iter()).into_iter().map(Note::Remark).collect()
     }
 }
 

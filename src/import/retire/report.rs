@@ -3,7 +3,7 @@
 use super::alternatives::{Alternative, guesses_override};
 use super::baseline::{Answer, Pair, Pairs, overlap};
 use super::changes::{Change, Changes, HostChange, touched};
-use super::checklist::{Step, steps};
+use super::checklist::{Note, Step, steps};
 use super::commands::{Script, Shell, join};
 use super::rollout::{complete, overrides, time_text};
 use super::search::{OMITTED, Outcome, Simulate, Unchecked, search};
@@ -21,8 +21,6 @@ use winstorm_scenario::metrics::impact::{Impact, ImpactKind, PairOutcome};
 const SUMMARY_ITEMS_MAX: usize = 20;
 /// The maximum number of warnings per step in the summary.
 const SUMMARY_WARNINGS_MAX: usize = 3;
-/// The first words of a limit that is about unread input.
-const UNREAD: &str = "Not checked:";
 /// The guess under which a record for a name that no workload looks up is unnecessary.
 const UNUSED_NAMES: &str = "that no client needs these names (to settle it: a packet capture)";
 
@@ -33,7 +31,7 @@ pub struct Fix {
     /// every alternative, and nothing limits that result.
     pub is_verified: bool,
     /// The limits of the simulation, such as guessed lookups and unread input.
-    limits: Vec<String>,
+    limits: Vec<Limit>,
     /// The number of records, scopes and hosts that are changed to preserve lookups.
     changes: usize,
     /// Whether each of the changes was shown to be needed.
@@ -57,6 +55,15 @@ pub struct Fix {
     /// The overrides that turn the scenario into the one that was verified.
     #[serde(skip)]
     pub overrides: Vec<String>,
+}
+
+/// A sentence that says what keeps the simulation from covering the real network.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+enum Limit {
+    /// Input that was not read, which the report of the impact lists too.
+    Unread(String),
+    Other(String),
 }
 
 /// A name that is not known to work for some hosts after the checklist.
@@ -162,9 +169,9 @@ impl Fix {
             let guess = &alternative.description;
             if let Some(error) = error {
                 let error = error.lines().next().unwrap_or_default();
-                limits.push(format!(
+                limits.push(Limit::Other(format!(
                     "The fix cannot be simulated against this guess: {guess}: {error}."
-                ));
+                )));
             } else {
                 unchecked_guesses.push(guess.clone());
             }
@@ -232,9 +239,9 @@ impl Fix {
                 line += &format!(". Needed only if this guess is wrong: {guess}");
             }
             text += &format!("{number:4}. {}\n", hanging(&one_line(&line), 6, width));
-            let warnings = step.notes.iter().filter(|note| note.starts_with("Warning"));
+            let warnings = step.notes.iter().filter(|note| matches!(note, Note::Warning(_)));
             for warning in warnings.take(SUMMARY_WARNINGS_MAX) {
-                text += &format!("      {}\n", hanging(warning, 6, width));
+                text += &format!("      {}\n", hanging(&warning.to_string(), 6, width));
             }
         }
         let omitted = self.steps.len().saturating_sub(SUMMARY_ITEMS_MAX);
@@ -271,7 +278,8 @@ impl Fix {
                 .guess
                 .iter()
                 .map(|guess| format!("Needed only if this guess is wrong: {guess}."));
-            for paragraph in hosts.into_iter().chain(guess).chain(step.notes.iter().cloned()) {
+            let notes = step.notes.iter().map(Note::to_string);
+            for paragraph in hosts.into_iter().chain(guess).chain(notes) {
                 text += &format!("\n{}\n", markdown_text(&paragraph));
             }
             text += &markdown_script(&step.script);
@@ -327,12 +335,11 @@ impl Fix {
             ));
         }
         // On a terminal, the unread items have just been printed with the impact.
-        let limits = self.limits.iter().map(|limit| {
-            if is_summary && limit.starts_with(UNREAD) {
+        let limits = self.limits.iter().map(|limit| match limit {
+            Limit::Unread(_) if is_summary => {
                 "The items above that were not checked may need further steps."
-            } else {
-                limit
             }
+            Limit::Unread(text) | Limit::Other(text) => text,
         });
         lines.extend(unique_in_order(limits).into_iter().map(String::from));
         lines.extend(self.exceptions.iter().cloned());
@@ -375,20 +382,20 @@ fn guess_of<'a>(outcome: &Outcome<'a>, change: &Change) -> Option<&'a Alternativ
 }
 
 /// Describes what keeps `impact` from covering the real network.
-fn limits(impact: &Impact) -> Vec<String> {
+fn limits(impact: &Impact) -> Vec<Limit> {
     let unhealthy = "The network is unhealthy before the change, and lookups that already fail are \
                      not tested. Correct the scenario first.";
     let guessed = "Some or all lookups are guessed, so clients may need other names. Import a \
                    packet capture.";
     let mut limits = Vec::new();
     if !impact.health.is_good() {
-        limits.push(unhealthy.into());
+        limits.push(Limit::Other(unhealthy.into()));
     }
     if impact.is_estimated {
-        limits.push(guessed.into());
+        limits.push(Limit::Other(guessed.into()));
     }
     for item in &impact.unread {
-        limits.push(format!("{UNREAD} {}; {}.", item.what, item.remedy));
+        limits.push(Limit::Unread(format!("Not checked: {}; {}.", item.what, item.remedy)));
     }
     limits
 }
