@@ -48,19 +48,20 @@ impl Renumbering {
         let real = self.spans.iter().flat_map(|(&first, &span)| first..first + span);
         let mut used: SortedSet<u32> = real.collect();
         let mut private = PRIVATE.into_iter().flatten();
-        let (mut public, mut spare) = (SortedMap::new(), PUBLIC.rev());
+        let mut public = SortedMap::new();
+        let mut spare = PUBLIC.rev();
         for (&first, &span) in &self.spans {
             if self.moved.contains_key(&first) {
                 continue;
             }
             let fits = |&at: &u32| at % span == 0 && used.range(at..at + span).next().is_none();
             let next = PUBLIC.start + BLOCKS_PER_OCTET * public.len() as u32;
-            let room = match Ipv4Addr::from(first << BLOCK_BITS).is_private() {
-                true if span == BLOCKS_PER_OCTET => None,
-                true => private.find(fits),
-                false => {
-                    public.entry(first / BLOCKS_PER_OCTET).or_insert(next..PUBLIC.end).find(fits)
-                }
+            let room = if !Ipv4Addr::from(first << BLOCK_BITS).is_private() {
+                public.entry(first / BLOCKS_PER_OCTET).or_insert(next..PUBLIC.end).find(fits)
+            } else if span == BLOCKS_PER_OCTET {
+                None
+            } else {
+                private.find(fits)
             };
             if let Some(at) = room.or_else(|| spare.find(fits)) {
                 used.extend(at..at + span);

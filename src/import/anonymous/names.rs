@@ -71,7 +71,8 @@ impl Pseudonyms {
     }
 
     fn draw(&mut self, length: usize, alphabet: Alphabet) -> String {
-        let (all, spoken) = (alphabet.letters(self.page), ["BDFGKLMNPRSTVZ", "AEIOU"]);
+        let all = alphabet.letters(self.page);
+        let spoken = ["BDFGKLMNPRSTVZ", "AEIOU"];
         let spoken = spoken.map(|letters| letters.chars().collect::<Vec<_>>());
         let mut draws = 0;
         loop {

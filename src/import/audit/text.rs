@@ -146,7 +146,8 @@ impl AuditText<'_> {
         let audit = self.audit;
         let count = self.audit.clients_with(dependence).count();
         if count > 0 {
-            self.heading(&format!("{} ({})", dependence.labels().1, grouped(count as u64)));
+            let (_, heading) = dependence.labels();
+            self.heading(&format!("{heading} ({})", grouped(count as u64)));
         }
         for client in audit.clients_with(dependence).take(self.shown_max) {
             self.client(client);
@@ -241,6 +242,6 @@ fn evidence(question: &EvaluatedQuestion<'_>) -> String {
             _ => "no response from DNS",
         }));
     }
-    let verdict = question.verdict.labels().1;
+    let (_, verdict) = question.verdict.labels();
     if parts.is_empty() { verdict.into() } else { format!("{verdict} ({})", parts.join("; ")) }
 }

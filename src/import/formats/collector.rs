@@ -34,11 +34,12 @@ fn is_heading(line: &str) -> bool {
 pub(super) fn read(text: &str, export: &mut Export) {
     for row in rows(text, is_heading, export) {
         let kind = KINDS.iter().find(|&&(kind, ..)| row.cell("notcollected") == Some(kind));
+        let &(_, why, ..) = kind.unwrap_or(&KINDS[0]);
         let is_name = |text: &&str| text.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c));
         export.warnings.push(ExportWarning {
             at: export.cite(row.line),
             kind: ExportWarningKind::NotUnderstood,
-            why: kind.unwrap_or(&KINDS[0]).1,
+            why,
             text: row.cell("target").filter(is_name).unwrap_or_default().into(),
         });
     }

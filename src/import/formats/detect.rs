@@ -222,7 +222,10 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
         return Err(FormatError::Binary);
     }
     let sample = Sample::of(&text);
-    let scores = FORMATS.iter().rev().map(|format| (sample.score(format.2), format));
+    let scores = FORMATS.iter().rev().map(|format| {
+        let &(_, _, detector, _) = format;
+        (sample.score(detector), format)
+    });
     let ranked =
         winstorm_base::sorted_by_key(scores.filter(|&(score, ..)| score > 0), |&(score, ..)| {
             Reverse(score)

@@ -17,6 +17,14 @@ pub(super) struct HostTemplate {
     pub hosts: Vec<Ipv4Addr>,
 }
 
+/// One of several hosts whose identifiers differ only in a number. Members sort by that number.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Member<'a> {
+    digit_count: usize,
+    digits: &'a str,
+    address: Ipv4Addr,
+}
+
 /// Returns templates that expand to exactly `hosts`.
 pub(super) fn templates(
     network: &ImportedNetwork,
@@ -25,28 +33,30 @@ pub(super) fn templates(
     let mut by_stem: SortedMap<_, Vec<_>> = SortedMap::new();
     for address in hosts {
         let id = &network.machines[&address].id;
+        // Split the identifier around its last run of digits.
         let (head, tail) =
             id.split_at(id.rfind(|c: char| c.is_ascii_digit()).map_or(0, |at| at + 1));
         let (stem, digits) =
             head.split_at(head.trim_end_matches(|c: char| c.is_ascii_digit()).len());
         let members = by_stem.entry((stem, tail, digits.is_empty())).or_default();
-        members.push((digits.len(), digits, address));
+        members.push(Member { digit_count: digits.len(), digits, address });
     }
+
     let mut all = Vec::new();
     let mut singles = Vec::new();
     for ((stem, tail, _), mut members) in by_stem {
-        if let [(_, digits, address)] = members[..] {
+        if let [Member { digits, address, .. }] = members[..] {
             singles
                 .push(HostTemplate { text: format!("{stem}{digits}{tail}"), hosts: vec![address] });
             continue;
         }
         members.sort_unstable();
-        let runs = members.chunk_by(|a, b| follows(a.1, b.1)).map(|run| HostTemplate {
+        let runs = members.chunk_by(|a, b| follows(a.digits, b.digits)).map(|run| HostTemplate {
             text: match run {
-                [first, .., last] => format!("{}..{}", first.1, last.1),
-                _ => run[0].1.into(),
+                [first, .., last] => format!("{}..{}", first.digits, last.digits),
+                _ => run[0].digits.into(),
             },
-            hosts: run.iter().map(|&(_, _, address)| address).collect(),
+            hosts: run.iter().map(|member| member.address).collect(),
         });
         all.extend(braced(stem, runs, tail));
     }

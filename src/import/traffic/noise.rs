@@ -178,7 +178,10 @@ fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)>
     maybe.retain(|(.., name)| askers[name] <= 1 && !kinds.computers.contains(name));
     maybe.sort_unstable();
     let mut found = Vec::new();
-    for together in maybe.chunk_by(|a, b| a.0 == b.0 && apart(a.1, b.1) <= PROBES_WITHIN) {
+    let bursts = maybe.chunk_by(|&(client, time, _), &(next_client, next_time, _)| {
+        client == next_client && apart(time, next_time) <= PROBES_WITHIN
+    });
+    for together in bursts {
         // A real name queried at the same moment sorts last and is left out.
         let together = winstorm_base::sorted_by_key(together.iter().copied(), |(.., name)| {
             likeness_to_words(name)

@@ -161,7 +161,8 @@ impl ReplicationListener {
         body: ReplicationBody,
         tables: &mut SeenTables,
     ) -> Option<()> {
-        let (from, to) = (*ends.0.ip(), *ends.1.ip());
+        let (sender, receiver) = ends;
+        let (from, to) = (*sender.ip(), *receiver.ip());
         match body {
             ReplicationBody::MapRequest => {
                 let partner = partner(tables, from, to)?;
@@ -171,7 +172,7 @@ impl ReplicationListener {
             // A notification shows that its receiver pulls from its sender.
             ReplicationBody::Notification(_) => _ = partner(tables, to, from),
             ReplicationBody::RecordsRequest(wanted) => {
-                let back = self.streams.entry((ends.1, ends.0)).or_default();
+                let back = self.streams.entry((receiver, sender)).or_default();
                 back.last = stream.last;
                 back.owners.truncate(REQUESTS_MAX);
                 back.owners.push_back(wanted.owner);

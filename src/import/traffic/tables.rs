@@ -48,10 +48,11 @@ pub(super) struct SeenTables {
 
 impl FullTables {
     pub(super) fn has_room(&mut self, bound: TableBound, length: usize) -> bool {
-        if length >= bound.1 {
+        let TableBound(_, limit) = bound;
+        if length >= limit {
             self.0.insert(bound);
         }
-        length < bound.1
+        length < limit
     }
 
     /// Returns the row for `key`, creating it if the table has room.

@@ -68,7 +68,9 @@ pub(crate) fn read(text: &str, export: &mut Export) {
 /// Returns the repaired text, and `true` if any end tags had to be added.
 pub(crate) fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
     let mut open = Vec::new();
-    let mut kept = (0, Vec::new());
+    // The text is kept up to its last end tag.
+    let mut kept_len = 0;
+    let mut left_open = Vec::new();
     let mut at = 0;
     while let Some(start) = text[at..].find('<') {
         let rest = &text[at + start + 1..];
@@ -82,7 +84,8 @@ pub(crate) fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
         at += start + tag.len() + "<>".len();
         if tag.starts_with('/') {
             open.pop();
-            kept = (at, open.clone());
+            kept_len = at;
+            left_open.clone_from(&open);
         } else if other.is_none() && !tag.ends_with('/') {
             open.extend(tag.split_whitespace().next());
         }
@@ -90,8 +93,8 @@ pub(crate) fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
             return Err("the XML elements are nested too deeply".into());
         }
     }
-    let lacking: String = kept.1.iter().rev().map(|name| format!("</{name}>")).collect();
-    Ok((format!("{}{lacking}", &text[..kept.0]), !lacking.is_empty()))
+    let lacking: String = left_open.iter().rev().map(|name| format!("</{name}>")).collect();
+    Ok((format!("{}{lacking}", &text[..kept_len]), !lacking.is_empty()))
 }
 
 /// Returns the position of the first `>` outside quotes.

@@ -70,11 +70,13 @@ impl<'a> LocalNames<'a> {
             dynamic_update: self.domains.contains_key(name),
             ..ZoneFact::default()
         };
-        for (domain, &line) in self.domains.iter().filter(|_| is_queried) {
-            zones.insert(domain.as_str(), new(export, line, domain));
-            let why = "dnsmasq also answers for its dynamic DHCP clients and for the names in its \
-                       /etc/hosts; the scenario's zone lacks these names";
-            export.warn(line, LineIssue::warning(why));
+        if is_queried {
+            for (domain, &line) in &self.domains {
+                zones.insert(domain.as_str(), new(export, line, domain));
+                let why = "dnsmasq also answers for its dynamic DHCP clients and for the names in \
+                           its /etc/hosts; the scenario's zone lacks these names";
+                export.warn(line, LineIssue::warning(why));
+            }
         }
         for (line, name, data) in &self.records {
             let splits = || name.match_indices('.').map(|(at, _)| (&name[..at], &name[at + 1..]));

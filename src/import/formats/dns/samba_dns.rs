@@ -21,7 +21,9 @@ pub(crate) fn read(text: &str, export: &mut Export) {
         {
             owner = name.into();
             // Only the zone of a domain has this child, and its primary server is a controller.
-            if let Some(zone) = export.zones.last_mut().filter(|_| name == "_msdcs") {
+            if name == "_msdcs"
+                && let Some(zone) = export.zones.last_mut()
+            {
                 zone.controller = zone.servers.first().cloned();
             }
             return Ok(());

@@ -165,7 +165,9 @@ fn sections(text: &str) -> Vec<Section<'_>> {
         let is_outside = !line.is_indented && paged.is_none() && (is_indented || words.is_empty());
         if is_outside || command == "exit" || starts_with_any(&command, &GLOBAL_COMMANDS) {
             current = 0;
-        } else if let Some(kind) = heading.take().filter(|_| line.is_indented) {
+        } else if let Some(kind) = heading.take()
+            && line.is_indented
+        {
             current = all.len();
             all.push(Section::new(line, &kind, ""));
         }
@@ -293,7 +295,10 @@ fn read_interfaces(router: &mut Router, all: &[Section]) {
                 named.insert(name, interface);
             }
         }
-        for (line, _) in section.all("ip helper-address").into_iter().filter(|_| is_forwarding) {
+        if !is_forwarding {
+            continue;
+        }
+        for (line, _) in section.all("ip helper-address") {
             let why = "the router forwards NetBIOS broadcasts to this address, which is not \
                        simulated; some names may resolve this way without WINS";
             router.export.warn(line, LineIssue::warning(why));

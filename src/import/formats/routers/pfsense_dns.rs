@@ -48,8 +48,10 @@ pub(super) fn read(router: &mut Router, all: &[Section], domain: &str) {
             }
         }
         registers_mappings |= is_on(server, "regdhcpstatic");
-        for (line, _) in server.all("regdhcp").into_iter().filter(|_| is_on(server, "regdhcp")) {
-            router.export.warn(line, LineIssue::DNS_UPDATES);
+        if is_on(server, "regdhcp") {
+            for (line, _) in server.all("regdhcp") {
+                router.export.warn(line, LineIssue::DNS_UPDATES);
+            }
         }
     }
     if !registers_mappings {

@@ -68,7 +68,10 @@ fn read_pairs(bytes: &[u8]) -> Option<(SortedMap<&[u8], &[u8]>, bool)> {
     let mut room = bytes.len();
     let mut follow = |mut next: u32| {
         while next != 0 {
-            let mut record = from(next as usize).filter(|_| seen.insert(next))?;
+            let mut record = from(next as usize)?;
+            if !seen.insert(next) {
+                return None;
+            }
             let [after, _, key, value, _, mark] = [(); 6].map(|()| record.u32().ok());
             let key = record.take(key? as usize).ok()?;
             let value = record.take(value? as usize).ok()?;

@@ -37,7 +37,8 @@ pub(crate) fn plain_text(text: &str) -> String {
     let mut is_in_header = false;
     let mut lines = text.split_inclusive('\n').peekable();
     while let Some(line) = lines.next() {
-        let line = without_escapes(without_margin(line).filter(|_| has_margin).unwrap_or(line));
+        let line = if has_margin { without_margin(line).unwrap_or(line) } else { line };
+        let line = without_escapes(line);
         let is_rule = line.trim_start_matches('\u{FEFF}').trim_end() == TRANSCRIPT_RULE;
         if is_rule {
             is_in_header = lines.peek().is_some_and(|next| next.contains("PowerShell"));

@@ -61,8 +61,8 @@ pub(crate) fn flag(value: &str) -> Option<bool> {
 /// Returns the node types that a lower-case `value` may mean, the likeliest first. The list is
 /// empty for "Unknown". Returns `None` if the word is not known.
 pub(crate) fn node_types(value: &str) -> Option<Vec<NodeType>> {
-    match NODE_TYPES.iter().find(|known| contains_any(value, known.1)) {
-        Some(known) => Some(vec![known.0]),
+    match NODE_TYPES.iter().find(|(_, words)| contains_any(value, words)) {
+        Some(&(node_type, _)) => Some(vec![node_type]),
         // The Chinese and Turkish words for "hybrid" also mean "mixed".
         None if contains_any(value, &["混合", "karma"]) => Some(vec![NodeType::H, NodeType::M]),
         None => contains_any(value, &UNKNOWN).then(Vec::new),
