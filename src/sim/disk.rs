@@ -266,7 +266,8 @@ impl Disk {
 
     fn replace(&self, name: &str, new: FileImage) -> io::Result<()> {
         let mut state = self.state();
-        let (file, len) = (state.file(name), new.len);
+        let file = state.file(name);
+        let len = new.len;
         state.check_operational()?;
         state.check_space(file, len)?;
         state.take_operation()?;
@@ -578,7 +579,7 @@ impl DiskState {
         let mut reached = how != DiskLoss::Wipe;
         while let Some(segment) = segments.next() {
             // The sync that ends this segment may have completed without being acknowledged.
-            let is_kept = |it| it == PendingWrites::Kept;
+            let is_kept = |outcome| outcome == PendingWrites::Kept;
             let synced = reached
                 && segments.peek().is_some()
                 && self.pending_writes.map_or_else(|| rng.below(2) == 0, is_kept);
@@ -706,7 +707,8 @@ impl DiskFile {
     pub fn write_mark(&self, offset: u64, mark: [u8; 8], len: usize) -> io::Result<()> {
         let mut state = self.lock_checked()?;
         state.take_operation()?;
-        let (image, mut old) = (&mut state.files[self.file], [0; 8]);
+        let image = &mut state.files[self.file];
+        let mut old = [0; 8];
         assert!(offset + len as u64 <= image.len, "a mark does not extend its file");
         image.read(offset, &mut old);
         image.write(offset, &mark);

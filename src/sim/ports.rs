@@ -101,7 +101,8 @@ impl Ports {
         }
         listeners.has_others[topic] = true;
         for (member, kind) in [(false, Subscription::Exclusive), (true, Subscription::Member)] {
-            let (row, bit) = ((topic as u32, member, host / 64), 1 << (host % 64));
+            let row = (topic as u32, member, host / 64);
+            let bit = 1 << (host % 64);
             if how == kind {
                 *listeners.others.entry(row).or_default() |= bit;
             } else if let Some(bits) = listeners.others.get_mut(&row) {

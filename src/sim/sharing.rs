@@ -221,7 +221,8 @@ impl World {
         adapter: InterfaceId,
         now: SimTime,
     ) -> bool {
-        let owner = self.net.interface(holder).2.0 as usize;
+        let (.., owner) = self.net.interface(holder);
+        let owner = owner.0 as usize;
         self.hosts[owner].is_running()
             && self.net.is_interface_up(holder)
             && self.net.is_interface_up(adapter)
@@ -287,7 +288,8 @@ impl HostContext<'_> {
             if self.world.answers_arp(holder, adapter, now) {
                 return None;
             }
-            let owner = self.world.net.interface(holder).2.0 as usize;
+            let (.., owner) = self.world.net.interface(holder);
+            let owner = owner.0 as usize;
             if holder != self.world.hosts[owner].interface {
                 self.world.shared_mut::<DisplacedAddresses>().0.push((address, holder));
             }

@@ -116,7 +116,8 @@ impl RunTrace {
 
     fn traced_event(&self, ordinal: usize) -> Option<TracedEvent> {
         let dispatched = *self.dispatched.get(ordinal)?;
-        let cause = self.dispatched[..ordinal].iter().rfind(|it| it.caused(dispatched.event.id));
+        let cause =
+            self.dispatched[..ordinal].iter().rfind(|earlier| earlier.caused(dispatched.event.id));
         Some(TracedEvent { dispatched, cause: cause.copied() })
     }
 }

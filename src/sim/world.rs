@@ -301,7 +301,8 @@ impl World {
         let done = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
         let host = &mut self.hosts[h];
-        let (next, place) = (host.clock.sim_time(next), &mut host.services[slot]);
+        let next = host.clock.sim_time(next);
+        let place = &mut host.services[slot];
         // The slot is empty. An assignment would still call the code that drops a service.
         place.service.get_or_insert(service);
         place.next = next;
@@ -424,7 +425,8 @@ impl World {
             }
             return None;
         }
-        let (h, index) = (event.target.0 as usize, event.payload & kind::INDEX);
+        let h = event.target.0 as usize;
+        let index = event.payload & kind::INDEX;
         match event.payload & !kind::INDEX {
             kind::TIMER => self.on_timer(h, sched),
             kind::CPU => self.on_cpu(h, sched),
@@ -515,7 +517,8 @@ impl World {
         sched: &mut Kernel,
     ) -> SortedSet<u32> {
         let port = self.net.packet(packet).header.destination.port();
-        let sniffers = self.ports.sniffers(subnet, port).into_iter().map(|it| it.host as u32);
+        let sniffers =
+            self.ports.sniffers(subnet, port).into_iter().map(|sniffer| sniffer.host as u32);
         let all: SortedSet<u32> = subscribers.iter().copied().chain(sniffers).collect();
         let is_skipped = |&h: &u32| match only {
             Some(host) => host.0 != h,
@@ -621,7 +624,9 @@ impl World {
             HostState::Booting => self.start_services(h, sched),
             HostState::On | HostState::ShuttingDown => {
                 if self.hosts[h].next_tcp_deadline() <= sched.now() {
-                    self.with_sockets(h, sched, |it, now, out| it.tcp.on_deadline(now, out));
+                    self.with_sockets(h, sched, |sockets, now, out| {
+                        sockets.tcp.on_deadline(now, out)
+                    });
                     self.deliver_pending(sched);
                 }
                 for slot in 0..self.hosts[h].services.len() {
@@ -675,7 +680,8 @@ impl World {
         sched: &Kernel,
     ) {
         let packet = ObservedPacket { stage: PacketStage::Sent, header, payload: payload.into() };
-        self.events.emit(sched.now(), HostId(self.net.interface(from).2.0), packet);
+        let (.., sender) = self.net.interface(from);
+        self.events.emit(sched.now(), HostId(sender.0), packet);
     }
 
     #[cold]
@@ -730,7 +736,8 @@ impl World {
         if let Some(slot) = slot {
             self.deliver_datagram(h, slot, packet, sched, Service::on_served);
         } else if let Some(sockets) = &mut self.hosts[h].sockets {
-            let (view, mut out) = (self.net.packet(packet), self.tcp_out.take());
+            let view = self.net.packet(packet);
+            let mut out = self.tcp_out.take();
             sockets.tcp.handle_segment(&view.header, view.payload, sched.now(), &mut out);
             self.flush_tcp_output(h, out, sched);
             self.deliver_pending(sched);

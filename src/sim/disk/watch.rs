@@ -70,17 +70,22 @@ impl DiskState {
     #[cold]
     pub(super) fn log_writes(&self, first: usize) {
         let Some((place, log)) = &self.watcher else { return };
-        let (mut bytes, mut sectors, mut changes) = (0, 0, Vec::new());
+        let mut bytes = 0;
+        let mut sectors = 0;
+        let mut changes = Vec::new();
         for (index, op) in self.journal.iter().enumerate().skip(first) {
             let written = match &op.change {
                 DiskChange::Write { new, .. } => new.len(),
                 DiskChange::Mark { len, .. } => *len,
                 _ => 0,
             };
-            (bytes, sectors) = (bytes + written, sectors + written.div_ceil(SECTOR_BYTES));
+            bytes += written;
+            sectors += written.div_ceil(SECTOR_BYTES);
             let is_sync = matches!(op.change, DiskChange::Sync);
             let times = op.times.expect("the operation has been submitted");
-            changes.extend((!is_sync).then_some(times));
+            if !is_sync {
+                changes.push(times);
+            }
             if is_sync || index + 1 == self.journal.len() {
                 changes.pop();
                 let named = self.names.iter().find(|(_, file)| **file == op.file);

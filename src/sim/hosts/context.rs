@@ -393,7 +393,9 @@ impl HostContext<'_> {
     }
 
     fn receiving_interface(&mut self, received: &Received<'_>) -> Option<InterfaceId> {
-        let (net, host, now) = (&mut self.world.net, &self.world.hosts[self.h], self.sched.now());
+        let net = &mut self.world.net;
+        let host = &self.world.hosts[self.h];
+        let now = self.sched.now();
         let more = host.system.iter().flat_map(|system| &system.bound).copied();
         let mut all = std::iter::once(host.interface).chain(more);
         let found =

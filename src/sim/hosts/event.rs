@@ -147,7 +147,7 @@ impl<'a> HostEventKind<'a> {
     #[inline]
     pub fn disk_lost_since(&self) -> Option<SimTime> {
         let wiped = self.protocol_event::<DiskWiped>().map(|_| SimTime::ZERO);
-        wiped.or_else(|| self.protocol_event::<DiskRestored>().map(|it| it.taken))
+        wiped.or_else(|| self.protocol_event::<DiskRestored>().map(|restored| restored.taken))
     }
 
     /// Wraps a protocol-specific event.
@@ -247,7 +247,7 @@ impl HostEvents {
     /// Appends a protocol-specific event.
     #[inline]
     pub fn emit<T: ProtocolEvent>(&mut self, at: SimTime, host: HostId, event: T) {
-        let store = self.stores.iter().position(|it| it.of == TypeId::of::<T>());
+        let store = self.stores.iter().position(|store| store.of == TypeId::of::<T>());
         let store = store.unwrap_or_else(|| {
             let events = Box::<Vec<T>>::default();
             self.stores.push(TypedEvents { of: TypeId::of::<T>(), used: 0, events });

@@ -120,7 +120,8 @@ impl World {
         if !host.is_running() {
             return;
         }
-        let (subnet, is_gone) = (host.subnet, host.address.is_unspecified());
+        let subnet = host.subnet;
+        let is_gone = host.address.is_unspecified();
         self.emit(h, HostEventKind::Moved, sched);
         for slot in by + 1..self.hosts[h].started {
             self.call(h, slot, sched, |service, cx| match is_gone {

@@ -158,7 +158,8 @@ impl ProgramContext<'_> {
     fn started(&mut self, succeeds: bool) {
         let p = self.p;
         let SystemPart { programs, hives, .. } = self.system();
-        let (spec, registry) = (&programs[p].spec, &mut hives.registry);
+        let spec = &programs[p].spec;
+        let registry = &mut hives.registry;
         let found = spec.needs.iter().all(|(key, name, data)| {
             let stored = registry.get(key, name);
             stored.is_some_and(|stored| data.as_ref().is_none_or(|data| data == stored))
@@ -171,7 +172,8 @@ impl ProgramContext<'_> {
             // A missing key cannot be kept open; the program runs without it.
             let _ = registry.open(key, &spec.name);
         }
-        let (writes, crashes_every) = (spec.writes.len() + spec.files.len(), spec.crashes_every);
+        let writes = spec.writes.len() + spec.files.len();
+        let crashes_every = spec.crashes_every;
         self.transition_to(ProgramState::Running);
         self.emit_state(true);
         (0..writes).for_each(|write| self.schedule_write(write));

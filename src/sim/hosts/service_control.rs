@@ -34,14 +34,16 @@ impl Host {
 
     /// Returns `true` if the service `name` is running but does not respond, ignoring case.
     pub fn is_hung(&self, name: &str) -> bool {
-        let mut hung = self.services().filter(|it| it.is_hung()).filter_map(Service::process);
-        hung.any(|it| it.name.eq_ignore_ascii_case(name))
+        let mut hung =
+            self.services().filter(|service| service.is_hung()).filter_map(Service::process);
+        hung.any(|process| process.name.eq_ignore_ascii_case(name))
     }
 
     /// Returns the service's own spelling of `name` if a [`Service`] of that name is running.
     fn running_process(&self, name: &str) -> Option<&'static str> {
         let mut all = self.services().filter_map(Service::process);
-        all.find(|it| it.runs && it.name.eq_ignore_ascii_case(name)).map(|it| it.name)
+        all.find(|process| process.runs && process.name.eq_ignore_ascii_case(name))
+            .map(|process| process.name)
     }
 }
 
@@ -62,8 +64,10 @@ impl World {
     }
 
     pub(crate) fn apply_deferred_controls(&mut self, id: HostId, sched: &mut Kernel) {
-        let due = Vec::from_iter(self.deferred_controls.extract_if(.., |it| it.0 == id));
-        due.into_iter().for_each(|(_, name, control)| self.control(id, &name, control, sched));
+        let due = Vec::from_iter(self.deferred_controls.extract_if(.., |(host, ..)| *host == id));
+        for (_, name, control) in due {
+            self.control(id, &name, control, sched);
+        }
     }
 
     fn control(&mut self, id: HostId, name: &str, control: Control, sched: &mut Kernel) {
@@ -75,7 +79,8 @@ impl World {
         }
         let before = self.hosts[h].running_process(name);
         self.call_all(h, sched, |service, cx| {
-            let Some(own) = service.process().filter(|it| it.name.eq_ignore_ascii_case(name))
+            let Some(own) =
+                service.process().filter(|process| process.name.eq_ignore_ascii_case(name))
             else {
                 return;
             };

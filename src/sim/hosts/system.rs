@@ -279,7 +279,9 @@ impl LazyContent for HiveFile {
 impl StoredRegistry {
     fn new(registry: Registry, disk: Disk) -> StoredRegistry {
         let names = registry.mounted().map(|id| hive_name(&registry, id)).collect();
-        let (kept_elsewhere, installed, flush_at) = (Vec::new(), Vec::new(), SimTime::MAX);
+        let kept_elsewhere = Vec::new();
+        let installed = Vec::new();
+        let flush_at = SimTime::MAX;
         let mut hives = Self { registry, disk, names, kept_elsewhere, installed, flush_at };
         hives.mount_new_roots();
         for id in hives.registry.mounted().collect::<Vec<_>>() {

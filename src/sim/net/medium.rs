@@ -84,7 +84,8 @@ impl Medium {
         streams: &RngFactory,
         path: &str,
     ) -> Medium {
-        let is_fixed = config.delay.0 == config.delay.1 && config.jitter.is_zero();
+        let (delay_min, delay_max) = config.delay;
+        let is_fixed = delay_min == delay_max && config.jitter.is_zero();
         let odds = [config.loss, config.duplicate, config.reorder];
         let quiet = odds.iter().all(|o| o.is_never());
         let stream = |what: &str| streams.stream(&format!("{path}/{what}"));
@@ -113,7 +114,8 @@ impl Medium {
 
     /// Returns `true` if all packets take the same time to cross the medium.
     pub(super) fn has_fixed_delay(&self) -> bool {
-        self.config.delay.0 == self.config.delay.1
+        let (delay_min, delay_max) = self.config.delay;
+        delay_min == delay_max
             && self.config.jitter.is_zero()
             && self.config.bandwidth_bits_per_s.is_none()
     }

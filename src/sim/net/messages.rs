@@ -52,7 +52,7 @@ impl MessageEnds {
     /// an unassigned address.
     pub fn matches(&self, sender: ActorId, receiver: Option<ActorId>) -> bool {
         self.from.as_ref().is_none_or(|from| from.contains(&sender))
-            && self.to.as_ref().is_none_or(|to| receiver.is_some_and(|it| to.contains(&it)))
+            && self.to.as_ref().is_none_or(|to| receiver.is_some_and(|host| to.contains(&host)))
     }
 }
 

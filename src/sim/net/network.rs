@@ -456,7 +456,8 @@ impl Network {
             medium.counters.delivered += 1;
             let host = interface.host;
             sched.fold(self.packets.content_hash(index));
-            let (interface, packet) = (InterfaceId(target), PacketHandle(index));
+            let interface = InterfaceId(target);
+            let packet = PacketHandle(index);
             return Some(Delivery::Unicast { host, interface, packet });
         }
         // The original of a copy for one listener has already been counted.
@@ -478,11 +479,13 @@ impl Network {
                     self.relay_from(index, target, sched);
                 }
                 sched.fold(self.packets.content_hash(index));
-                let (subnet, packet) = (SubnetId(target), PacketHandle(index));
+                let subnet = SubnetId(target);
+                let packet = PacketHandle(index);
                 Some(Delivery::Broadcast { subnet, from, packet, only: None })
             }
             HopTarget::Listener => {
-                let (subnet, packet) = (SubnetId(slot.subnet), PacketHandle(index));
+                let subnet = SubnetId(slot.subnet);
+                let packet = PacketHandle(index);
                 Some(Delivery::Broadcast { subnet, from, packet, only: Some(ActorId(target)) })
             }
             HopTarget::Relay => {
@@ -610,7 +613,8 @@ impl Network {
         host: ActorId,
         sched: &mut S,
     ) -> bool {
-        let (slot, now) = (self.packets.slot(handle.0), sched.now());
+        let slot = self.packets.slot(handle.0);
+        let now = sched.now();
         if self.interfaces[slot.from.0 as usize].host == host {
             return true;
         }

@@ -155,7 +155,8 @@ impl PacketSlot {
     fn hash_headers(&self) -> u64 {
         let addresses = u64::from(self.source) << 32 | u64::from(self.destination);
         let ports = u64::from(self.source_port) << 48 | u64::from(self.destination_port) << 32;
-        let (mut rest, mut tcp) = (u64::from(self.ttl) << 16 | u64::from(self.length), 0);
+        let mut rest = u64::from(self.ttl) << 16 | u64::from(self.length);
+        let mut tcp = 0;
         if let Some(s) = self.segment {
             rest |= 1 << 31;
             tcp = u64::from(s.sequence) << 32 | u64::from(s.acknowledgement);

@@ -190,7 +190,10 @@ impl Paths {
     /// Returns the number of paths in all tables, which is a measure of the work done to fill them.
     pub(super) fn stored_paths(&self) -> usize {
         let all = self.regions.iter().map(|region| &region.tables).chain(self.backbone.get());
-        all.flat_map(|tables| &tables.toward).filter_map(OnceCell::get).map(|it| it.len()).sum()
+        all.flat_map(|tables| &tables.toward)
+            .filter_map(OnceCell::get)
+            .map(|table| table.len())
+            .sum()
     }
 
     /// Calls `visit` with each hub at which a path can leave or enter the region of `place`, and
@@ -253,7 +256,8 @@ fn find_hubs(node_count: usize, edges: &[Edge]) -> Vec<bool> {
     let mut degrees = vec![0; node_count];
     edges.iter().flat_map(|edge| edge.ends).for_each(|node| degrees[node] += 1);
     let is_hub = Vec::from_iter(degrees.iter().map(|&degree| degree >= HUB_DEGREE));
-    let (roots, mut bordering) = (region_roots(&is_hub, edges), vec![SortedSet::new(); node_count]);
+    let roots = region_roots(&is_hub, edges);
+    let mut bordering = vec![SortedSet::new(); node_count];
     for [inner, hub] in edges.iter().flat_map(|&Edge { ends: [a, b], .. }| [[a, b], [b, a]]) {
         if is_hub[hub] && !is_hub[inner] {
             bordering[roots[inner]].insert(hub);

@@ -120,7 +120,11 @@ impl Routes {
             }
             edges_of[subnets.len() + r].extend(router.links.iter().map(|link| link.index()));
         }
-        let edge = |&it| Edge { ends: topology.ends(it), exits: [0; 2], cost: topology.cost(it) };
+        let edge = |&connection| Edge {
+            ends: topology.ends(connection),
+            exits: [0; 2],
+            cost: topology.cost(connection),
+        };
         let mut edges = Vec::from_iter(connections.iter().map(edge));
         for (node, own) in edges_of.iter().enumerate() {
             for (exit, &number) in own.iter().enumerate() {
@@ -161,7 +165,7 @@ impl Routes {
     #[inline]
     pub(super) fn cached(&self, node: usize, to: SubnetId) -> Option<&Hop> {
         let (key, entry) = self.key(node, to);
-        self.cache.get(entry).filter(|cached| cached.0 == key).map(|cached| &cached.1)
+        self.cache.get(entry).filter(|(cached_key, _)| *cached_key == key).map(|(_, hop)| hop)
     }
 
     /// Adds the result of [`Routes::find`] to the cache.
@@ -201,7 +205,7 @@ impl Routes {
     ) -> bool {
         let mut connected = UnionFind::new(self.edges_of.len());
         for &connection in &self.connections {
-            let is_left_out = matches!(connection, Connection::Link(it) if links.contains(&it));
+            let is_left_out = matches!(connection, Connection::Link(link) if links.contains(&link));
             if !is_left_out && topology.cost(connection).is_some_and(|cost| cost.outage == 0) {
                 let [a, b] = topology.ends(connection);
                 connected.union(a, b);

@@ -184,7 +184,8 @@ impl PacketAttributes {
     }
 
     fn joining(source: Endpoint, (subnet, host): Endpoint) -> PacketAttributes {
-        let (place, destination) = (FrameLocation::Subnet(subnet), (Some(subnet), Some(host)));
+        let place = FrameLocation::Subnet(subnet);
+        let destination = (Some(subnet), Some(host));
         PacketAttributes { place, source, destination, port: None }
     }
 }
@@ -290,7 +291,8 @@ impl Rules {
     pub(super) fn severs(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
         self.unfinished.candidates(&PacketAttributes::joining(a, b)).iter().any(|&i| {
             let effect = self.entries[i as usize].effect_at(now);
-            effect.is_some_and(|it| it.drops_everything(port) && it.applies_between(a, b))
+            effect
+                .is_some_and(|effect| effect.drops_everything(port) && effect.applies_between(a, b))
         })
     }
 
@@ -331,11 +333,11 @@ impl Rules {
         }
     }
 
-    /// Applies the active message rules to a message that `ends.0` is sending to `ends.1`, and records
-    /// the effects in `fate`. Returns the positions of the payload bits to invert.
+    /// Applies the active message rules to a message from `sender` to `receiver`, and records the
+    /// effects in `fate`. Returns the positions of the payload bits to invert.
     pub(super) fn apply_to_message(
         &mut self,
-        ends: (ActorId, Option<ActorId>),
+        (sender, receiver): (ActorId, Option<ActorId>),
         PacketView { header, payload, .. }: PacketView<'_>,
         now: SimTime,
         fate: &mut PacketFate,
@@ -343,18 +345,20 @@ impl Rules {
         let mut flipped = Vec::new();
         for &i in self.unfinished.on_messages() {
             let RuleEntry { rule, counters, matched, rng, .. } = &mut self.entries[i as usize];
-            let RuleEffect::Messages(it) = &rule.effect else {
+            let RuleEffect::Messages(messages) = &rule.effect else {
                 unreachable!("rule {i} is misfiled")
             };
             if !(rule.begin..rule.end).contains(&now)
-                || !it.ends.matches(ends.0, ends.1)
-                || it.content.as_ref().is_some_and(|test| !test(&header, payload))
+                || !messages.ends.matches(sender, receiver)
+                || messages.content.as_ref().is_some_and(|test| !test(&header, payload))
             {
                 continue;
             }
             *matched += 1;
-            match it.effect {
-                _ if fate.dropped.is_some() || !it.positions.contains(&(*matched - 1)) => continue,
+            match messages.effect {
+                _ if fate.dropped.is_some() || !messages.positions.contains(&(*matched - 1)) => {
+                    continue;
+                }
                 MessageEffect::Drop => fate.dropped = Some(DropCause::RuleLoss),
                 MessageEffect::Delay(low, high) => fate.extra_delay += rng.duration(low, high),
                 MessageEffect::Duplicate => fate.duplicate = true,
@@ -442,9 +446,10 @@ impl RuleEffect {
     /// Returns `true` if the rule applies to packets from `a` to `b` or from `b` to `a`. A rule on
     /// a link is not considered, because it depends on the route.
     pub fn applies_between(&self, a: Endpoint, b: Endpoint) -> bool {
-        [(a, b), (b, a)].into_iter().any(|(source, to)| {
-            [source.0, to.0].map(FrameLocation::Subnet).into_iter().any(|place| {
-                let destination = (Some(to.0), Some(to.1));
+        [(a, b), (b, a)].into_iter().any(|(source, (to_subnet, to_host))| {
+            let (source_subnet, _) = source;
+            [source_subnet, to_subnet].map(FrameLocation::Subnet).into_iter().any(|place| {
+                let destination = (Some(to_subnet), Some(to_host));
                 self.applies_to(&PacketAttributes { place, source, destination, port: None })
             })
         })
@@ -453,13 +458,14 @@ impl RuleEffect {
     /// Returns `true` if the rule may apply to packets for `endpoint`. If the rule
     /// [applies between](Self::applies_between) two endpoints, it involves at least one of them.
     pub fn involves(&self, endpoint: Endpoint) -> bool {
+        let (subnet, host) = endpoint;
         match self {
             RuleEffect::Partition { to, .. } | RuleEffect::Block(PacketFilter { to, .. }) => {
-                to.has(Some(endpoint.0), Some(endpoint.1))
+                to.has(Some(subnet), Some(host))
             }
             RuleEffect::Impair { .. } => self.applies_between(endpoint, endpoint),
-            RuleEffect::Messages(it) => {
-                it.ends.from.as_ref().is_none_or(|it| it.contains(&endpoint.1))
+            RuleEffect::Messages(messages) => {
+                messages.ends.from.as_ref().is_none_or(|senders| senders.contains(&host))
             }
         }
     }
@@ -478,7 +484,8 @@ impl RuleEffect {
         match self {
             RuleEffect::Partition { .. } => true,
             RuleEffect::Block(PacketFilter { ports, only_broadcasts, .. }) => {
-                !only_broadcasts && (ports.is_empty() || port.is_some_and(|it| ports.contains(&it)))
+                !only_broadcasts
+                    && (ports.is_empty() || port.is_some_and(|port| ports.contains(&port)))
             }
             RuleEffect::Impair { impairment, .. } => {
                 matches!(impairment, Impairment::Loss(odds) if odds.numerator >= odds.denominator)
@@ -505,8 +512,8 @@ impl RuleEffect {
                     })
             }
             // `Rules::apply_to_message` handles actual packets.
-            RuleEffect::Messages(it) => {
-                packet.port.is_none() && it.ends.matches(source_host, to_host)
+            RuleEffect::Messages(messages) => {
+                packet.port.is_none() && messages.ends.matches(source_host, to_host)
             }
             RuleEffect::Impair { scope, .. } => match (*scope, packet.place) {
                 (RuleScope::Everything, _) => true,
@@ -549,7 +556,9 @@ impl RuleEffect {
         };
         match how {
             Loss(odds) if stream.bernoulli(odds) => fate.dropped = Some(DropCause::RuleLoss),
-            Bursts(it) if it.loses(was_lost, stream) => fate.dropped = Some(DropCause::RuleLoss),
+            Bursts(bursts) if bursts.loses(was_lost, stream) => {
+                fate.dropped = Some(DropCause::RuleLoss)
+            }
             Corrupt(odds) if stream.bernoulli(odds) => fate.dropped = Some(DropCause::Corrupted),
             Duplicate(odds) if stream.bernoulli(odds) => fate.duplicate = true,
             Reorder(odds, extra) if stream.bernoulli(odds) => fate.extra_delay += extra,

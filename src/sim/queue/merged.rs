@@ -615,7 +615,8 @@ impl Merged {
     }
 
     fn pending_in_rings(&self) -> u64 {
-        (self.stored + self.timers.counts().1 + self.late.len()) as u64
+        let (_, armed_timers) = self.timers.counts();
+        (self.stored + armed_timers + self.late.len()) as u64
     }
 
     /// Returns the number of events per bucket that the queue aims for.

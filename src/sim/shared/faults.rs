@@ -117,7 +117,7 @@ impl DiskDefect {
 impl SharedBus {
     /// Returns the fault that currently keeps `node` from using `disk`, if there is one.
     pub fn defect(&self, node: Initiator, disk: Signature) -> Option<DiskDefect> {
-        let Some(disk) = self.disks.iter().find(|it| it.signature == disk) else {
+        let Some(disk) = self.disks.iter().find(|known| known.signature == disk) else {
             return Some(DiskDefect::Missing);
         };
         if !disk.cable || !self.nodes[usize::from(node.0)].cable {
@@ -251,7 +251,10 @@ impl SharedBus {
     }
 
     fn disk_mut(&mut self, disk: Signature) -> Result<&mut SharedDisk, BusChangeError> {
-        self.disks.iter_mut().find(|it| it.signature == disk).ok_or(BusChangeError::NoSuchDisk)
+        self.disks
+            .iter_mut()
+            .find(|known| known.signature == disk)
+            .ok_or(BusChangeError::NoSuchDisk)
     }
 
     /// Returns the index of `disk`, after checking that no other disk has the signature `new`.

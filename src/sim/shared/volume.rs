@@ -131,7 +131,8 @@ impl SharedBus {
         self.on_deadline(now);
         let i = self.index(disk).ok_or(MountError::Scsi(ScsiError::NoSuchDisk))?;
         let Some(mount) = &self.slot(i, node).mount else { return Err(MountError::GivenUp) };
-        let (rule, checked) = (mount.rule, mount.checked_at.is_some());
+        let rule = mount.rule;
+        let checked = mount.checked_at.is_some();
         if mount.phase(now) < MountPhase::Mounted {
             return Err(MountError::NotYet);
         }

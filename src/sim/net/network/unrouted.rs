@@ -96,7 +96,7 @@ impl Network {
         slot.subnet = here;
         let (from, to) = (slot.from, Ipv4Addr::from_bits(slot.destination));
         let holder = self.unrouted.get(&to.to_bits()).copied().filter(|_| network.contains(to));
-        let holder = holder.filter(|&it| self.interfaces[it as usize].subnet.0 == here);
+        let holder = holder.filter(|&holder| self.interfaces[holder as usize].subnet.0 == here);
         if to.is_broadcast() {
             self.broadcast(index, here, HopTarget::Subnet, sched);
         } else if to == network.broadcast() {

@@ -105,16 +105,18 @@ impl RuleIndex {
         &self,
         &PacketAttributes { place, source, destination, .. }: &PacketAttributes,
     ) -> Vec<u32> {
+        let (source_subnet, source_host) = source;
+        let (to_subnet, to_host) = destination;
         let anchors = [
             Some(Anchor::Everywhere),
             Some(match place {
                 FrameLocation::Subnet(subnet) => Anchor::Subnet(subnet),
                 FrameLocation::Link { link, .. } => Anchor::Link(link),
             }),
-            Some(Anchor::Subnet(source.0)),
-            Some(Anchor::Host(source.1)),
-            destination.0.map(Anchor::Subnet),
-            destination.1.map(Anchor::Host),
+            Some(Anchor::Subnet(source_subnet)),
+            Some(Anchor::Host(source_host)),
+            to_subnet.map(Anchor::Subnet),
+            to_host.map(Anchor::Host),
         ];
         let mut found = Vec::new();
         for rules in anchors.iter().filter_map(|anchor| self.by_anchor.get(anchor.as_ref()?)) {
