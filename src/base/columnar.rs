@@ -79,7 +79,7 @@ pub fn append_rows(columns: &mut [Column], rows: u32, cells: &[Cell<'_>]) {
                 let index = column.dictionary.index_of_text(text);
                 column.push(Some(index), rows);
             }
-            Cell::Integer(value) => column.push_number(Some(value), 8, rows),
+            Cell::Integer(value) => column.push_number(Some(value), size_of::<u64>(), rows),
             Cell::Boolean(value) => {
                 column.booleans.resize(column.booleans.len() + rows as usize, value.into());
                 column.definition_levels.push(column.present, rows);
@@ -94,7 +94,7 @@ pub fn append_rows(columns: &mut [Column], rows: u32, cells: &[Cell<'_>]) {
                 for (value, count) in runs_of(values) {
                     column.push_number(
                         value.is_finite().then_some(value.to_bits().into()),
-                        4,
+                        size_of::<u32>(),
                         count,
                     );
                 }
@@ -118,7 +118,7 @@ fn append_bins([lows, highs, counts]: [&mut Column; 3], bins: &[(f64, f64, u64)]
     for &(low, high, count) in bins {
         lows.push_double(low, 1);
         highs.push_double(high, 1);
-        counts.push_number(Some(count), 8, 1);
+        counts.push_number(Some(count), size_of::<u64>(), 1);
     }
     for column in [lows, highs, counts] {
         // The first item begins a row, and the others continue its list.
@@ -146,7 +146,7 @@ impl Column {
             (&column.repetition_levels, column.is_list.into()),
             (&column.definition_levels, column.present),
         ];
-        for (runs, highest) in levels.into_iter().filter(|it| it.1 > 0) {
+        for (runs, highest) in levels.into_iter().filter(|&(_, highest)| highest > 0) {
             let mut encoded = Vec::new();
             runs.encode(bit_width(highest), &mut encoded);
             data.extend_from_slice(&(encoded.len() as u32).to_le_bytes());
@@ -161,7 +161,8 @@ impl Column {
         } else {
             pack_bits(&column.booleans, 1, &mut data);
         }
-        Pages { dictionary, values: column.definition_levels.0.iter().map(|it| it.1).sum(), data }
+        let values = column.definition_levels.0.iter().map(|run| run.count).sum();
+        Pages { dictionary, values, data }
     }
 
     fn push_doubles(&mut self, mut values: &[f64]) {
@@ -170,10 +171,12 @@ impl Column {
             // A sequence that occurred before, such as the times of a series, has consecutive keys.
             let Dictionary { keys, latest, .. } = &mut self.dictionary;
             let next = keys.get(*latest as usize + 1..).unwrap_or_default();
-            let count = rest.iter().zip(next).take_while(|it| it.0.to_bits() == *it.1).count();
+            let count =
+                rest.iter().zip(next).take_while(|&(value, &key)| value.to_bits() == key).count();
             if count > 0 {
                 self.indices.push(*latest + 1, 1);
-                self.indices.0.extend((*latest + 2..*latest + 1 + count as u32).map(|it| (it, 1)));
+                let others = *latest + 2..*latest + 1 + count as u32;
+                self.indices.0.extend(others.map(|value| Run { value, count: 1 }));
                 self.definition_levels.push(self.present, count as u32);
                 *latest += count as u32;
             }
@@ -183,7 +186,7 @@ impl Column {
 
     #[inline]
     fn push_double(&mut self, value: f64, rows: u32) {
-        self.push_number(value.is_finite().then_some(value.to_bits()), 8, rows);
+        self.push_number(value.is_finite().then_some(value.to_bits()), size_of::<u64>(), rows);
     }
 
     /// Appends a null, or a number that has `size` bytes.
@@ -237,7 +240,8 @@ impl Dictionary {
     }
 
     fn index_of_text(&mut self, text: &str) -> u32 {
-        let (len, text) = ((text.len() as u32).to_le_bytes(), text.as_bytes());
+        let len = (text.len() as u32).to_le_bytes();
+        let text = text.as_bytes();
         let mut plain = std::mem::take(&mut self.plain);
         let is_at = |offset: u64| {
             plain[offset as usize..].strip_prefix(&len).is_some_and(|rest| rest.starts_with(text))
@@ -261,22 +265,30 @@ impl Dictionary {
     /// as the times of a series. Returns the index of the one whose key `matches`.
     #[inline]
     fn guess(&mut self, matches: impl Fn(u64) -> bool) -> Option<u32> {
-        let is_match = |&index: &u32| self.keys.get(index as usize).is_some_and(|&it| matches(it));
+        let is_match =
+            |&index: &u32| self.keys.get(index as usize).is_some_and(|&key| matches(key));
         self.latest = (self.latest..self.latest + 2).find(is_match)?;
         Some(self.latest)
     }
 }
 
-/// A sequence of small numbers as (number, repetitions).
+/// A run-length encoded sequence of small numbers.
 #[derive(Default, Debug)]
-struct Runs(Vec<(u32, u32)>);
+struct Runs(Vec<Run>);
+
+/// A number that occurs `count` times in a row.
+#[derive(Debug)]
+struct Run {
+    value: u32,
+    count: u32,
+}
 
 impl Runs {
     #[inline]
     fn push(&mut self, value: u32, count: u32) {
         match self.0.last_mut() {
-            Some(last) if last.0 == value => last.1 += count,
-            _ => self.0.push((value, count)),
+            Some(last) if last.value == value => last.count += count,
+            _ => self.0.push(Run { value, count }),
         }
     }
 
@@ -291,7 +303,7 @@ impl Runs {
             }
         };
         let mut packed = Vec::new();
-        for &(value, count) in &self.0 {
+        for &Run { value, count } in &self.0 {
             // Only the last group may be padded, so a run first completes the group before it.
             let missing = packed.len().next_multiple_of(PACKED_GROUP) - packed.len();
             if count == 1 {
@@ -316,13 +328,15 @@ fn bit_width(highest: u32) -> u32 {
 
 /// Appends the low `width` bits of each value, least significant first, padded to a whole byte.
 fn pack_bits(values: &[u32], width: u32, out: &mut Vec<u8>) {
-    let (mut bits, mut used) = (0u64, 0);
+    let mut bits = 0u64;
+    let mut used = 0;
     for &value in values {
         bits |= u64::from(value) << used;
         used += width;
         if used >= 32 {
             out.extend_from_slice(&(bits as u32).to_le_bytes());
-            (bits, used) = (bits >> 32, used - 32);
+            bits >>= 32;
+            used -= 32;
         }
     }
     out.extend_from_slice(&bits.to_le_bytes()[..used.div_ceil(8) as usize]);
@@ -344,7 +358,7 @@ mod tests {
     #[test]
     fn bits_are_packed_as_in_the_example_of_the_specification() {
         let mut out = Vec::new();
-        Runs(Vec::from_iter((0..8).map(|value| (value, 1)))).encode(3, &mut out);
+        Runs(Vec::from_iter((0..8).map(|value| Run { value, count: 1 }))).encode(3, &mut out);
         assert_eq!(out, [0b11, 0b1000_1000, 0b1100_0110, 0b1111_1010]);
     }
 

@@ -32,8 +32,9 @@ pub struct EscapingWriter<W>(pub W, pub fn(&str) -> Cow<'_, str>);
 
 impl<W: Write> Write for EscapingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let EscapingWriter(inner, escape) = self;
         let text = String::from_utf8_lossy(bytes);
-        self.0.write_all(self.1(&text).as_bytes())?;
+        inner.write_all(escape(&text).as_bytes())?;
         Ok(bytes.len())
     }
 

@@ -28,7 +28,8 @@ pub fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
         ));
     }
     // Devices and pipes report no length, and a file may grow while it is read.
-    let (file, mut bytes) = (std::fs::File::open(path), Vec::new());
+    let file = std::fs::File::open(path);
+    let mut bytes = Vec::new();
     match file.and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes)) {
         Ok(count) if count as u64 > bytes_max => {
             Err(format!("the input exceeds the limit of {bytes_max} bytes"))

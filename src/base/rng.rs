@@ -197,7 +197,8 @@ impl RngStream {
             return drawn;
         };
         // Redraw from a clone, so that this stream advances exactly as it would without the fork.
-        let (_active, mut stream) = (switch.activate(), self.clone());
+        let _active = switch.activate();
+        let mut stream = self.clone();
         (0..REDRAWS_MAX).map(|_| draw(&mut stream)).find(|&at| at > switch.fork.at).unwrap_or(drawn)
     }
 

@@ -188,7 +188,8 @@ impl SimDuration {
     ///
     /// The [`Display`](fmt::Display) output is shorter and may lose precision.
     pub fn to_exact_string(self) -> String {
-        let (mut rest, mut parts) = (self.0, Vec::new());
+        let mut rest = self.0;
+        let mut parts = Vec::new();
         for &(size, unit) in &LARGE_UNITS[..3] {
             if rest >= size {
                 parts.push(format!("{}{unit}", rest / size));
