@@ -26,9 +26,14 @@ pub fn set_program_name(name: &str) {
 /// Returns the command line that runs the subcommand `verb` of this program with `arguments`.
 pub fn command_line(verb: &str, arguments: &[String]) -> String {
     let program = PROGRAM.get().map_or("winstorm", String::as_str);
-    let option = REPEATED.get().filter(|it| it.1.contains(&verb)).map(|it| it.0.clone());
-    Shell::NATIVE
-        .command_line(program, &[&[verb.to_string()], arguments, option.as_slice()].concat())
+    let mut words = vec![verb.to_string()];
+    words.extend_from_slice(arguments);
+    if let Some((option, verbs)) = REPEATED.get()
+        && verbs.contains(&verb)
+    {
+        words.push(option.clone());
+    }
+    Shell::NATIVE.command_line(program, &words)
 }
 
 /// Joins `words` with spaces, quoting them as needed.

@@ -59,7 +59,7 @@ pub(super) fn metric_label_in(result: &RunResult, name: &str) -> String {
 
 /// Returns the text that follows the title of the metric `name` if the metric depends on a guess.
 pub(super) fn caveat_mark(result: &RunResult, name: &str) -> String {
-    result.metric_caveats.get(name).map(|it| format!(" ({it})")).unwrap_or_default()
+    result.metric_caveats.get(name).map(|caveat| format!(" ({caveat})")).unwrap_or_default()
 }
 
 /// Escapes `text` for HTML and XML.

@@ -30,10 +30,13 @@ impl Shell {
     pub(super) fn command_line(self, program: &str, arguments: &[String]) -> String {
         let mut words = vec![self.quote(program)];
         let mut arguments = arguments.to_vec();
-        if self == Shell::Windows && arguments.iter().any(|it| escape(it) != it.replace('~', "~7E"))
+        if self == Shell::Windows
+            && arguments.iter().any(|word| escape(word) != word.replace('~', "~7E"))
         {
             words.push(ESCAPED.into());
-            arguments.iter_mut().for_each(|argument| *argument = escape(argument));
+            for argument in &mut arguments {
+                *argument = escape(argument);
+            }
         }
         words.extend(arguments.iter().map(|argument| match argument.split_once('=') {
             Some((option, value)) if option.starts_with("--") => {

@@ -46,22 +46,26 @@ pub(crate) enum Shape {
     Polygon { points: Vec<(f64, f64)>, colour: Colour, alpha: f64 },
     /// A filled circle.
     Dot { at: (f64, f64), radius: f64, colour: Colour, alpha: f64 },
-    /// A line of text, centred vertically on `at.1`.
+    /// A line of text, centred vertically on `at`.
     Text { at: (f64, f64), text: String, size: f64, anchor: Anchor, colour: Colour },
 }
 
 /// Returns a function that gives the point `back` pixels before `to` and `aside` pixels beside the
 /// line from `from` to `to`.
 pub(crate) fn along(from: Point, to: Point) -> impl Fn(f64, f64) -> Point {
-    let (dx, dy) = (to.0 - from.0, to.1 - from.1);
-    let whole = (dx * dx + dy * dy).sqrt().max(1e-9);
-    let (x, y) = (dx / whole, dy / whole);
-    move |back, aside| (to.0 - x * back - y * aside, to.1 - y * back + x * aside)
+    let (from_x, from_y) = from;
+    let (to_x, to_y) = to;
+    let (dx, dy) = (to_x - from_x, to_y - from_y);
+    let length = (dx * dx + dy * dy).sqrt().max(1e-9);
+    let (x, y) = (dx / length, dy / length);
+    move |back, aside| (to_x - x * back - y * aside, to_y - y * back + x * aside)
 }
 
 /// Returns a straight line in any direction.
 pub(crate) fn segment(from: Point, to: Point, width: f64, colour: Colour) -> Shape {
-    let (end, start, half) = (along(from, to), along(to, from), width / 2.0);
+    let end = along(from, to);
+    let start = along(to, from);
+    let half = width / 2.0;
     let points = vec![end(0.0, half), end(0.0, -half), start(0.0, half), start(0.0, -half)];
     Shape::Polygon { points, colour, alpha: 1.0 }
 }
@@ -76,16 +80,16 @@ pub(crate) fn text_width(text: &str, size: f64) -> f64 {
 
 /// Renders `shapes` as an SVG document, with a title for screen readers.
 pub(crate) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) -> String {
-    let fine = (width * SUPERSAMPLING, height * SUPERSAMPLING);
+    let (fine_width, fine_height) = (width * SUPERSAMPLING, height * SUPERSAMPLING);
     let mut body = String::new();
-    draw(SVGBackend::with_string(&mut body, fine), shapes, true);
+    draw(SVGBackend::with_string(&mut body, (fine_width, fine_height)), shapes, true);
     // The opening tag has the supersampled size. Replace it with one that has the display size.
     let (_, rest) = body.split_once('>').expect("an SVG document opens with a tag");
     let title = crate::format::escape(title);
     format!(
         "<svg width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {} {}\" role=\"img\" \
          xmlns=\"http://www.w3.org/2000/svg\">\n<title>{title}</title>{rest}",
-        fine.0, fine.1
+        fine_width, fine_height
     )
 }
 
@@ -100,17 +104,20 @@ impl PngRenderer {
     /// Renders `shapes` as a PNG file. The first shape must be a white background.
     pub(crate) fn render(&mut self, shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
         const { assert!(SUPERSAMPLING == 2) };
-        let size = (width * SUPERSAMPLING, height * SUPERSAMPLING);
+        let (fine_width, fine_height) = (width * SUPERSAMPLING, height * SUPERSAMPLING);
         let is_white = matches!(shapes, [Shape::Rect { colour: WHITE, alpha: 1.0, .. }, ..]);
         assert!(is_white, "the buffer is white, so the background need not be painted");
-        let len = size.0 as usize * size.1 as usize * 3;
+
+        let len = fine_width as usize * fine_height as usize * 3;
         let missing = len.saturating_sub(self.supersampled.len());
         // `resize` would write one byte at a time, because this crate is optimized for size.
         for start in (0..missing).step_by(BLANK.len()) {
             self.supersampled.extend_from_slice(&BLANK[..BLANK.len().min(missing - start)]);
         }
-        draw(BitMapBackend::with_buffer(&mut self.supersampled[..len], size), &shapes[1..], false);
-        halve(&mut self.supersampled[..len], size.0 as usize, &mut self.image);
+        let buffer = &mut self.supersampled[..len];
+        draw(BitMapBackend::with_buffer(buffer, (fine_width, fine_height)), &shapes[1..], false);
+        halve(buffer, fine_width as usize, &mut self.image);
+
         let mut bytes = Vec::new();
         let mut encoder = png::Encoder::new(&mut bytes, width, height);
         encoder.set_color(png::ColorType::Rgb);
@@ -143,7 +150,8 @@ fn register() {
     });
 }
 
-fn fine((x, y): (f64, f64)) -> (i32, i32) {
+/// Converts a position to supersampled pixels.
+fn fine((x, y): Point) -> (i32, i32) {
     let scale = f64::from(SUPERSAMPLING);
     ((x * scale).round() as i32, (y * scale).round() as i32)
 }
@@ -158,7 +166,7 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
                 area.draw(&Rectangle::new([fine(*from), fine(*to)], style))
             }
             Shape::Polygon { points, colour, alpha } => {
-                let points = Vec::from_iter(points.iter().map(|&p| fine(p)));
+                let points = Vec::from_iter(points.iter().map(|&point| fine(point)));
                 area.draw(&Polygon::new(points, colour.mix(*alpha).filled()))
             }
             Shape::Dot { at, radius, colour, alpha } => {
@@ -168,7 +176,7 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
             }
             Shape::Line { points, width, colour } if is_svg => {
                 let stroke = (width * f64::from(SUPERSAMPLING)).round() as u32;
-                let points: Vec<_> = points.iter().map(|&p| fine(p)).collect();
+                let points: Vec<_> = points.iter().map(|&point| fine(point)).collect();
                 area.draw(&PathElement::new(points, colour.stroke_width(stroke)))
             }
             Shape::Line { points, width, colour } => {
@@ -177,20 +185,17 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
                     area.draw(&Rectangle::new(segment_rect(pair[0], pair[1], *width), style))
                 })
             }
-            Shape::Text { at, text, size, anchor, colour } => {
-                let h = match anchor {
+            Shape::Text { at: (x, y), text, size, anchor, colour } => {
+                let horizontal = match anchor {
                     Anchor::Start => HPos::Left,
                     Anchor::Middle => HPos::Center,
                     Anchor::End => HPos::Right,
                 };
                 let style = TextStyle::from(font(*size)).color(colour);
                 // Bitmap text sits slightly high, because its box includes the descenders.
-                let y = if is_svg { at.1 } else { at.1 + size * 0.1 };
-                area.draw(&Text::new(
-                    text.as_str(),
-                    fine((at.0, y)),
-                    style.pos(Pos::new(h, VPos::Center)),
-                ))
+                let y = if is_svg { *y } else { y + size * 0.1 };
+                let alignment = Pos::new(horizontal, VPos::Center);
+                area.draw(&Text::new(text.as_str(), fine((*x, y)), style.pos(alignment)))
             }
         };
         outcome.expect("drawing in memory cannot fail");
@@ -199,9 +204,9 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
 }
 
 /// Returns the rectangle covered by a horizontal or vertical segment, including the line's corners.
-fn segment_rect(a: (f64, f64), b: (f64, f64), width: f64) -> [(i32, i32); 2] {
+fn segment_rect((from_x, from_y): Point, (to_x, to_y): Point, width: f64) -> [(i32, i32); 2] {
     let half = width / 2.0;
-    let from = fine((a.0.min(b.0) - half, a.1.min(b.1) - half));
-    let to = fine((a.0.max(b.0) + half, a.1.max(b.1) + half));
-    [from, (to.0 - 1, to.1 - 1)] // `plotters` includes the far corner.
+    let (left, top) = fine((from_x.min(to_x) - half, from_y.min(to_y) - half));
+    let (right, bottom) = fine((from_x.max(to_x) + half, from_y.max(to_y) + half));
+    [(left, top), (right - 1, bottom - 1)] // `plotters` includes the far corner.
 }

@@ -13,8 +13,10 @@ use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
 use winstorm_scenario::metrics::studies::sampled::close_up;
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
-/// The width and height of a chart, in pixels. A chart with few strips is shorter.
-pub(crate) const SIZE: (u32, u32) = (1200, 600);
+/// The width of a chart, in pixels.
+pub(crate) const WIDTH: u32 = 1200;
+/// The height of a chart, in pixels. A chart with few strips is shorter.
+pub(crate) const HEIGHT: u32 = 600;
 /// The maximum number of charts drawn, so that a scenario with a series per host cannot fill the
 /// disk.
 const CHARTS_MAX: usize = 24;
@@ -136,16 +138,18 @@ impl ChartLine {
     /// Returns the finite values that a time series has between `from` and `until`.
     pub(crate) fn values_within(&self, from: f64, until: f64) -> impl Iterator<Item = f64> {
         // A step extends after its point, and a window before it.
-        let [first, last] = [from, until].map(|at| self.points.partition_point(|p| p.0 <= at));
+        let first = self.points.partition_point(|&(at, _)| at <= from);
+        let last = self.points.partition_point(|&(at, _)| at <= until);
         let (first, last) =
             if self.steps { (first.saturating_sub(1), last) } else { (first, last + 1) };
-        self.points.iter().take(last).skip(first).map(|p| p.1).filter(|v| v.is_finite())
+        let points = self.points.iter().take(last).skip(first);
+        points.map(|&(_, value)| value).filter(|value| value.is_finite())
     }
 
     /// Creates the series of a strip or a bar from exact values.
     #[cfg(test)]
     pub(crate) fn of_values(name: &str, values: &[f64]) -> ChartLine {
-        let median = Some(crate::format::quantile(values, 500)).filter(|it| it.is_finite());
+        let median = Some(crate::format::quantile(values, 500)).filter(|median| median.is_finite());
         let points = values.iter().map(|&value| (value, 0.0)).collect();
         ChartLine { median, ..ChartLine::new(name.into(), true, points) }
     }
@@ -160,7 +164,8 @@ pub(crate) struct RenderedChart<'a> {
 
 /// Returns the files of `charts` for an output folder, as (path, contents).
 pub(crate) fn chart_files(charts: Vec<RenderedChart<'_>>, set: FileSet) -> Vec<(String, Vec<u8>)> {
-    let (mut renderer, mut files) = (PngRenderer::default(), Vec::new());
+    let mut renderer = PngRenderer::default();
+    let mut files = Vec::new();
     for RenderedChart { chart, shapes, svg } in charts {
         let name = |ending| format!("charts/{}.{ending}", chart.name);
         files.push((name("svg"), svg.into_bytes()));
@@ -193,8 +198,14 @@ impl Chart {
 
     /// Creates an empty strip chart. `what` is the label of the value axis.
     pub(crate) fn strips(name: &str, title: String, what: String, unit: &str) -> Chart {
-        let (key, name, unit) = (name.into(), file_name(name), unit.into());
-        Chart { key, name, title, axis_label: what, unit, ..Chart::default() }
+        Chart {
+            key: name.into(),
+            name: file_name(name),
+            title,
+            axis_label: what,
+            unit: unit.into(),
+            ..Chart::default()
+        }
     }
 
     /// Creates a panel chart.
@@ -217,11 +228,12 @@ impl Chart {
     /// Returns whether any line of a time chart, or its band, varies between `from` and `until`.
     pub(crate) fn changes_within(&self, from: f64, until: f64) -> bool {
         self.lines.iter().any(|line| {
-            let band = line.band.iter().filter(|it| (from..=until).contains(&it.0));
-            let edges = band.flat_map(|it| [it.1, it.2]).filter(|v| v.is_finite());
+            let band = line.band.iter().filter(|(at, ..)| (from..=until).contains(at));
+            let edges =
+                band.flat_map(|&(_, low, high)| [low, high]).filter(|edge| edge.is_finite());
             let mut values = line.values_within(from, until).chain(edges);
             let first = values.next();
-            values.any(|v| Some(v) != first)
+            values.any(|value| Some(value) != first)
         })
     }
 
@@ -240,8 +252,8 @@ impl Chart {
     pub(crate) fn size(&self) -> (u32, u32) {
         match self.kind {
             ChartKind::Drawing(width, height) => (width, height),
-            ChartKind::Strips => (SIZE.0, strips::height(self)),
-            _ => SIZE,
+            ChartKind::Strips => (WIDTH, strips::height(self)),
+            _ => (WIDTH, HEIGHT),
         }
     }
 
@@ -264,7 +276,7 @@ impl Chart {
 
     /// Adds a strip to a strip chart.
     pub(crate) fn add_strip(&mut self, mut line: ChartLine) {
-        line.points.sort_by(|a, b| a.0.total_cmp(&b.0));
+        line.points.sort_by(|(a, _), (b, _)| a.total_cmp(b));
         self.lines.push(line);
     }
 
@@ -290,23 +302,35 @@ impl Chart {
 pub(crate) fn series_charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
     let until = result.sim_time.as_secs_f64().max(1e-9);
-    for s in result.series.iter().filter(|s| s.points.iter().any(|p| p.1.is_finite())) {
+    for series in &result.series {
+        if !series.points.iter().any(|(_, value)| value.is_finite()) {
+            continue;
+        }
         let kind = ChartKind::Time { from: 0.0, until };
-        let line = ChartLine::new(s.line.clone(), s.steps, s.points.clone());
-        find_or_add_chart(&mut all, (&s.chart, &s.unit, kind), result).lines.push(line);
+        let line = ChartLine::new(series.line.clone(), series.steps, series.points.clone());
+        find_or_add_chart(&mut all, &series.chart, &series.unit, kind, result).lines.push(line);
     }
-    for h in &result.histograms {
-        let values = ascending(h.values.iter().copied().filter(|v| v.is_finite()));
+
+    for histogram in &result.histograms {
+        let values = ascending(histogram.values.iter().copied().filter(|value| value.is_finite()));
         if values.is_empty() {
             continue;
         }
-        let points = values.iter().enumerate().map(|(i, &v)| (v, (i + 1) as f64)).collect();
-        let line = ChartLine { count: h.count, ..ChartLine::new(h.line.clone(), true, points) };
+        let points = values.iter().enumerate().map(|(i, &value)| (value, (i + 1) as f64)).collect();
+        let line = ChartLine {
+            count: histogram.count,
+            ..ChartLine::new(histogram.line.clone(), true, points)
+        };
         let kind = ChartKind::Distribution;
-        find_or_add_chart(&mut all, (&h.chart, &h.unit, kind), result).lines.push(line);
+        find_or_add_chart(&mut all, &histogram.chart, &histogram.unit, kind, result)
+            .lines
+            .push(line);
     }
+
     let fault = result.main_fault();
-    all.iter_mut().for_each(|chart| chart.close_up_fault = fault);
+    for chart in &mut all {
+        chart.close_up_fault = fault;
+    }
     finish(all, result.sim_time.as_secs_f64())
 }
 
@@ -319,24 +343,31 @@ pub(crate) fn run_subtitle(result: &RunResult) -> String {
 /// Returns the chart with this name, unit and kind, creating it if necessary.
 fn find_or_add_chart<'a>(
     all: &'a mut Vec<Chart>,
-    (chart, unit, kind): (&str, &str, ChartKind),
+    chart: &str,
+    unit: &str,
+    kind: ChartKind,
     result: &RunResult,
 ) -> &'a mut Chart {
-    if let Some(i) = all.iter().position(|c| c.key == chart && c.unit == unit && c.kind == kind) {
-        return &mut all[i];
+    if let Some(index) =
+        all.iter().position(|other| other.key == chart && other.unit == unit && other.kind == kind)
+    {
+        return &mut all[index];
     }
+
     let mut own = file_name(chart);
-    if all.iter().any(|c| c.name == own) {
+    if all.iter().any(|other| other.name == own) {
         own = format!("{own}-in-{}", file_name(unit));
     }
-    if all.iter().any(|c| c.name == own) {
+    if all.iter().any(|other| other.name == own) {
         own.push_str("-distribution");
     }
+
     let (title, what) = describe(&result.catalogue, chart, unit, kind);
     let subtitle = run_subtitle(result);
     let steps = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
     let steps = steps.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect();
-    let (faults, empty) = (result.faults.clone(), Chart::strips(chart, title, what, unit));
+    let faults = result.faults.clone();
+    let empty = Chart::strips(chart, title, what, unit);
     all.push(Chart { name: own, subtitle, kind, faults, steps, ..empty });
     all.last_mut().expect("just pushed")
 }
@@ -345,8 +376,9 @@ fn find_or_add_chart<'a>(
 /// name.
 fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> (String, String) {
     for &Caption { id: name, title, axis } in catalogue.captions() {
-        if let Some(rest) =
-            chart.strip_prefix(name).filter(|_| name == chart || name.ends_with('-'))
+        // An ID that ends in a dash stands for all charts whose names start with it.
+        if let Some(rest) = chart.strip_prefix(name)
+            && (rest.is_empty() || name.ends_with('-'))
         {
             return (format!("{title}{}", humanize(rest)), axis.into());
         }
@@ -359,10 +391,12 @@ fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> 
 /// Puts the charts in display order, and follows each chart with its zoomed-in view of the faults,
 /// if it has one. Returns at most `CHARTS_MAX` charts.
 pub(crate) fn finish(all: Vec<Chart>, until: f64) -> Vec<Chart> {
-    let rank = |c: &Chart| FIRST_CHARTS.iter().take_while(|first| first.id != c.key).count();
+    let rank =
+        |chart: &Chart| FIRST_CHARTS.iter().take_while(|first| first.id != chart.key).count();
     let mut out = Vec::new();
     for chart in sorted_by_key(all, rank) {
-        let close = chart.close_up(until).filter(|_| chart.kind != ChartKind::Distribution);
+        let close =
+            if chart.kind == ChartKind::Distribution { None } else { chart.close_up(until) };
         out.push(chart);
         out.extend(close);
     }

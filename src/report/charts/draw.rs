@@ -6,12 +6,13 @@
 //! colours are those of Okabe and Ito, which colour-blind readers can distinguish. Overlapping
 //! lines differ in thickness, so that both are visible.
 
-use super::canvas::{Anchor, Colour, Shape, text_width};
-use super::chart::{Chart, ChartKind, ChartLine, SIZE};
+use super::canvas::{Anchor, Colour, Point, Shape, text_width};
+use super::chart::{Chart, ChartKind, ChartLine, HEIGHT, WIDTH};
 use super::ticks::Tick;
 use super::{panels, strips, ticks};
 use crate::format::{ascending, pluralize, quantile, value};
 use plotters::style::RGBColor;
+use std::ops::Range;
 use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 
@@ -46,8 +47,11 @@ const LANES_MAX: usize = 24;
 /// drawing. The lowest and highest point of each column are kept.
 const COLUMNS: f64 = 2.0;
 
+/// The space to the left and right of a chart's contents, in pixels.
 pub(crate) const MARGIN: f64 = 28.0;
+/// The height of a row of labels, in pixels.
 pub(crate) const ROW: f64 = 22.0;
+/// The font size of ordinary text.
 pub(crate) const TEXT: f64 = 15.0;
 
 /// The position of the plot area and the ranges of its axes.
@@ -60,27 +64,32 @@ pub(crate) struct Plot {
     /// are the logarithms of the values.
     pub x: (f64, f64),
     pub log: bool,
+    /// The value at the top of the vertical axis, which starts at zero.
     pub y_top: f64,
 }
 
 impl Plot {
-    pub(crate) fn x(&self, v: f64) -> f64 {
-        let v = if self.log { v.max(1e-300).ln() } else { v };
-        let part = (v - self.x.0) / (self.x.1 - self.x.0);
+    /// Converts a value to a horizontal position within the plot.
+    pub(crate) fn x(&self, value: f64) -> f64 {
+        let value = if self.log { value.max(1e-300).ln() } else { value };
+        let (low, high) = self.x;
+        let part = (value - low) / (high - low);
         self.left + part.clamp(0.0, 1.0) * (self.right - self.left)
     }
 
-    pub(crate) fn y(&self, v: f64) -> f64 {
-        self.bottom - (v / self.y_top).clamp(0.0, 1.0) * (self.bottom - self.top)
+    /// Converts a value to a vertical position within the plot.
+    pub(crate) fn y(&self, value: f64) -> f64 {
+        self.bottom - (value / self.y_top).clamp(0.0, 1.0) * (self.bottom - self.top)
     }
 }
 
 /// Lays out the whole chart.
 pub(crate) fn shapes(chart: &Chart) -> Vec<Shape> {
-    let (width, height) = (f64::from(chart.size().0), f64::from(chart.size().1));
-    let mut out =
-        vec![Shape::Rect { from: (0.0, 0.0), to: (width, height), colour: PAPER, alpha: 1.0 }];
-    let room = width - 2.0 * MARGIN;
+    let (width, height) = chart.size();
+    let mut out = Vec::new();
+    rect(&mut out, (0.0, 0.0), (f64::from(width), f64::from(height)), PAPER, 1.0);
+
+    let room = f64::from(width) - 2.0 * MARGIN;
     for (line, y, size, ink) in
         [(&chart.title, 30.0, 22.0, INK), (&chart.subtitle, 56.0, TEXT, SOFT)]
     {
@@ -99,7 +108,7 @@ pub(crate) fn shapes(chart: &Chart) -> Vec<Shape> {
 
 /// Draws the legend, faults, axes and lines of a time chart or a distribution.
 fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
-    let (width, height) = (f64::from(SIZE.0), f64::from(SIZE.1));
+    let (width, height) = (f64::from(WIDTH), f64::from(HEIGHT));
     let below_legend = if chart.has_lanes() || chart.has_rows {
         84.0 - ROW / 2.0
     } else {
@@ -107,22 +116,21 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
     };
 
     let (y_top, y_ticks) = y_axis(chart);
-
-    let (x, log, x_ticks) = x_axis(chart);
+    let x_axis = x_axis(chart);
     let mut plot = Plot {
         left: left_edge(&y_ticks),
         right: width - MARGIN - 8.0,
         top: below_legend + 36.0,
         bottom: height - 60.0,
-        x,
-        log,
+        x: (x_axis.low, x_axis.high),
+        log: x_axis.is_logarithmic,
         y_top,
     };
     let rows = rows(&plot, chart);
-    let used = rows.iter().map(|r| r.row + 1).max().unwrap_or(0).min(ROWS_MAX);
+    let used = rows.iter().map(|label| label.row + 1).max().unwrap_or(0).min(ROWS_MAX);
     plot.top += used as f64 * ROW;
 
-    grid(out, &plot, &x_ticks, &y_ticks, !chart.has_rows);
+    grid(out, &plot, &x_axis.ticks, &y_ticks, !chart.has_rows);
     axis_names(out, &plot, chart);
     faults_and_steps(out, &plot, &rows, below_legend + 2.0);
     if chart.has_lanes() {
@@ -139,12 +147,12 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
 
 /// Draws each line of a time chart in its own row. All rows have the same scale.
 fn line_rows(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
-    let ((y_top, marks), height) = (value_axis(chart), (plot.bottom - plot.top) / plot.y_top);
+    let (y_top, marks) = value_axis(chart);
+    let height = (plot.bottom - plot.top) / plot.y_top;
     for (index, line) in chart.lines.iter().enumerate().take(LANES_MAX - 1) {
         let top = plot.top + index as f64 * height;
         let row = Plot { top: top + height * 0.12, bottom: top + height * 0.88, y_top, ..*plot };
-        let (from, to) = ((row.left, row.top), (row.right, row.bottom));
-        out.push(Shape::Rect { from, to, colour: AXIS, alpha: 0.14 });
+        rect(out, (row.left, row.top), (row.right, row.bottom), AXIS, 0.14);
         band(out, &row, line, colour(index));
         one_line(out, &row, chart.kind, line, 1.5, colour(index));
     }
@@ -165,6 +173,11 @@ pub(crate) fn text(
     if !text.is_empty() {
         out.push(Shape::Text { at, text: text.to_string(), size, anchor, colour });
     }
+}
+
+/// Adds a filled rectangle from corner to corner.
+pub(crate) fn rect(out: &mut Vec<Shape>, from: Point, to: Point, colour: Colour, alpha: f64) {
+    out.push(Shape::Rect { from, to, colour, alpha });
 }
 
 /// Adds a horizontal or vertical line.
@@ -192,17 +205,22 @@ pub(crate) fn shorten_all<'a>(names: impl Iterator<Item = &'a str>, room: f64) -
     let fits = names.iter().all(|words| text_width(&words.concat(), TEXT) <= room);
     let is_common =
         |place: usize| names.iter().all(|words| words.get(place) == names[0].get(place));
-    let short = |words: &Vec<&str>| {
-        let is_kept = |&(place, word): &(usize, &&str)| {
-            fits || names.len() < 2
-                || !is_common(place)
-                || word.starts_with(|c: char| c.is_ascii_digit())
-        };
-        let kept: String =
-            words.iter().enumerate().filter(is_kept).map(|(_, word)| *word).collect();
-        shorten(&if kept.is_empty() { words.concat() } else { kept }, TEXT, room)
-    };
-    names.iter().map(short).collect()
+
+    let mut shortened = Vec::new();
+    for words in &names {
+        let mut kept = String::new();
+        for (place, word) in words.iter().enumerate() {
+            let is_number = word.starts_with(|c: char| c.is_ascii_digit());
+            if fits || names.len() < 2 || !is_common(place) || is_number {
+                kept.push_str(word);
+            }
+        }
+        if kept.is_empty() {
+            kept = words.concat();
+        }
+        shortened.push(shorten(&kept, TEXT, room));
+    }
+    shortened
 }
 
 pub(crate) fn colour(index: usize) -> Colour {
@@ -226,7 +244,7 @@ pub(crate) fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
         items.push((format!("{} more", count - LINES_MAX), LINES_MAX));
     }
     let (mut x, mut y) = (MARGIN, top);
-    let right = f64::from(SIZE.0) - MARGIN;
+    let right = f64::from(WIDTH) - MARGIN;
     for (i, (name, index)) in items.iter().enumerate() {
         let name = shorten(name, TEXT, right - MARGIN - 34.0);
         let wide = 34.0 + text_width(&name, TEXT) + 22.0;
@@ -245,7 +263,7 @@ fn legend_text(chart: &Chart, line: &ChartLine) -> String {
     if chart.kind != ChartKind::Distribution {
         return line.name.clone();
     }
-    let values = Vec::from_iter(line.points.iter().map(|point| point.0));
+    let values = Vec::from_iter(line.points.iter().map(|&(value, _)| value));
     let at = |percent: usize| value(quantile(&values, percent * 10), &chart.unit);
     let figures = format!("median {}, p99 {}, max {}", at(50), at(99), at(100));
     let name = if line.name.is_empty() { "all" } else { &line.name };
@@ -261,10 +279,11 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
 
 /// Returns the top and the ticks of an axis that includes all values of a time chart.
 fn value_axis(chart: &Chart) -> (f64, Vec<Tick>) {
-    let tops = || chart.lines.iter().flat_map(|l| &l.band).map(|b| b.2);
-    let points = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.1);
-    let values = || points().chain(tops()).filter(|v| v.is_finite());
-    ticks::value(values().fold(0.0, f64::max), &chart.unit, values().all(|v| v.fract() == 0.0))
+    let tops = chart.lines.iter().flat_map(|line| &line.band).map(|&(_, _, high)| high);
+    let points = chart.lines.iter().flat_map(|line| &line.points).map(|&(_, value)| value);
+    let values = points.chain(tops).filter(|value| value.is_finite());
+    let are_whole = values.clone().all(|value| value.fract() == 0.0);
+    ticks::value(values.fold(0.0, f64::max), &chart.unit, are_whole)
 }
 
 /// Returns the number of lanes, and a label at the middle of each, with the first lane at the top.
@@ -272,7 +291,9 @@ fn lane_names(chart: &Chart) -> (f64, Vec<Tick>) {
     let shown = chart.lines.iter().take(LANES_MAX - 1);
     let mut names = shorten_all(shown.map(|line| &*line.name), 300.0);
     let more = chart.lines.len() - names.len();
-    names.extend((more > 0).then(|| format!("and {more} more")));
+    if more > 0 {
+        names.push(format!("and {more} more"));
+    }
     let top = names.len() as f64;
     (top, (0..).map(|lane| top - 0.5 - f64::from(lane)).zip(names).collect())
 }
@@ -283,39 +304,50 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     let half = ((plot.bottom - plot.top) / plot.y_top * 0.35).min(14.0);
     for (lane, line) in chart.lines.iter().take(LANES_MAX - 1).enumerate() {
         let y = plot.y(plot.y_top - 0.5 - lane as f64);
-        let ends = line.points.iter().skip(1).map(|p| p.0).chain([f64::INFINITY]);
-        let mut bars: Vec<(f64, f64)> = Vec::new();
-        for (&(begin, _), end) in line.points.iter().zip(ends).filter(|(p, _)| p.1 > 0.0) {
-            let (left, right) = (plot.x(begin), plot.x(end).max(plot.x(begin) + 2.0));
-            match bars.last_mut() {
-                Some(last) if left <= last.1 => last.1 = right,
-                _ => bars.push((left, right)),
+        let ends = line.points.iter().skip(1).map(|&(at, _)| at).chain([f64::INFINITY]);
+        let mut bars: Vec<Range<f64>> = Vec::new();
+        for (&(begin, value), end) in line.points.iter().zip(ends) {
+            if value > 0.0 {
+                let left = plot.x(begin);
+                let right = plot.x(end).max(left + 2.0);
+                match bars.last_mut() {
+                    Some(last) if left <= last.end => last.end = right,
+                    _ => bars.push(left..right),
+                }
             }
         }
+
         let colour = if line.name.ends_with(NONE_SERIES_SUFFIX) {
             AXIS
         } else {
             PALETTE[lane % PALETTE.len()]
         };
-        for (left, right) in bars {
-            let (from, to) = ((left, y - half), (right, y + half));
-            out.push(Shape::Rect { from, to, colour, alpha: 0.9 });
+        for bar in bars {
+            rect(out, (bar.start, y - half), (bar.end, y + half), colour, 0.9);
         }
     }
 }
 
-/// Returns the ends of the horizontal axis, whether the axis is logarithmic, and its ticks.
-fn x_axis(chart: &Chart) -> ((f64, f64), bool, Vec<Tick>) {
+/// The horizontal axis of a line chart. The ends are given as in [`Plot`].
+struct XAxis {
+    low: f64,
+    high: f64,
+    is_logarithmic: bool,
+    ticks: Vec<Tick>,
+}
+
+fn x_axis(chart: &Chart) -> XAxis {
     if let ChartKind::Time { from, until } = chart.kind {
-        return ((from, until), false, ticks::clock(from, until, 14));
+        let ticks = ticks::clock(from, until, 14);
+        return XAxis { low: from, high: until, is_logarithmic: false, ticks };
     }
-    let values = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.0);
+    let values = || chart.lines.iter().flat_map(|line| &line.points).map(|&(value, _)| value);
     let max = values().fold(0.0, f64::max);
     let max = if max > 0.0 { max } else { 1.0 };
     // A logarithmic axis cannot show zero or negative values; they are drawn at its left end.
-    let min = values().filter(|&v| v > 0.0).fold(max, f64::min);
+    let min = values().filter(|&value| value > 0.0).fold(max, f64::min);
     let (low, high, marks) = ticks::log(min, max, &chart.unit);
-    ((low.ln(), high.ln()), true, marks)
+    XAxis { low: low.ln(), high: high.ln(), is_logarithmic: true, ticks: marks }
 }
 
 /// The position of the bar and label of a fault or step above the plot.
@@ -331,13 +363,74 @@ struct LabelRow {
     is_step: bool,
 }
 
-/// Returns the faults and steps within a time chart (other charts show none),
-/// as (start, end, name, is a step).
-fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
+/// A fault or a step. Times are in seconds.
+struct Event {
+    from: f64,
+    until: f64,
+    name: String,
+    is_step: bool,
+}
+
+/// Returns the faults and steps within a time chart. Other charts show none.
+fn visible_events(chart: &Chart) -> Vec<Event> {
     let ChartKind::Time { from, until } = chart.kind else { return Vec::new() };
-    let faults = chart.faults.iter().map(|f| (f.from, f.until, f.title(), false));
-    let steps = chart.steps.iter().map(|(at, what)| (*at, *at, what.clone(), true));
-    faults.chain(steps).filter(|&(a, b, ..)| b >= from && a <= until).collect()
+    let mut events = Vec::new();
+    for fault in &chart.faults {
+        let name = fault.title();
+        events.push(Event { from: fault.from, until: fault.until, name, is_step: false });
+    }
+    for (at, what) in &chart.steps {
+        events.push(Event { from: *at, until: *at, name: what.clone(), is_step: true });
+    }
+    events.retain(|event| event.until >= from && event.from <= until);
+    events
+}
+
+/// The occurrences of one fault. Times are in seconds.
+#[derive(Default)]
+struct Recurrence {
+    count: usize,
+    second_start: f64,
+    last_end: f64,
+    /// The label row of all occurrences but the first, once it has been chosen.
+    shared_row: Option<usize>,
+}
+
+/// Returns the faults that occur more often than there are label rows, by name.
+fn recurring_faults(events: &[Event]) -> SortedMap<&str, Recurrence> {
+    let mut faults: SortedMap<&str, Recurrence> = SortedMap::new();
+    for event in events.iter().filter(|event| !event.is_step) {
+        let fault = faults.entry(&event.name).or_default();
+        fault.count += 1;
+        if fault.count == 2 {
+            fault.second_start = event.from;
+        }
+        fault.last_end = fault.last_end.max(event.until);
+    }
+    faults.retain(|_, fault| fault.count > ROWS_MAX);
+    faults
+}
+
+/// The pixels that are taken in each label row.
+#[derive(Default)]
+struct LabelSpace {
+    rows: [Vec<Range<f64>>; ROWS_MAX],
+}
+
+impl LabelSpace {
+    /// Takes `extent` in the first row with room for it. Returns that row, or else [`ROWS_MAX`].
+    fn take(&mut self, extent: Range<f64>) -> usize {
+        const GAP: f64 = 12.0;
+        let is_apart =
+            |other: &Range<f64>| extent.end + GAP <= other.start || extent.start - GAP >= other.end;
+        for (row, taken) in self.rows.iter_mut().enumerate() {
+            if taken.iter().all(is_apart) {
+                taken.push(extent);
+                return row;
+            }
+        }
+        ROWS_MAX
+    }
 }
 
 /// Assigns each fault and step to one of the label rows above the plot.
@@ -348,88 +441,84 @@ fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
 /// A frequently recurring fault is labelled only at its first occurrence. Its later occurrences
 /// share one row.
 fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
-    const GAP: f64 = 12.0;
-    let visible = visible(chart);
-    // For each fault: the number of occurrences, the start of the second, and the end of the last.
-    let mut again: SortedMap<&str, (usize, f64, f64)> = SortedMap::new();
-    for (from, until, name, _) in visible.iter().filter(|(.., is_step)| !is_step) {
-        let (times, second, last) = again.entry(name).or_insert((0, f64::INFINITY, 0.0));
-        *second = if *times == 1 { *from } else { *second };
-        (*times, *last) = (*times + 1, last.max(*until));
-    }
-    again.retain(|_, (times, ..)| *times > ROWS_MAX);
-    let mut taken: Vec<Vec<(f64, f64)>> = vec![Vec::new(); ROWS_MAX];
-    let mut place = |extent: (f64, f64)| {
-        let free = |row: &Vec<(f64, f64)>| {
-            row.iter().all(|t| extent.1 + GAP <= t.0 || extent.0 - GAP >= t.1)
-        };
-        let row = taken.iter().position(free).unwrap_or(ROWS_MAX);
-        if row < ROWS_MAX {
-            taken[row].push(extent);
-        }
-        row
-    };
+    let events = visible_events(chart);
+    let mut recurring = recurring_faults(&events);
+    let mut space = LabelSpace::default();
     let mut rows = Vec::new();
-    let mut row_of_others: SortedMap<&str, usize> = SortedMap::new();
-    for (from, until, name, is_step) in &visible {
-        let is_step = *is_step;
-        let (from, until) = (plot.x(*from), plot.x(*until).max(plot.x(*from) + 3.0));
-        let times = again.get(name.as_str()).filter(|_| !is_step);
-        if let Some(&row) = row_of_others.get(name.as_str()).filter(|_| !is_step) {
+    for event in &events {
+        let is_step = event.is_step;
+        let from = plot.x(event.from);
+        let until = plot.x(event.until).max(from + 3.0);
+        let recurrence = if is_step { None } else { recurring.get_mut(event.name.as_str()) };
+        if let Some(fault) = &recurrence
+            && let Some(row) = fault.shared_row
+        {
             rows.push(LabelRow { row, from, until, label: String::new(), label_at: from, is_step });
             continue;
         }
-        let label = times.map_or(name.clone(), |(times, ..)| format!("{name}, {times} times"));
+
+        let label = match &recurrence {
+            Some(fault) => format!("{}, {} times", event.name, fault.count),
+            None => event.name.clone(),
+        };
         let label = shorten(&label, TEXT - 1.0, 420.0);
         let wide = text_width(&label, TEXT - 1.0);
         let label_at =
             if until + 6.0 + wide <= plot.right { until + 6.0 } else { from - 6.0 - wide };
         let label_at = label_at.max(plot.left);
-        let row = place((from.min(label_at), until.max(label_at + wide)));
+        let row = space.take(from.min(label_at)..until.max(label_at + wide));
         rows.push(LabelRow { row, from, until, label, label_at, is_step });
-        if let Some((_, second, last)) = times {
-            row_of_others.insert(name, place((plot.x(*second), plot.x(*last))));
+        if let Some(fault) = recurrence {
+            fault.shared_row = Some(space.take(plot.x(fault.second_start)..plot.x(fault.last_end)));
         }
     }
     rows
 }
 
+/// Draws the faults and steps, with their label rows starting at `top`.
 fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[LabelRow], top: f64) {
-    // Merge overlapping faults into one shade, so that many faults do not add up to a solid block.
-    let faults = rows.iter().filter(|r| !r.is_step);
-    let mut spans: Vec<(f64, f64)> = faults.map(|r| (r.from, r.until)).collect();
-    spans.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let mut merged: Vec<(f64, f64)> = Vec::new();
-    for span in spans {
-        match merged.last_mut() {
-            Some(last) if span.0 <= last.1 => last.1 = last.1.max(span.1),
-            _ => merged.push(span),
+    for shade in fault_shades(rows) {
+        rect(out, (shade.start, plot.top), (shade.end.min(plot.right), plot.bottom), FAULT, 0.13);
+    }
+    for step in rows.iter().filter(|item| item.is_step) {
+        stroke(out, (step.from, plot.top), (step.from, plot.bottom), 1.0, STEP);
+    }
+    for item in rows.iter().filter(|item| item.row < ROWS_MAX) {
+        let y = top + ROW / 2.0 + item.row as f64 * ROW;
+        let colour = if item.is_step { STEP } else { FAULT };
+        rect(out, (item.from, y - 4.0), (item.until.min(plot.right), y + 4.0), colour, 0.75);
+        text(out, (item.label_at, y), &item.label, TEXT - 1.0, Anchor::Start, colour);
+    }
+    let at = (MARGIN, f64::from(HEIGHT) - 16.0);
+    text(out, at, &missing_labels_note(rows), TEXT - 1.0, Anchor::Start, SOFT);
+}
+
+/// Merges overlapping faults into one shade, so that many faults do not add up to a solid block.
+fn fault_shades(rows: &[LabelRow]) -> Vec<Range<f64>> {
+    let mut faults = Vec::from_iter(rows.iter().filter(|item| !item.is_step));
+    faults.sort_by(|a, b| a.from.total_cmp(&b.from));
+    let mut shades: Vec<Range<f64>> = Vec::new();
+    for fault in faults {
+        match shades.last_mut() {
+            Some(last) if fault.from <= last.end => last.end = last.end.max(fault.until),
+            _ => shades.push(fault.from..fault.until),
         }
     }
-    for (from, until) in merged {
-        let to = (until.min(plot.right), plot.bottom);
-        out.push(Shape::Rect { from: (from, plot.top), to, colour: FAULT, alpha: 0.13 });
+    shades
+}
+
+/// Returns a note on the faults and steps whose labels found no room, or an empty string.
+fn missing_labels_note(rows: &[LabelRow]) -> String {
+    let mut notes = Vec::new();
+    for (is_step, noun, drawn) in [(false, "fault", "shaded"), (true, "step", "marked")] {
+        let items = rows.iter().filter(|item| item.is_step == is_step);
+        let missing = items.clone().filter(|item| item.row >= ROWS_MAX).count();
+        if missing > 0 {
+            let all = pluralize(items.count() as u64, noun);
+            notes.push(format!("{missing} of {all} {drawn} but not labeled"));
+        }
     }
-    for r in rows.iter().filter(|r| r.is_step) {
-        stroke(out, (r.from, plot.top), (r.from, plot.bottom), 1.0, STEP);
-    }
-    for r in rows.iter().filter(|r| r.row < ROWS_MAX) {
-        let y = top + ROW / 2.0 + r.row as f64 * ROW;
-        let to = (r.until.min(plot.right), y + 4.0);
-        let colour = if r.is_step { STEP } else { FAULT };
-        out.push(Shape::Rect { from: (r.from, y - 4.0), to, colour, alpha: 0.75 });
-        text(out, (r.label_at, y), &r.label, TEXT - 1.0, Anchor::Start, colour);
-    }
-    let unnamed = |(step, what, how)| {
-        let all = rows.iter().filter(move |r| r.is_step == step);
-        let missing = all.clone().filter(|r| r.row >= ROWS_MAX).count();
-        let all = pluralize(all.count() as u64, what);
-        (missing > 0).then(|| format!("{missing} of {all} {how} but not labeled"))
-    };
-    let note = [(false, "fault", "shaded"), (true, "step", "marked")].map(unnamed);
-    let note: Vec<String> = note.into_iter().flatten().collect();
-    let at = (MARGIN, f64::from(SIZE.1) - 16.0);
-    text(out, at, &note.join(" · "), TEXT - 1.0, Anchor::Start, SOFT);
+    notes.join(" · ")
 }
 
 /// Returns the left edge of a plot that leaves room for the labels of `y_ticks`.
@@ -445,21 +534,21 @@ pub(crate) fn grid(
     y_ticks: &[Tick],
     has_horizontal_lines: bool,
 ) {
-    for (v, label) in y_ticks {
-        let y = plot.y(*v);
-        let colour = if *v == 0.0 { AXIS } else { GRID };
+    for (value, label) in y_ticks {
+        let y = plot.y(*value);
+        let colour = if *value == 0.0 { AXIS } else { GRID };
         if has_horizontal_lines {
             stroke(out, (plot.left, y), (plot.right, y), 1.0, colour);
         }
         text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
     }
     let mut free_from = 0.0;
-    for (v, label) in x_ticks {
-        let x = plot.x(*v);
+    for (value, label) in x_ticks {
+        let x = plot.x(*value);
         stroke(out, (x, plot.top), (x, plot.bottom), 1.0, GRID);
         stroke(out, (x, plot.bottom), (x, plot.bottom + 5.0), 1.0, AXIS);
         let half = text_width(label, TEXT) / 2.0;
-        let at = x.min(f64::from(SIZE.0) - 6.0 - half);
+        let at = x.min(f64::from(WIDTH) - 6.0 - half);
         if at - half >= free_from {
             text(out, (at, plot.bottom + 17.0), label, TEXT, Anchor::Middle, SOFT);
             free_from = at + half + 8.0;
@@ -484,13 +573,14 @@ fn axis_names(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
 /// Draws the band in which most values of a line in a time chart lie.
 fn band(out: &mut Vec<Shape>, plot: &Plot, line: &ChartLine, colour: Colour) {
     let (from, until) = plot.x;
-    let changes = || line.band.chunk_by(|a, b| (a.1, a.2) == (b.1, b.2)).map(|same| same[0]);
-    let ends = changes().skip(1).map(|b| b.0).chain([until]);
+    let edges = |&(_, low, high): &(f64, f64, f64)| (low, high);
+    let changes = || line.band.chunk_by(|a, b| edges(a) == edges(b)).map(|same| same[0]);
+    let ends = changes().skip(1).map(|(start, ..)| start).chain([until]);
     for ((start, low, high), end) in changes().zip(ends) {
         if low.is_finite() && end > from && start < until {
-            let (from, to) =
-                ((plot.x(start), plot.y(high) - 1.0), (plot.x(end), plot.y(low) + 1.0));
-            out.push(Shape::Rect { from, to, colour, alpha: 0.16 });
+            let top_left = (plot.x(start), plot.y(high) - 1.0);
+            let bottom_right = (plot.x(end), plot.y(low) + 1.0);
+            rect(out, top_left, bottom_right, colour, 0.16);
         }
     }
 }
@@ -516,7 +606,7 @@ fn one_line(
         ChartKind::Time { from, until } => window_paths(plot, line, from, until),
         _ => vec![cumulative(plot, line)],
     };
-    for points in paths.into_iter().filter(|p| p.len() > 1) {
+    for points in paths.into_iter().filter(|path| path.len() > 1) {
         out.push(Shape::Line { points: decimate(points), width, colour });
     }
 }
@@ -525,14 +615,14 @@ fn one_line(
 /// non-finite value breaks the line.
 fn step_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
     let mut paths = vec![Vec::new()];
-    let nexts = line.points.iter().skip(1).map(|p| p.0).chain([f64::INFINITY]);
-    for (&(t, v), next) in line.points.iter().zip(nexts) {
-        if !v.is_finite() {
+    let nexts = line.points.iter().skip(1).map(|&(at, _)| at).chain([f64::INFINITY]);
+    for (&(at, value), next) in line.points.iter().zip(nexts) {
+        if !value.is_finite() {
             paths.push(Vec::new());
-        } else if next >= from && t <= until {
+        } else if next >= from && at <= until {
             let path = paths.last_mut().expect("the list starts with one path");
-            path.push((plot.x(t), plot.y(v)));
-            path.push((plot.x(next.min(until)), plot.y(v)));
+            path.push((plot.x(at), plot.y(value)));
+            path.push((plot.x(next.min(until)), plot.y(value)));
         }
     }
     paths
@@ -541,23 +631,24 @@ fn step_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(
 /// Returns the paths that draw a windowed series, in which each point holds the value for the time
 /// window that ends at that point. The line has a gap where windows are missing.
 fn window_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
-    let gaps = ascending(line.points.windows(2).map(|w| w[1].0 - w[0].0));
+    let ends = line.points.iter().map(|&(end, _)| end);
+    let gaps = ascending(ends.clone().zip(ends.skip(1)).map(|(end, next)| next - end));
     let usual = gaps.get(gaps.len() / 2).copied().unwrap_or(f64::INFINITY);
     let mut paths = vec![Vec::new()];
     let mut before = f64::NEG_INFINITY;
-    for &(end, v) in &line.points {
+    for &(end, value) in &line.points {
         let start = if end - before <= usual * 1.5 { before } else { end - usual };
         let joined = start == before;
         before = end;
-        if !v.is_finite() {
+        if !value.is_finite() {
             paths.push(Vec::new());
         } else if end >= from && start <= until {
             if !joined {
                 paths.push(Vec::new());
             }
             let path = paths.last_mut().expect("the list starts with one path");
-            path.push((plot.x(start.max(from)), plot.y(v)));
-            path.push((plot.x(end.min(until)), plot.y(v)));
+            path.push((plot.x(start.max(from)), plot.y(value)));
+            path.push((plot.x(end.min(until)), plot.y(value)));
         }
     }
     paths
@@ -565,13 +656,13 @@ fn window_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec
 
 /// Returns the path of a cumulative distribution, in percent.
 fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<(f64, f64)> {
-    let n = line.points.len() as f64;
+    let count = line.points.len() as f64;
     let mut path = vec![(plot.left, plot.y(0.0))];
     let mut height = plot.y(0.0);
-    for &(v, at_most) in &line.points {
-        let x = plot.x(v);
+    for &(value, at_most) in &line.points {
+        let x = plot.x(value);
         path.push((x, height));
-        height = plot.y(at_most / n * 100.0);
+        height = plot.y(at_most / count * 100.0);
         path.push((x, height));
     }
     path.push((plot.right, height));
@@ -580,42 +671,57 @@ fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<(f64, f64)> {
 
 /// Reduces a line to at most four points per pixel column: the first, lowest, highest and last. The
 /// remaining points are joined in their original order by horizontal and vertical segments.
-fn decimate(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
-    let column = |p: &(f64, f64)| (p.0 * COLUMNS).round() as i64;
-    let mut kept: Vec<(f64, f64)> = Vec::new();
+fn decimate(points: Vec<Point>) -> Vec<Point> {
+    let column = |&(x, _): &Point| (x * COLUMNS).round() as i64;
+    let mut kept: Vec<Point> = Vec::new();
     for group in points.chunk_by(|a, b| column(a) == column(b)) {
-        let extreme = |better: fn(f64, f64) -> bool| {
-            (1..group.len()).fold(0, |a, b| if better(group[b].1, group[a].1) { b } else { a })
-        };
-        let (low, high) = (extreme(|a, b| a > b), extreme(|a, b| a < b));
-        let mut order = [0, low.min(high), low.max(high), group.len() - 1].to_vec();
+        let low = first_extreme(group, |y, best| y > best);
+        let high = first_extreme(group, |y, best| y < best);
+        let mut order = vec![0, low.min(high), low.max(high), group.len() - 1];
         order.dedup();
+
         let x = column(&group[0]) as f64 / COLUMNS;
-        for i in order {
-            let point = (x, group[i].1);
-            if let Some(last) = kept.last().filter(|l| l.0 != point.0 && l.1 != point.1) {
-                kept.push((point.0, last.1));
+        for index in order {
+            let (_, y) = group[index];
+            // A corner takes the place of a diagonal segment.
+            if let Some(&(last_x, last_y)) = kept.last()
+                && last_x != x
+                && last_y != y
+            {
+                kept.push((x, last_y));
             }
-            if kept.last() != Some(&point) {
-                kept.push(point);
+            if kept.last() != Some(&(x, y)) {
+                kept.push((x, y));
             }
         }
     }
     remove_collinear(kept)
 }
 
+/// Returns the index of the first point whose vertical position no other point `beats`.
+fn first_extreme(points: &[Point], beats: fn(f64, f64) -> bool) -> usize {
+    let mut best = 0;
+    for (index, &(_, y)) in points.iter().enumerate().skip(1) {
+        let (_, best_y) = points[best];
+        if beats(y, best_y) {
+            best = index;
+        }
+    }
+    best
+}
+
 /// Removes the interior points of straight segments.
-fn remove_collinear(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
-    let mut out: Vec<(f64, f64)> = Vec::with_capacity(points.len());
-    for p in points {
-        if let [.., a, b] = out[..] {
-            let level = a.1 == b.1 && b.1 == p.1 && (b.0 - a.0) * (p.0 - b.0) >= 0.0;
-            let upright = a.0 == b.0 && b.0 == p.0 && (b.1 - a.1) * (p.1 - b.1) >= 0.0;
+fn remove_collinear(points: Vec<Point>) -> Vec<Point> {
+    let mut out: Vec<Point> = Vec::with_capacity(points.len());
+    for (x, y) in points {
+        if let [.., (start_x, start_y), (mid_x, mid_y)] = out[..] {
+            let level = start_y == mid_y && mid_y == y && (mid_x - start_x) * (x - mid_x) >= 0.0;
+            let upright = start_x == mid_x && mid_x == x && (mid_y - start_y) * (y - mid_y) >= 0.0;
             if level || upright {
                 out.pop();
             }
         }
-        out.push(p);
+        out.push((x, y));
     }
     out
 }

@@ -30,50 +30,41 @@ impl Focus {
             return Some(Focus::on_step(result, first_step.at, first_step.what));
         }
         // The headline figure is shown with the focus, so the two must belong to the same fault.
-        let index = result.headlines.first().and_then(|headline| {
-            let began = headline.period.map(|(from, _)| from.as_secs_f64());
-            let has_metric = result
-                .fault_metrics()
-                .iter()
-                .position(|all| all.iter().any(|metric| metric.name == headline.metric));
-            has_metric.or_else(|| result.faults.iter().position(|fault| Some(fault.from) == began))
-        });
-        Some(Focus::on_fault(result, index.unwrap_or_else(|| result.main_fault())))
+        let index = headline_fault(result).unwrap_or_else(|| result.main_fault());
+        Some(Focus::on_fault(result, index))
     }
 
     /// Returns the focus on the fault `index` of [`RunResult::faults`].
     pub(crate) fn on_fault(result: &RunResult, index: usize) -> Focus {
-        let (fault, end) = (&result.faults[index], result.sim_time.as_secs_f64());
+        let fault = &result.faults[index];
+        let end = result.sim_time.as_secs_f64();
         let metrics = result.fault_metrics().swap_remove(index);
         let converged =
             metrics.iter().find(|metric| CONVERGENCE_TIME.parts(&metric.name).is_some());
         let stays_diverged = converged.is_some_and(|metric| metric.is_lower_bound);
         let convergence_time =
             converged.map(|metric| metric.max).filter(|&time| time > 0.0 && !stays_diverged);
-        // The end of the longest interruption of each service.
-        let back = result.interruptions.iter().filter_map(|all| {
-            let periods = all.caused_by(fault, &result.faults);
-            let longest = periods.iter().max_by_key(|period| result.length_of(period))?;
-            Some(longest.1.map_or(end, |until| until.as_secs_f64()))
-        });
+
         let settled =
             if stays_diverged { end } else { fault.until + convergence_time.unwrap_or(0.0) };
         // Without clients to show, the failover itself is of more interest than the end of the fault.
         let has_clients =
             !result.activity.lookups.is_empty() && result.subject() != Some(Subject::Availability);
-        let recovered = back
-            .reduce(f64::max)
-            .map_or(settled, |up| if has_clients { up.max(settled) } else { up });
-        // A fault that is over at once has no length to go by.
-        let long = match recovered - fault.from {
-            long if fault.until > fault.from => long.max(15.0),
-            long => long.max(end / 20.0),
+        let recovered = match services_restored_at(result, fault) {
+            Some(restored) if has_clients => restored.max(settled),
+            Some(restored) => restored,
+            None => settled,
         };
-        let after = if result.subject() == Some(Subject::Convergence) { 1.3 } else { 2.0 };
-        let (mut from, mut until) =
-            ((fault.from - long / 3.0).max(0.0), (fault.from + long * after).min(end));
+
+        // A fault that is over at once has no length to go by.
+        let length_min = if fault.until > fault.from { 15.0 } else { end / 20.0 };
+        let length = (recovered - fault.from).max(length_min);
+        let lengths_shown = if result.subject() == Some(Subject::Convergence) { 1.3 } else { 2.0 };
+        let mut from = (fault.from - length / 3.0).max(0.0);
+        let mut until = (fault.from + length * lengths_shown).min(end);
         if let Some((before_loss, after_loss)) = around_loss(result) {
-            (from, until) = (from.min(before_loss), until.max(after_loss));
+            from = from.min(before_loss);
+            until = until.max(after_loss);
         }
         Focus { cause: fault.clone(), fault: Some(index), from, until, convergence_time }
     }
@@ -105,6 +96,7 @@ impl Focus {
             (None, Some(index)) => result.faults[index].clone(),
             (None, None) => FaultSpan { from: since, until: since, ..FaultSpan::default() },
         };
+
         // The slowest host need be neither the first nor the last.
         let counts = &result.series.iter().find(|series| series.chart == HOSTS_FOUND.id)?.points;
         let most = counts.iter().map(|&(_, count)| count).fold(0.0, f64::max);
@@ -112,10 +104,12 @@ impl Focus {
             counts.iter().find(|&&(_, count)| count >= level).map_or(since, |&(at, _)| at)
         };
         let first = if cause.name.is_empty() { reaches(most / 10.0) } else { cause.from };
-        let (from, until) = (first.min(since), found.max(cause.until).max(reaches(most * 0.99)));
+        let from = first.min(since);
+        let until = found.max(cause.until).max(reaches(most * 0.99));
+
         let margin = ((until - from) / 8.0).max(5.0);
-        let (from, until) =
-            ((from - margin).max(0.0), (until + margin).min(result.sim_time.as_secs_f64()));
+        let from = (from - margin).max(0.0);
+        let until = (until + margin).min(result.sim_time.as_secs_f64());
         Some(Focus { cause, fault, from, until, convergence_time: None })
     }
 }
@@ -125,6 +119,29 @@ pub(crate) fn longest_wait(result: &RunResult) -> Option<(f64, f64)> {
     let period = result.headlines.first().filter(|first| first.subject == Subject::Storm)?.period?;
     let (since, _) = period;
     Some((since.as_secs_f64(), (since + result.length_of(&period)).as_secs_f64()))
+}
+
+/// Returns the index of the fault to which the first headline figure belongs.
+fn headline_fault(result: &RunResult) -> Option<usize> {
+    let headline = result.headlines.first()?;
+    for (index, metrics) in result.fault_metrics().iter().enumerate() {
+        if metrics.iter().any(|metric| metric.name == headline.metric) {
+            return Some(index);
+        }
+    }
+    let (began, _) = headline.period?;
+    result.faults.iter().position(|fault| fault.from == began.as_secs_f64())
+}
+
+/// Returns the time by which each service is back from its longest interruption by `fault`, or
+/// `None` if the fault interrupted no service.
+fn services_restored_at(result: &RunResult, fault: &FaultSpan) -> Option<f64> {
+    let ends = result.interruptions.iter().filter_map(|service| {
+        let periods = service.caused_by(fault, &result.faults);
+        let (_, until) = periods.iter().max_by_key(|period| result.length_of(period))?;
+        Some(until.map_or(result.sim_time.as_secs_f64(), |until| until.as_secs_f64()))
+    });
+    ends.reduce(f64::max)
 }
 
 /// Returns the largest loss of changes to a stored value, if there was any.

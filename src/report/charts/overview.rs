@@ -8,10 +8,10 @@
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{
-    Chart, ChartKind, Placement, SIZE, run_subtitle, series_charts, with_unique_names,
+    Chart, ChartKind, Placement, WIDTH, run_subtitle, series_charts, with_unique_names,
 };
 use super::draw::{
-    self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, shorten, stroke, text,
+    self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, rect, shorten, stroke, text,
 };
 use super::focus::{Focus, longest_wait};
 use super::ticks;
@@ -43,9 +43,23 @@ const PANEL_HEIGHT: f64 = 104.0;
 const BAR_SECONDS: [f64; 12] = [1., 2., 5., 10., 15., 30., 60., 120., 300., 600., 1800., 3600.];
 const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
 
-/// A stacked series of a panel: its name, its color, and its value in each bar.
-type Layer = (String, Colour, Vec<f64>);
+/// A stacked series of a panel.
+struct Layer {
+    name: String,
+    colour: Colour,
+    /// The value in each bar.
+    values: Vec<f64>,
+}
 
+/// A period in which a lane has one state. Times are in seconds.
+struct Span<'a> {
+    from: f64,
+    until: f64,
+    tone: LaneTone,
+    description: &'a str,
+}
+
+/// A plot below the lanes.
 enum Panel<'a> {
     Bars {
         title: String,
@@ -106,7 +120,9 @@ struct Overview<'a> {
 }
 
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
-    result.lanes.first()?;
+    if result.lanes.is_empty() {
+        return None;
+    }
     let Focus { cause, fault, from, until, convergence_time } = Focus::of(result)?;
     // A fault of the run is told from the others by its address.
     let cause = fault.map_or(&cause, |index| &result.faults[index]);
@@ -117,8 +133,8 @@ impl<'r> Overview<'r> {
     /// Creates an overview of the time from about `from` to `until`, in seconds.
     fn new(result: &'r RunResult, fault: &'r FaultSpan, from: f64, until: f64) -> Self {
         // Widen the bars if lookups are rare, so that a bar stands for several of them.
-        let lookups = result.activity.lookups.iter().filter(|it| (from..until).contains(&it.0));
-        let lookups: f64 = lookups.map(|it| f64::from(it.1)).sum();
+        let lookups = result.activity.lookups.iter().filter(|(at, _)| (from..until).contains(at));
+        let lookups: f64 = lookups.map(|&(_, count)| f64::from(count)).sum();
         let least = (until - from) / (lookups / 8.0).clamp(30.0, 90.0);
         let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
         let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
@@ -126,35 +142,38 @@ impl<'r> Overview<'r> {
         Overview { result, fault, convergence_time: None, from, until, bar }
     }
 
+    /// Lays out the chart, or returns `None` if there is nothing to show.
     fn chart(&self, others: &[Chart]) -> Option<Chart> {
-        let (mut lanes, panels) = (self.lanes(), self.panels(others));
+        let panels = self.panels(others);
+        let mut lanes = self.lanes();
         let first_copy = lanes.len();
-        lanes.extend(
-            self.result
-                .activity
-                .tracked_value
-                .iter()
-                .flat_map(|value| &value.copies)
-                .take(2 * LANES_MAX),
-        );
+        if let Some(value) = &self.result.activity.tracked_value {
+            lanes.extend(value.copies.iter().take(2 * LANES_MAX));
+        }
+        let has_copies = lanes.len() > first_copy;
         if self.until <= self.from || lanes.is_empty() && panels.is_empty() {
             return None;
         }
+
         let names = Vec::from_iter(lanes.iter().map(|lane| shorten(&lane.name, TEXT, 220.0)));
-        let left = MARGIN + 10.0 + names.iter().map(|it| text_width(it, TEXT)).fold(56.0, f64::max);
+        let left =
+            MARGIN + 10.0 + names.iter().map(|name| text_width(name, TEXT)).fold(56.0, f64::max);
         let lane_height = if panels.is_empty() { LANE_HEIGHT * 1.8 } else { LANE_HEIGHT };
-        let (right, top) = (f64::from(SIZE.0) - MARGIN - 8.0, 108.0);
+        let right = f64::from(WIDTH) - MARGIN - 8.0;
+        let top = 108.0;
         // The copies of the tracked value have a heading.
         let top_of = |row: usize| {
-            top + row as f64 * lane_height
-                + if row >= first_copy && lanes.len() > first_copy { HEADING } else { 0.0 }
+            let heading = if has_copies && row >= first_copy { HEADING } else { 0.0 };
+            top + row as f64 * lane_height + heading
         };
         let below_lanes = top_of(lanes.len());
         let bottom = below_lanes + panels.len() as f64 * (HEADING + PANEL_HEIGHT);
         let x = (self.from, self.until);
         let area = |top, bottom| Plot { left, right, top, bottom, x, log: false, y_top: 1.0 };
+
         let mut out = Vec::new();
         self.time_axis(&mut out, &area(top, bottom));
+        self.faults(&mut out, &area(top, bottom));
         let mut unlabelled = Vec::new();
         for (row, (lane, name)) in lanes.iter().zip(&names).enumerate() {
             let y = top_of(row);
@@ -164,28 +183,21 @@ impl<'r> Overview<'r> {
                 unlabelled.extend(short);
             }
         }
-        if lanes.len() > first_copy {
+        if has_copies {
             self.tracked_value(&mut out, &area(top_of(first_copy), below_lanes));
         }
         for (row, panel) in panels.iter().enumerate() {
             let y = below_lanes + row as f64 * (HEADING + PANEL_HEIGHT) + HEADING;
             self.panel(&mut out, area(y, y + PANEL_HEIGHT), panel);
         }
+
         let mut height = bottom + 58.0 + self.steps(&mut out, &area(top, bottom));
         if !unlabelled.is_empty() {
-            let mut entries = winstorm_base::unique_in_order(unlabelled.into_iter());
-            entries.truncate(SHORT_BARS_MAX);
-            let legend = Vec::from_iter(entries.into_iter().map(|(name, tone)| (name, fill(tone))));
             height += 24.0;
-            heading(
-                &mut out,
-                &Plot { left: MARGIN, ..area(height, height) },
-                "Short bars:",
-                &legend,
-            );
+            short_bars_legend(&mut out, &Plot { left: MARGIN, ..area(height, height) }, unlabelled);
         }
         let titles = [self.headline(), run_subtitle(self.result)];
-        Some(Chart::drawing("overview", titles, Placement::Lead, out, (SIZE.0, height as u32)))
+        Some(Chart::drawing("overview", titles, Placement::Lead, out, (WIDTH, height as u32)))
     }
 
     /// Draws the heading above the copies of the tracked value, and marks the loss.
@@ -195,13 +207,8 @@ impl<'r> Overview<'r> {
             shorten(&format!("Value of {} in {}", value.entry, value.name), TEXT + 1.0, 400.0);
         text(out, (MARGIN, plot.top - 16.0), &title, TEXT + 1.0, Anchor::Start, INK);
         if let Some(loss) = &value.loss {
-            mark(
-                out,
-                plot,
-                loss.at.as_secs_f64(),
-                &format!("{} lost (red value)", pluralize(loss.count, "change")),
-                FAULT,
-            );
+            let label = format!("{} lost (red value)", pluralize(loss.count, "change"));
+            mark(out, plot, loss.at.as_secs_f64(), &label, FAULT);
         }
     }
 
@@ -209,8 +216,11 @@ impl<'r> Overview<'r> {
     /// of that list.
     fn steps(&self, out: &mut Vec<Shape>, plot: &Plot) -> f64 {
         let mut steps = entries(self.result);
-        steps.retain(|it| it.step && (self.from..=self.until).contains(&it.at));
-        let (mut height, mut free_from) = (0.0, 0.0);
+        steps.retain(|entry| entry.step && (self.from..=self.until).contains(&entry.at));
+
+        let mut height = 0.0;
+        // The right end of the last label, which the next one must not overlap.
+        let mut free_from = 0.0;
         let mut list = |out: &mut Vec<Shape>, line: &str| {
             height += 20.0;
             let line = shorten(line, TEXT, plot.right - MARGIN);
@@ -264,12 +274,17 @@ impl<'r> Overview<'r> {
         actor.is_some_and(|actor| self.fault.hosts.iter().any(|host| host.0 == actor.0))
     }
 
-    /// Returns the spans of `lane` within the chart, as (start, end, tone, description).
-    fn spans<'a>(&self, lane: &'a TimeLane) -> Vec<(f64, f64, LaneTone, &'a str)> {
-        let ends = lane.spans.iter().skip(1).map(|it| it.0.as_secs_f64()).chain([self.until]);
-        let all =
-            lane.spans.iter().zip(ends).map(|(it, end)| (it.0.as_secs_f64(), end, it.1, &*it.2));
-        all.filter(|span| span.1 > self.from && span.0 < self.until).collect()
+    /// Returns the spans of `lane` within the chart.
+    fn spans<'a>(&self, lane: &'a TimeLane) -> Vec<Span<'a>> {
+        let ends = lane.spans.iter().skip(1).map(|(at, ..)| at.as_secs_f64()).chain([self.until]);
+        let mut spans = Vec::new();
+        for ((start, tone, description), until) in lane.spans.iter().zip(ends) {
+            let from = start.as_secs_f64();
+            if until > self.from && from < self.until {
+                spans.push(Span { from, until, tone: *tone, description });
+            }
+        }
+        spans
     }
 
     /// Returns the lanes of resources, servers and hosts that the fault hit. If there are too many,
@@ -277,33 +292,29 @@ impl<'r> Overview<'r> {
     fn lanes(&self) -> Vec<&TimeLane> {
         let is_hit = |lane: &TimeLane| self.hits(&lane.name);
         let serves = |lane: &TimeLane| {
-            let mut tones = self.spans(lane).into_iter().map(|span| span.2);
-            tones.any(|tone| match tone {
+            self.spans(lane).iter().any(|span| match span.tone {
                 LaneTone::FailedOver => lane.host.is_none(),
                 tone => matches!(tone, LaneTone::Serving | LaneTone::Diverged),
             })
         };
-        let ends_offline = |lane: &TimeLane| {
-            let tone = lane.spans.last().map(|span| span.1);
-            // The lanes of client lookups have no host either, but they are `On` while all is well.
-            let is_resource =
-                lane.host.is_none() && lane.spans.iter().all(|it| it.1 != LaneTone::On);
-            is_resource && matches!(tone, Some(LaneTone::Troubled | LaneTone::Off))
-        };
+
         let all = self.result.lanes.iter().enumerate();
-        let all = all.filter(|(_, it)| is_hit(it) || serves(it) || ends_offline(it));
+        let all = all.filter(|(_, lane)| is_hit(lane) || serves(lane) || ends_offline(lane));
         let rank = |(_, lane): &(_, &TimeLane)| {
             (!ends_offline(lane), self.spans(lane).len() < 2, !serves(lane), !is_hit(lane))
         };
         let best = winstorm_base::sorted_by_key(all, rank).into_iter().take(LANES_MAX);
-        winstorm_base::sorted_by_key(best, |it| it.0).into_iter().map(|it| it.1).collect()
+        let in_order = winstorm_base::sorted_by_key(best, |&(index, _)| index);
+        in_order.into_iter().map(|(_, lane)| lane).collect()
     }
 
     /// Returns the sum of `tally` in each bar.
     fn bars(&self, tally: &Tally) -> Vec<f64> {
         let mut bars = vec![0.0; ((self.until - self.from) / self.bar).ceil() as usize];
-        for &(at, count) in tally.iter().filter(|it| it.0 >= self.from) {
-            if let Some(bar) = bars.get_mut(((at - self.from) / self.bar) as usize) {
+        for &(at, count) in tally {
+            if at >= self.from
+                && let Some(bar) = bars.get_mut(((at - self.from) / self.bar) as usize)
+            {
                 *bar += f64::from(count);
             }
         }
@@ -323,23 +334,54 @@ impl<'r> Overview<'r> {
             // These servers have no part in the outage.
             return None;
         }
+
         let total = |bars: &[f64]| bars.iter().sum::<f64>() as u64;
-        let service = all.iter().max_by_key(|it| (self.hits(it.1), total(&it.2)))?.0;
+        let &(service, ..) =
+            all.iter().max_by_key(|(_, host, bars)| (self.hits(host), total(bars)))?;
         let mut layers: Vec<Layer> = Vec::new();
-        for (_, name, bars) in all.into_iter().filter(|it| it.0 == service && total(&it.2) > 0) {
-            match layers.get_mut(SERVERS_MAX) {
-                Some(rest) => {
-                    rest.0 = "others".into();
-                    rest.2.iter_mut().zip(bars).for_each(|(sum, count)| *sum += count);
+        for (host_service, host, values) in all {
+            if host_service != service || total(&values) == 0 {
+                continue;
+            }
+            if let Some(rest) = layers.get_mut(SERVERS_MAX) {
+                rest.name = "others".into();
+                for (sum, count) in rest.values.iter_mut().zip(values) {
+                    *sum += count;
                 }
-                None => layers.push((name.clone(), draw::colour(layers.len()), bars)),
+            } else {
+                let colour = draw::colour(layers.len());
+                layers.push(Layer { name: host.clone(), colour, values });
             }
         }
+
         let period = if self.bar == 60.0 { "minute".into() } else { duration(self.bar) };
         let title = format!("{service} requests answered per {period}, by server");
         (!layers.is_empty()).then_some(Panel::Bars { title, unit: "1", layers })
     }
 
+    /// Returns the panel of the outcomes of lookups, or `None` if the period has no lookups.
+    fn lookups(&self) -> Option<Panel<'static>> {
+        let activity = &self.result.activity;
+        let all = self.bars(&activity.lookups);
+        if all.iter().all(|&count| count == 0.0) {
+            return None;
+        }
+        let correct = self.bars(&activity.correct);
+        let prompt = self.bars(&activity.prompt);
+
+        let share = |name: &str, colour, count_in: &dyn Fn(usize) -> f64| {
+            let percentages = (0..all.len()).map(|bar| 100.0 * count_in(bar) / all[bar].max(1.0));
+            Layer { name: name.into(), colour, values: percentages.collect() }
+        };
+        let layers = vec![
+            share("answered within 1 s", RGBColor(0x8F, 0xD0, 0xB5), &|bar| prompt[bar]),
+            share("answered later", PALETTE[4], &|bar| correct[bar] - prompt[bar]),
+            share("failed or wrong", FAULT, &|bar| all[bar] - correct[bar]),
+        ];
+        Some(Panel::Bars { title: "Client lookups".into(), unit: "%", layers })
+    }
+
+    /// Selects the panels, from top to bottom. `others` has the other charts of the run.
     fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
         let find = |id: &str| others.iter().find(|chart| chart.key == id);
         if self.result.subject() == Some(Subject::Storm) {
@@ -348,20 +390,9 @@ impl<'r> Overview<'r> {
                 .map(|caption| find(caption.id).map_or(Panel::Empty(caption.title), Panel::Lines))
                 .collect();
         }
-        let (activity, mut panels) = (&self.result.activity, Vec::from_iter(self.answers()));
-        let [all, correct, prompt] =
-            [&activity.lookups, &activity.correct, &activity.prompt].map(|it| self.bars(it));
-        if all.iter().any(|&count| count > 0.0) {
-            let share = |part: &dyn Fn(usize) -> f64| {
-                Vec::from_iter((0..all.len()).map(|i| 100.0 * part(i) / all[i].max(1.0)))
-            };
-            let layers = vec![
-                ("answered within 1 s".into(), RGBColor(0x8F, 0xD0, 0xB5), share(&|i| prompt[i])),
-                ("answered later".into(), PALETTE[4], share(&|i| correct[i] - prompt[i])),
-                ("failed or wrong".into(), FAULT, share(&|i| all[i] - correct[i])),
-            ];
-            panels.push(Panel::Bars { title: "Client lookups".into(), unit: "%", layers });
-        }
+
+        let mut panels = Vec::from_iter(self.answers());
+        panels.extend(self.lookups());
         if let Some(chart) = find(DIFFERING_RECORDS.id) {
             if self.result.subject() == Some(Subject::Convergence) {
                 panels.insert(0, Panel::DifferingRecords(chart));
@@ -369,6 +400,7 @@ impl<'r> Overview<'r> {
                 panels.push(Panel::DifferingRecords(chart));
             }
         }
+
         let is_telling = |chart: &&Chart| {
             matches!(chart.kind, ChartKind::Time { .. })
                 && !chart.has_lanes()
@@ -383,15 +415,19 @@ impl<'r> Overview<'r> {
         panels
     }
 
-    /// Draws the time axis under `plot`, the shade of each fault, and the label of the main fault.
+    /// Draws the time axis under `plot`.
     fn time_axis(&self, out: &mut Vec<Shape>, plot: &Plot) {
         for (at, label) in ticks::clock(self.from, self.until, 10) {
             let x = plot.x(at);
             stroke(out, (x, plot.bottom), (x, plot.bottom + 5.0), 1.0, AXIS);
-            let x = x.min(f64::from(SIZE.0) - 6.0 - text_width(&label, TEXT) / 2.0);
+            let x = x.min(f64::from(WIDTH) - 6.0 - text_width(&label, TEXT) / 2.0);
             text(out, (x, plot.bottom + 18.0), &label, TEXT, Anchor::Middle, SOFT);
         }
         text(out, (plot.right, plot.bottom + 42.0), "simulated time", TEXT, Anchor::End, SOFT);
+    }
+
+    /// Shades and labels the main fault, and lists the other faults under the time axis.
+    fn faults(&self, out: &mut Vec<Shape>, plot: &Plot) {
         if self.result.faults.is_empty()
             && (self.result.storms.is_empty() || longest_wait(self.result).is_none())
         {
@@ -401,23 +437,23 @@ impl<'r> Overview<'r> {
         let until = until.max(from + 3.0);
         rect(out, (from, plot.top - 10.0), (until, plot.bottom), FAULT, 0.1);
         rect(out, (from, plot.top - 10.0), (until, plot.top - 4.0), FAULT, 0.8);
-        let label = match self.fault.until - self.fault.from {
-            long if long > 0.0 => format!("{}, {}", self.fault.title(), duration(long)),
-            _ => self.fault.title(),
-        };
+
+        let length = self.fault.until - self.fault.from;
+        let mut label = self.fault.title();
+        if length > 0.0 {
+            label += &format!(", {}", duration(length));
+        }
         let label = shorten(&label, TEXT, 800.0);
         let x = from.min(plot.right - text_width(&label, TEXT));
         text(out, (x, plot.top - 22.0), &label, TEXT, Anchor::Start, FAULT);
-        let is_visible = |it: &&FaultSpan| it.until >= self.from && it.from <= self.until;
-        let others =
-            self.result.faults.iter().filter(is_visible).filter(|it| !it.is_like(self.fault));
+
+        let others = self.result.faults.iter().filter(|fault| {
+            fault.until >= self.from && fault.from <= self.until && !fault.is_like(self.fault)
+        });
         let others = winstorm_base::unique_in_order(others.map(FaultSpan::title));
         if !others.is_empty() {
-            let note = shorten(
-                &format!("Other faults in this period: {}", others.join(", ")),
-                TEXT,
-                950.0,
-            );
+            let note = format!("Other faults in this period: {}", others.join(", "));
+            let note = shorten(&note, TEXT, 950.0);
             text(out, (MARGIN, plot.bottom + 42.0), &note, TEXT, Anchor::Start, SOFT);
         }
     }
@@ -430,12 +466,13 @@ impl<'r> Overview<'r> {
         lane: &'a TimeLane,
     ) -> Vec<(&'a str, LaneTone)> {
         let mut unlabelled = Vec::new();
-        for (from, until, tone, description) in self.spans(lane) {
+        for Span { from, until, tone, description } in self.spans(lane) {
             let (left, right) = (plot.x(from), plot.x(until));
             let ink = if tone == LaneTone::Off { draw::PAPER } else { INK };
             // A gap sets apart bars of one color, such as successive values.
             let gap = if right - left > 6.0 { 1.0 } else { 0.0 };
             rect(out, (left, plot.top), (right - gap, plot.bottom), fill(tone), 1.0);
+
             // In a short bar, fall back to one clause, a smaller font, or no text.
             let mut clauses = description.split(", ");
             // The note that databases differ comes last, and explains the bar's color.
@@ -443,14 +480,14 @@ impl<'r> Overview<'r> {
             let clause = clause.unwrap_or_default();
             let mut choices = [(description, TEXT), (clause, TEXT), (clause, 12.0)].into_iter();
             if let Some((label, size)) =
-                choices.find(|it| text_width(it.0, it.1) + 10.0 < right - left)
+                choices.find(|&(label, size)| text_width(label, size) + 10.0 < right - left)
             {
                 let at = (left + 6.0, (plot.top + plot.bottom) / 2.0);
                 text(out, at, &shorten(label, size, right - left), size, Anchor::Start, ink);
             } else if right - left >= 1.0 && matches!(tone, LaneTone::Diverged | LaneTone::Troubled)
             {
-                unlabelled
-                    .push((if tone == LaneTone::Diverged { clause } else { description }, tone));
+                let label = if tone == LaneTone::Diverged { clause } else { description };
+                unlabelled.push((label, tone));
             }
         }
         unlabelled
@@ -459,57 +496,59 @@ impl<'r> Overview<'r> {
     fn panel(&self, out: &mut Vec<Shape>, mut plot: Plot, panel: &Panel<'_>) {
         match panel {
             Panel::Bars { title, unit, layers } => {
-                let mut sums = vec![0.0; layers[0].2.len()];
-                let total = |i: usize| layers.iter().map(|layer| layer.2[i]).sum::<f64>().round();
-                let max = (0..sums.len()).map(total).fold(0.0, f64::max);
-                let legend = Vec::from_iter(layers.iter().map(|layer| (&*layer.0, layer.1)));
-                heading_and_scale(out, &mut plot, title, &legend, (max, unit));
-                for (_, colour, values) in layers {
-                    for (i, (sum, &value)) in sums.iter_mut().zip(values).enumerate() {
-                        let [left, right] =
-                            [i, i + 1].map(|i| plot.x(self.from + i as f64 * self.bar));
-                        let below = std::mem::replace(sum, *sum + value);
-                        if value > 0.0 && right - left > 1.0 {
-                            rect(
-                                out,
-                                (left, plot.y(*sum)),
-                                (right - 1.0, plot.y(below)),
-                                *colour,
-                                1.0,
-                            );
-                        }
-                    }
-                }
+                let legend =
+                    Vec::from_iter(layers.iter().map(|layer| (&*layer.name, layer.colour)));
+                heading_and_scale(out, &mut plot, title, &legend, highest_stack(layers), unit);
+                self.stacked_bars(out, &plot, layers);
             }
             Panel::DifferingRecords(chart) => self.differing_records(out, plot, chart),
             Panel::Empty(title) => {
-                heading_and_scale(out, &mut plot, &format!("{title}: none"), &[], (0.0, "1"))
+                heading_and_scale(out, &mut plot, &format!("{title}: none"), &[], 0.0, "1")
             }
-            Panel::Lines(chart) => {
-                let max = chart.lines.iter().flat_map(|it| it.values_within(self.from, self.until));
-                let names = chart.lines.iter().take(SERVERS_MAX).enumerate();
-                let legend = Vec::from_iter(names.map(|(i, line)| (&*line.name, draw::colour(i))));
-                let scale = (max.fold(0.0, f64::max), &*chart.unit);
-                heading_and_scale(out, &mut plot, &capitalize(&chart.title), &legend, scale);
-                let kind = ChartKind::Time { from: self.from, until: self.until };
-                draw::lines(out, &plot, kind, &chart.lines);
-                if let Some((_, found)) = longest_wait(self.result)
-                    && chart.key == HOSTS_FOUND.id
-                    && found < self.until
-                {
-                    mark(out, &plot, found, "the host that waited longest is found", INK);
+            Panel::Lines(chart) => self.lines(out, plot, chart),
+        }
+    }
+
+    fn stacked_bars(&self, out: &mut Vec<Shape>, plot: &Plot, layers: &[Layer]) {
+        let left_edge = |bar: usize| plot.x(self.from + bar as f64 * self.bar);
+        let mut sums = vec![0.0; layers[0].values.len()];
+        for layer in layers {
+            for (bar, &value) in layer.values.iter().enumerate() {
+                let (left, right) = (left_edge(bar), left_edge(bar + 1));
+                let bottom = plot.y(sums[bar]);
+                sums[bar] += value;
+                if value > 0.0 && right - left > 1.0 {
+                    rect(out, (left, plot.y(sums[bar])), (right - 1.0, bottom), layer.colour, 1.0);
                 }
             }
         }
     }
 
+    fn lines(&self, out: &mut Vec<Shape>, mut plot: Plot, chart: &Chart) {
+        let values = chart.lines.iter().flat_map(|line| line.values_within(self.from, self.until));
+        let max = values.fold(0.0, f64::max);
+        let named = chart.lines.iter().take(SERVERS_MAX).enumerate();
+        let legend = Vec::from_iter(named.map(|(index, line)| (&*line.name, draw::colour(index))));
+        heading_and_scale(out, &mut plot, &capitalize(&chart.title), &legend, max, &chart.unit);
+
+        let kind = ChartKind::Time { from: self.from, until: self.until };
+        draw::lines(out, &plot, kind, &chart.lines);
+        if let Some((_, found)) = longest_wait(self.result)
+            && chart.key == HOSTS_FOUND.id
+            && found < self.until
+        {
+            mark(out, &plot, found, "the host that waited longest is found", INK);
+        }
+    }
+
     fn differing_records(&self, out: &mut Vec<Shape>, mut plot: Plot, chart: &Chart) {
         let points = &chart.lines[0].points;
-        let ends = points.iter().skip(1).map(|point| point.0).chain([self.until]);
-        let steps =
-            points.iter().zip(ends).filter(|(it, end)| *end > self.from && it.0 < self.until);
-        let max = steps.clone().map(|(point, _)| point.1).fold(0.0, f64::max);
-        heading_and_scale(out, &mut plot, &chart.title, &[], (max, "1"));
+        let ends = points.iter().skip(1).map(|&(at, _)| at).chain([self.until]);
+        let steps = points.iter().zip(ends);
+        let steps = steps.filter(|((start, _), end)| *end > self.from && *start < self.until);
+        let max = steps.clone().map(|(&(_, count), _)| count).fold(0.0, f64::max);
+        heading_and_scale(out, &mut plot, &chart.title, &[], max, "1");
+
         // Draw one rectangle per pixel column at most, with the column's highest value.
         let mut peak = 0.0_f64;
         for (&(from, count), until) in steps {
@@ -525,15 +564,32 @@ impl<'r> Overview<'r> {
             }
         }
         if let Some(time) = self.convergence_time {
-            mark(
-                out,
-                &plot,
-                self.fault.until + time,
-                &format!("convergence time: {}", duration(time)),
-                INK,
-            );
+            let label = format!("convergence time: {}", duration(time));
+            mark(out, &plot, self.fault.until + time, &label, INK);
         }
     }
+}
+
+/// Returns whether `lane` shows a resource that is not online at the end of the run.
+fn ends_offline(lane: &TimeLane) -> bool {
+    // The lanes of client lookups have no host either, but they are `On` while all is well.
+    let is_resource =
+        lane.host.is_none() && lane.spans.iter().all(|(_, tone, _)| *tone != LaneTone::On);
+    is_resource && matches!(lane.spans.last(), Some((_, LaneTone::Troubled | LaneTone::Off, _)))
+}
+
+/// Returns the rounded height of the highest bar when `layers` are stacked.
+fn highest_stack(layers: &[Layer]) -> f64 {
+    let total = |bar: usize| layers.iter().map(|layer| layer.values[bar]).sum::<f64>().round();
+    (0..layers[0].values.len()).map(total).fold(0.0, f64::max)
+}
+
+/// Draws a legend above `plot` for the bars that are too short for their labels.
+fn short_bars_legend(out: &mut Vec<Shape>, plot: &Plot, bars: Vec<(&str, LaneTone)>) {
+    let mut entries = winstorm_base::unique_in_order(bars.into_iter());
+    entries.truncate(SHORT_BARS_MAX);
+    let legend = Vec::from_iter(entries.into_iter().map(|(name, tone)| (name, fill(tone))));
+    heading(out, plot, "Short bars:", &legend);
 }
 
 /// Draws a line through `plot` at the time `at`, with `label` in the heading above it.
@@ -560,11 +616,12 @@ fn fill(tone: LaneTone) -> Colour {
 
 /// Draws a title and a legend above `plot`.
 fn heading(out: &mut Vec<Shape>, plot: &Plot, title: &str, legend: &[(&str, Colour)]) {
-    let (y, title) = (plot.top - 16.0, shorten(title, TEXT + 1.0, 460.0));
+    let y = plot.top - 16.0;
+    let title = shorten(title, TEXT + 1.0, 460.0);
     text(out, (plot.left, y), &title, TEXT + 1.0, Anchor::Start, INK);
     let mut x = plot.left + text_width(&title, TEXT + 1.0) + 30.0;
     let room = (plot.right - x) / legend.len().max(1) as f64 - 36.0;
-    let names = draw::shorten_all(legend.iter().map(|it| it.0), room);
+    let names = draw::shorten_all(legend.iter().map(|&(name, _)| name), room);
     for (name, &(_, colour)) in names.iter().zip(legend).filter(|(name, _)| !name.is_empty()) {
         rect(out, (x, y - 7.0), (x + 14.0, y + 7.0), colour, 1.0);
         text(out, (x + 20.0, y), name, TEXT, Anchor::Start, SOFT);
@@ -578,7 +635,8 @@ fn heading_and_scale(
     plot: &mut Plot,
     title: &str,
     legend: &[(&str, Colour)],
-    (max, unit): (f64, &str),
+    max: f64,
+    unit: &str,
 ) {
     heading(out, plot, title, legend);
     // A panel is too low to show small percentages on an axis that ends at 100 %.
@@ -590,10 +648,6 @@ fn heading_and_scale(
         stroke(out, (plot.left, y), (plot.right, y), 1.0, if *value == 0.0 { AXIS } else { GRID });
         text(out, (plot.left - 10.0, y), &format!("{label}{suffix}"), TEXT, Anchor::End, SOFT);
     }
-}
-
-fn rect(out: &mut Vec<Shape>, from: (f64, f64), to: (f64, f64), colour: Colour, alpha: f64) {
-    out.push(Shape::Rect { from, to, colour, alpha });
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 //! has the same colour in all panels.
 
 use super::canvas::{Anchor, Shape, text_width};
-use super::chart::{Chart, Panel, SIZE};
+use super::chart::{Chart, HEIGHT, Panel, WIDTH};
 use super::draw::{
     AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, shorten_all, stroke, text,
 };
@@ -26,14 +26,14 @@ const BOTTOM: f64 = 44.0;
 pub(crate) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let lines = chart.panels[0].lines.iter().take(BARS_MAX);
     let names = shorten_all(lines.map(|line| &*line.name), 240.0);
-    let slot = (f64::from(SIZE.1) - TOP - BOTTOM) / names.len().max(1) as f64;
-    let start = MARGIN + 16.0 + names.iter().map(|it| text_width(it, TEXT)).fold(0.0, f64::max);
+    let slot = (f64::from(HEIGHT) - TOP - BOTTOM) / names.len().max(1) as f64;
+    let start = MARGIN + 16.0 + names.iter().map(|name| text_width(name, TEXT)).fold(0.0, f64::max);
     for (index, name) in names.iter().enumerate() {
         let y = TOP + slot * (index as f64 + 0.5) + 9.0;
         text(out, (start - 16.0, y), name, TEXT, Anchor::End, INK);
     }
     let count = chart.panels.len() as f64;
-    let wide = (f64::from(SIZE.0) - MARGIN - start - GAP * (count - 1.0)) / count;
+    let wide = (f64::from(WIDTH) - MARGIN - start - GAP * (count - 1.0)) / count;
     for (index, panel) in chart.panels.iter().enumerate() {
         let left = start + index as f64 * (wide + GAP);
         one_panel(out, panel, (left, left + wide), slot);
@@ -42,25 +42,31 @@ pub(crate) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
 
 /// Draws a panel in which each setting has a row of height `slot`.
 fn one_panel(out: &mut Vec<Shape>, panel: &Panel, (left, right): (f64, f64), slot: f64) {
-    let values = || panel.lines.iter().flat_map(|l| &l.points).map(|p| p.0);
-    let whole = values().all(|v| v.fract() == 0.0);
+    let values = || panel.lines.iter().flat_map(|line| &line.points).map(|&(value, _)| value);
+    let whole = values().all(|value| value.fract() == 0.0);
     let (end, marks) = ticks::value(values().fold(0.0, f64::max), &panel.unit, whole);
-    let (room, bottom) = (right - left + GAP / 2.0, f64::from(SIZE.1) - BOTTOM);
+    let bottom = f64::from(HEIGHT) - BOTTOM;
+
+    let room = right - left + GAP / 2.0;
     let fitting = [18.0, 15.0].into_iter().find(|&size| text_width(&panel.title, size) <= room);
     let size = fitting.unwrap_or(13.0);
     text(out, (left, 98.0), &shorten(&panel.title, size, room), size, Anchor::Start, INK);
     text(out, (left, 121.0), &shorten(&panel.subtitle, 13.0, room), 13.0, Anchor::Start, SOFT);
-    let x = |v: f64| left + (v / end).clamp(0.0, 1.0) * (right - left);
+
+    let x = |value: f64| left + (value / end).clamp(0.0, 1.0) * (right - left);
     stroke(out, (left, TOP), (left, bottom), 1.0, AXIS);
     stroke(out, (right, TOP), (right, bottom), 1.0, GRID);
     stroke(out, (left, bottom), (right, bottom), 1.0, AXIS);
     for (mark, anchor) in [(marks.first(), Anchor::Start), (marks.last(), Anchor::End)] {
-        mark.iter()
-            .for_each(|(v, label)| text(out, (x(*v), bottom + 18.0), label, TEXT, anchor, SOFT));
+        if let Some((value, label)) = mark {
+            text(out, (x(*value), bottom + 18.0), label, TEXT, anchor, SOFT);
+        }
     }
+
     let half = ((slot - 28.0) / 2.0).min(26.0);
     for (index, line) in panel.lines.iter().take(BARS_MAX).enumerate() {
-        let (ink, middle) = (colour(index), TOP + slot * (index as f64 + 0.5) + 9.0);
+        let ink = colour(index);
+        let middle = TOP + slot * (index as f64 + 0.5) + 9.0;
         let (from, to) = (middle - half, middle + half);
         let Some(median) = line.median else {
             text(out, (left + 6.0, middle), "not measured", TEXT, Anchor::Start, SOFT);
@@ -70,21 +76,15 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, (left, right): (f64, f64), slo
         stroke(out, (x(median), from), (x(median), to), 3.0, ink);
         let step = line.points.len().div_ceil(DOTS_MAX).max(1);
         let shown = Vec::from_iter(line.points.iter().step_by(step));
-        for (i, &&(v, side)) in shown.iter().enumerate() {
+        for (i, &&(value, side)) in shown.iter().enumerate() {
             let y = from + (to - from) * (i as f64 + 0.5) / shown.len() as f64;
-            out.push(marker((x(v), y), side, 3.0, INK, 0.45));
+            out.push(marker((x(value), y), side, 3.0, INK, 0.45));
         }
         if let Some(interval) = line.interval {
             whisker(out, interval, x, to);
         }
-        text(
-            out,
-            (left + 6.0, from - 11.0),
-            &shorten(&line.note, TEXT, room),
-            TEXT,
-            Anchor::Start,
-            INK,
-        );
+        let note = shorten(&line.note, TEXT, room);
+        text(out, (left + 6.0, from - 11.0), &note, TEXT, Anchor::Start, INK);
     }
 }
 
@@ -114,7 +114,7 @@ mod tests {
         let mut out = Vec::new();
         draw(&mut out, &chart);
         let inside = |(x, y): (f64, f64)| {
-            (0.0..=f64::from(SIZE.0)).contains(&x) && (0.0..=f64::from(SIZE.1)).contains(&y)
+            (0.0..=f64::from(WIDTH)).contains(&x) && (0.0..=f64::from(HEIGHT)).contains(&y)
         };
         let (mut bars, mut dots, mut texts) = (0, 0, Vec::new());
         for shape in &out {

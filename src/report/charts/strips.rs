@@ -7,7 +7,7 @@
 //! plus the extremes. Dots at the same position are stacked, so that clusters are visible.
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
-use super::chart::{Chart, ChartLine, SIZE};
+use super::chart::{Chart, ChartLine, HEIGHT, WIDTH};
 use super::draw::{
     AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, shorten_all, stroke, text,
 };
@@ -31,7 +31,7 @@ const BELOW: f64 = 58.0;
 /// Returns the height of each strip of `chart`, in pixels.
 fn strip_height(chart: &Chart) -> f64 {
     let strips = chart.lines.len().clamp(1, STRIPS_MAX) as f64;
-    ((f64::from(SIZE.1) - TOP - BELOW) / strips).min(HEIGHT_MAX).floor()
+    ((f64::from(HEIGHT) - TOP - BELOW) / strips).min(HEIGHT_MAX).floor()
 }
 
 /// Returns the total height of a strip chart, in pixels. A chart with few strips is shorter than
@@ -43,7 +43,7 @@ pub(crate) fn height(chart: &Chart) -> u32 {
 
 /// Draws the strips, the axis and the numbers.
 pub(crate) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
-    let (width, top) = (f64::from(SIZE.0), TOP);
+    let (width, top) = (f64::from(WIDTH), TOP);
     let lines = &chart.lines[..chart.lines.len().min(STRIPS_MAX)];
     let widest = |text: fn(&ChartLine) -> &String| {
         let all = lines.iter().flat_map(|line| text(line).lines());
@@ -106,9 +106,10 @@ impl StripAxis {
         let min = values().fold(f64::INFINITY, f64::min).min(max);
         let log = min > 0.0 && max / min >= LOG_FROM;
         let whole = values().all(|v| v.fract() == 0.0);
-        let (from, until, ticks) = match log {
-            true => ticks::log(min, max, &chart.unit),
-            false => ticks::span(min, max, &chart.unit, whole),
+        let (from, until, ticks) = if log {
+            ticks::log(min, max, &chart.unit)
+        } else {
+            ticks::span(min, max, &chart.unit, whole)
         };
         StripAxis { left, right, from, until, log, ticks }
     }
@@ -201,7 +202,7 @@ mod tests {
         let mut out = Vec::new();
         draw(&mut out, chart);
         let inside = |(x, y): (f64, f64)| {
-            (0.0..=f64::from(SIZE.0)).contains(&x) && (0.0..=f64::from(height(chart))).contains(&y)
+            (0.0..=f64::from(WIDTH)).contains(&x) && (0.0..=f64::from(height(chart))).contains(&y)
         };
         let mut dots = Vec::new();
         for shape in &out {

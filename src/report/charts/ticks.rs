@@ -103,11 +103,11 @@ pub(crate) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Ve
         return (-top, top, left.chain(right.clone()).collect());
     }
     if min > 0.0 && max - min < max * 0.3 && max.is_finite() {
-        let near = near(min, max, unit, whole);
-        let distinct = unique_in_order(near.2.iter().map(|(_, label)| label.as_str()));
+        let (low, high, ticks) = near(min, max, unit, whole);
+        let distinct = unique_in_order(ticks.iter().map(|(_, label)| label.as_str()));
         // Identical labels would mislead, and mean that the values do not differ significantly.
-        if distinct.len() == near.2.len() {
-            return near;
+        if distinct.len() == ticks.len() {
+            return (low, high, ticks);
         }
     }
     let (top, ticks) = value(if unit == "%" { max.max(20.0) } else { max }, unit, whole);
@@ -153,19 +153,19 @@ pub(crate) fn log(min: f64, max: f64, unit: &str) -> (f64, f64, Vec<Tick>) {
         let until = until.max((from + 1).min(all.len() - 1));
         (from, until)
     };
-    let (mut all, mut ends) = (Vec::new(), (0, 0));
-    for fine in [true, false] {
-        all = log_candidates(fine, scale.is_some());
-        ends = fits(&all);
-        if ends.1 - ends.0 < ROOM {
-            break;
-        }
+
+    let mut all = log_candidates(true, scale.is_some());
+    let (mut first, mut last) = fits(&all);
+    if last - first >= ROOM {
+        all = log_candidates(false, scale.is_some());
+        (first, last) = fits(&all);
     }
+
     let back = |v: f64| v / scale.unwrap_or(1.0);
     let label = |v: f64| if scale.is_some() { duration(v) } else { number(v) };
-    let every = (ends.1 - ends.0) / ROOM + 1;
-    let ticks = (ends.0..=ends.1).step_by(every).map(|i| (back(all[i]), label(all[i]))).collect();
-    (back(all[ends.0]), back(all[ends.1]), ticks)
+    let every = (last - first) / ROOM + 1;
+    let ticks = (first..=last).step_by(every).map(|i| (back(all[i]), label(all[i]))).collect();
+    (back(all[first]), back(all[last]), ticks)
 }
 
 fn log_candidates(fine: bool, time: bool) -> Vec<f64> {

@@ -85,7 +85,9 @@ impl Terminal {
                 Block::List(rows) => self.list(rows),
                 Block::Table { columns, rows } => self.table(columns.clone(), rows.clone()),
                 Block::Lines(text) => {
-                    text.lines().for_each(|line| self.line(self.indent, &escape_controls(line)))
+                    for line in text.lines() {
+                        self.line(self.indent, &escape_controls(line));
+                    }
                 }
                 Block::Matrix { columns, rows } => self.matrix(columns.clone(), rows),
                 Block::Markup(_) => {}

@@ -225,7 +225,7 @@ impl FolderContents {
                 self.old.push(relative);
             } else if !is_dir && is_desktop_file(&name) {
                 continue;
-            } else if let Some(writer) = writer_of(&name).filter(|_| !is_dir) {
+            } else if !is_dir && let Some(writer) = writer_of(&name) {
                 self.temporary.push((writer, path));
             } else if !is_dir && inside.is_empty() && is_rows(&name) {
                 self.unfinished.push(path);
@@ -313,7 +313,8 @@ fn listed(dir: &Path) -> Vec<String> {
 pub(crate) fn ensure_no_links(dir: &Path, here: &Path) -> Result<(), OutputError> {
     // The caller reports an unreadable folder when it uses the folder.
     let mut entries = std::fs::read_dir(here).into_iter().flatten().flatten();
-    let found = entries.find(|it| it.file_type().is_ok_and(|it| !it.is_file() && !it.is_dir()));
+    let found =
+        entries.find(|entry| entry.file_type().is_ok_and(|kind| !kind.is_file() && !kind.is_dir()));
     let Some(path) = found.map(|entry| entry.path()) else { return Ok(()) };
     let kind = if path.is_symlink() { "a symbolic link" } else { "a pipe or a device" };
     let name = path.strip_prefix(dir).unwrap_or(&path).display();

@@ -39,8 +39,8 @@ impl ParquetTable {
         let schema =
             parse_message_type(&format!("message table {{ {fields} }}")).expect("a schema");
         let schema = Arc::new(SchemaDescriptor::new(Arc::new(schema)));
-        let column = |it: &ColumnDescPtr| {
-            Column::new(it.max_def_level().unsigned_abs().into(), it.max_rep_level() > 0)
+        let column = |leaf: &ColumnDescPtr| {
+            Column::new(leaf.max_def_level().unsigned_abs().into(), leaf.max_rep_level() > 0)
         };
         let columns = schema.columns().iter().map(column).collect();
         let mut file = TrackedWrite::new(Vec::new());
@@ -96,7 +96,7 @@ fn write_chunk(
     let mut writer = SerializedPageWriter::new(file);
     let mut write = |page: Page| {
         let size = page.buffer().len();
-        writer.write_page(CompressedPage::new(page, size)).map(|it| it.offset as i64)
+        writer.write_page(CompressedPage::new(page, size)).map(|written| written.offset as i64)
     };
     let (mut encoding, mut encodings, mut dictionary_offset) = (PLAIN, vec![PLAIN, RLE], None);
     if let Some((num_values, plain)) = dictionary {

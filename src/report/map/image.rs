@@ -4,7 +4,7 @@ use super::Map;
 use super::nodes::{Node, SUBNETS_MAX};
 use super::places::{Form, MapLayout, Place};
 use crate::charts::canvas::{Anchor, Colour, Point, Shape, along, segment, text_width};
-use crate::charts::chart::{Chart, Placement, SIZE};
+use crate::charts::chart::{Chart, Placement, WIDTH};
 use crate::charts::draw::{AXIS, INK, MARGIN, PALETTE, SOFT, TEXT, shorten, text};
 use crate::format::pluralize;
 use plotters::style::RGBColor;
@@ -36,11 +36,14 @@ struct Style {
 /// Returns the network diagram, followed by the replication diagrams.
 pub(crate) fn diagrams(plan: &Plan, subtitle: &str) -> Vec<Chart> {
     let Map { nodes, layouts } = Map::new(plan, &[]);
+    if nodes.is_empty() {
+        return Vec::new();
+    }
     let hosts = pluralize(plan.host_count() as u64, "host");
     let subnets = pluralize(plan.subnets.len() as u64, "subnet");
     let note = if plan.subnets.len() > SUBNETS_MAX { " (only a part is shown)" } else { "" };
     let mut charts = Vec::new();
-    for (index, layout) in layouts.iter().enumerate().take_while(|_| !nodes.is_empty()) {
+    for (index, layout) in layouts.iter().enumerate() {
         let (name, title, arrows) = match index {
             0 => ("network", format!("Network: {hosts} on {subnets}{note}"), &[][..]),
             _ => ("replication", format!("{}{note}", layout.title), &layout.arrows[..]),
@@ -59,9 +62,10 @@ pub(crate) fn diagrams(plan: &Plan, subtitle: &str) -> Vec<Chart> {
 
 /// Returns the shapes of `layout` with `arrows` and a legend, and the size of the image.
 fn draw(nodes: &[Node], layout: &MapLayout, arrows: &[[usize; 2]]) -> (Vec<Shape>, (u32, u32)) {
-    let scale = SCALE_MAX.min(AREA_MAX.0 / layout.width).min(AREA_MAX.1 / layout.height);
+    let (width_max, height_max) = AREA_MAX;
+    let scale = SCALE_MAX.min(width_max / layout.width).min(height_max / layout.height);
     let is_detailed = scale >= DETAILED_FROM;
-    let width = (layout.width * scale + 2.0 * MARGIN).max(f64::from(SIZE.0)).ceil();
+    let width = (layout.width * scale + 2.0 * MARGIN).max(f64::from(WIDTH)).ceil();
     let left = (width - layout.width * scale) / 2.0;
     let place_of = |node: usize| {
         let Place { x, y, width, height, form } = layout.places[node]?;
@@ -70,6 +74,7 @@ fn draw(nodes: &[Node], layout: &MapLayout, arrows: &[[usize; 2]]) -> (Vec<Shape
         (is_detailed || form != Form::Member).then_some(place)
     };
     let ends = |pair: &[usize; 2]| pair.map(|node| place_of(node).expect("lines end at boxes"));
+
     let mut out = Vec::new();
     for [from, to] in layout.cables.iter().map(ends) {
         out.push(segment(from.center(), to.center(), 2.5, AXIS));
@@ -125,14 +130,16 @@ fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, mut size: f64, is_de
             y = place.y + size * 1.1;
         }
         Form::Member | Form::Free => {
-            lines.extend((hosts > 1).then(|| pluralize(hosts.into(), "host")));
+            if hosts > 1 {
+                lines.push(pluralize(hosts.into(), "host"));
+            }
             lines.extend(node.details.iter().cloned());
         }
     }
     for (row, line) in lines.iter().enumerate() {
         let offset = (row as f64 - (lines.len() - 1) as f64 / 2.0) * size * 1.3;
-        let (line, ink) =
-            (shorten(line, size, place.width - 6.0), if row == 0 { INK } else { SOFT });
+        let line = shorten(line, size, place.width - 6.0);
+        let ink = if row == 0 { INK } else { SOFT };
         text(out, (x, y + offset), &line, size, Anchor::Middle, ink);
     }
 }
@@ -169,11 +176,11 @@ fn frame(out: &mut Vec<Shape>, place: &Place, style: Style) {
 }
 
 /// Returns the point just outside `place` on the line from its center toward `target`.
-fn exit(place: &Place, target: Point) -> Point {
-    let center = place.center();
-    let (x, y) = (target.0 - center.0, target.1 - center.1);
+fn exit(place: &Place, (target_x, target_y): Point) -> Point {
+    let (center_x, center_y) = place.center();
+    let (x, y) = (target_x - center_x, target_y - center_y);
     let part = ((place.width / 2.0 + 4.0) / x.abs()).min((place.height / 2.0 + 4.0) / y.abs());
-    (center.0 + x * part, center.1 + y * part)
+    (center_x + x * part, center_y + y * part)
 }
 
 fn arrow(out: &mut Vec<Shape>, from: Point, to: Point) {

@@ -206,11 +206,13 @@ fn network(plan: &Plan) -> Vec<Node> {
 
 /// Returns the delay of a link and, if it is limited, the bandwidth.
 fn describe_medium(medium: &MediumConfig) -> Vec<String> {
-    let [low, high] = [medium.delay.0, medium.delay.1].map(|delay| duration(delay.as_secs_f64()));
+    let (low, high) = medium.delay;
+    let [low, high] = [low, high].map(|delay| duration(delay.as_secs_f64()));
     let unit = high.rsplit_once(' ').map_or(String::new(), |(_, unit)| format!(" {unit}"));
-    let delay = match low == high {
-        true => low,
-        false => format!("{}–{high}", low.strip_suffix(&unit).unwrap_or(&low)),
+    let delay = if low == high {
+        low
+    } else {
+        format!("{}–{high}", low.strip_suffix(&unit).unwrap_or(&low))
     };
     let bandwidth = medium.bandwidth_bits_per_s.map(|bits| {
         let units = [(1e9, "Gbit/s"), (1e6, "Mbit/s"), (1e3, "kbit/s")];
@@ -235,17 +237,21 @@ fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
             sets.entry((host.subnet.index(), is_client)).or_default().push(id);
         }
     }
+
     let mut nodes = Vec::new();
     for ((subnet, is_client), all) in sets {
         for (name, hosts) in fold(plan, &all, is_client) {
-            let (first, is_single) = (hosts[0], hosts.len() == 1);
+            let first = hosts[0];
+            let is_single = hosts.len() == 1;
             let mut details = Vec::new();
             if let Some(own) = roles.get(&first.0)
                 && hosts.iter().all(|host| roles.get(&host.0) == Some(own))
             {
                 details.push(own.join(", "));
             }
-            details.extend(is_single.then(|| plan.system_of(first)));
+            if is_single {
+                details.push(plan.system_of(first));
+            }
             let adapters = hosts.iter().flat_map(|host| &plan.hosts[host.index()].interfaces);
             let others = adapters.map(|adapter| adapter.subnet.index());
             nodes.push(Node {
@@ -267,13 +273,18 @@ fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
 fn fold<'a>(plan: &'a Plan, hosts: &[HostId], is_client: bool) -> Vec<(&'a str, Vec<HostId>)> {
     let by = |name: &dyn Fn(HostId) -> &'a str| {
         let mut boxes: SortedMap<&str, Vec<HostId>> = SortedMap::new();
-        hosts.iter().for_each(|&host| boxes.entry(name(host)).or_default().push(host));
-        sorted_by_key(boxes, |it| it.1[0])
+        for &host in hosts {
+            boxes.entry(name(host)).or_default().push(host);
+        }
+        sorted_by_key(boxes, |(_, members)| members[0])
     };
-    let unfolded_max = match is_client {
-        true if plan.subnets.len() > SMALL_NETWORK_MAX => 1,
-        true => UNFOLDED_CLIENTS_MAX,
-        false => UNFOLDED_SERVERS_MAX,
+
+    let unfolded_max = if !is_client {
+        UNFOLDED_SERVERS_MAX
+    } else if plan.subnets.len() > SMALL_NETWORK_MAX {
+        1
+    } else {
+        UNFOLDED_CLIENTS_MAX
     };
     if hosts.len() <= unfolded_max {
         return by(&|host| plan.name_of(host));
@@ -284,19 +295,23 @@ fn fold<'a>(plan: &'a Plan, hosts: &[HostId], is_client: bool) -> Vec<(&'a str, 
     }
     let stems =
         by(&|host| plan.name_of(host).trim_end_matches(|c: char| c.is_numeric() || c == '-'));
-    let mut boxes = sorted_by_key(stems, |it| std::cmp::Reverse(it.1.len()));
+    let mut boxes = sorted_by_key(stems, |(_, members)| std::cmp::Reverse(members.len()));
     if boxes.len() > BOXES_MAX {
-        let rest = sorted_by_key(boxes.drain(BOXES_MAX - 1..).flat_map(|it| it.1), |it| *it);
+        let rest = boxes.drain(BOXES_MAX - 1..).flat_map(|(_, members)| members);
+        let rest = sorted_by_key(rest, |&host| host);
         boxes.push((if is_client { "other hosts" } else { "other servers" }, rest));
     }
     boxes
 }
 
+/// Joins consecutive host numbers into half-open ranges.
 fn ranges(hosts: impl Iterator<Item = HostId>) -> Vec<[u32; 2]> {
     let mut ranges: Vec<[u32; 2]> = Vec::new();
     for HostId(host) in hosts {
-        let first = ranges.pop_if(|last| last[1] == host).map_or(host, |last| last[0]);
-        ranges.push([first, host + 1]);
+        match ranges.last_mut() {
+            Some([_, end]) if *end == host => *end += 1,
+            _ => ranges.push([host, host + 1]),
+        }
     }
     ranges
 }

@@ -3,7 +3,7 @@
 //! A subnet or a composite is a site: a frame around a grid of its members. The sites, and the nodes that
 //! connect several of them, are the boxes that [`layout`] arranges.
 
-use super::layout::layout;
+use super::layout::{Layout, layout};
 use super::nodes::Node;
 use crate::charts::canvas::Point;
 use serde::Serialize;
@@ -70,9 +70,10 @@ pub(crate) enum Form {
 }
 
 impl Place {
-    fn around(center: Point, size: Point, form: Form) -> Place {
-        let (x, y) = ((center.0 - size.0 / 2.0).round(), (center.1 - size.1 / 2.0).round());
-        Place { x, y, width: size.0, height: size.1, form }
+    fn around((center_x, center_y): Point, (width, height): Point, form: Form) -> Place {
+        let x = (center_x - width / 2.0).round();
+        let y = (center_y - height / 2.0).round();
+        Place { x, y, width, height, form }
     }
 
     pub(super) fn center(&self) -> Point {
@@ -94,13 +95,15 @@ pub(super) fn network(nodes: &[Node]) -> MapLayout {
     for node in (0..nodes.len()).filter(|&node| network.forms[node] == Form::Member) {
         members[network.outermost(node)].push(node);
     }
+
     let size = |node: usize| match network.forms[node] {
         Form::Site => Some(Grid::of(members[node].len()).size()),
         Form::Free if nodes[node].kind == "hosts" => Some(BOX),
         Form::Free => Some(CONNECTOR),
         Form::Member | Form::Dot => None,
     };
-    let (sizes, edges) = (Vec::from_iter((0..nodes.len()).map(size)), network.edges());
+    let sizes = Vec::from_iter((0..nodes.len()).map(size));
+    let edges = network.edges();
     let mut map = arrange("Network", &sizes, &edges, &network.forms);
     network.place_dots(&edges, &mut map.places);
     for (site, own) in members.iter().enumerate() {
@@ -109,6 +112,7 @@ pub(super) fn network(nodes: &[Node]) -> MapLayout {
             map.places[member] = Some(Grid::of(own.len()).cell(&frame, position));
         }
     }
+
     let cables = (0..nodes.len()).flat_map(|node| network.cables_of(node));
     MapLayout { cables: unique_in_order(cables), ..map }
 }
@@ -132,7 +136,10 @@ struct Network<'a> {
 impl Network<'_> {
     /// Returns the site of which `node` is a member, or else `node` itself.
     fn outermost(&self, node: usize) -> usize {
-        self.nodes[node].parent.filter(|_| self.forms[node] == Form::Member).unwrap_or(node)
+        match self.nodes[node].parent {
+            Some(site) if self.forms[node] == Form::Member => site,
+            _ => node,
+        }
     }
 
     /// Returns the cables from the node `index`, or from its site, to the nodes that it joins.
@@ -143,7 +150,7 @@ impl Network<'_> {
         if node.is_composite && self.nodes.iter().any(is_own_cable) {
             return Vec::new();
         }
-        let own_subnet = node.parent.filter(|_| self.forms[index] == Form::Free);
+        let own_subnet = if self.forms[index] == Form::Free { node.parent } else { None };
         let ends = node.joins.iter().copied().chain(own_subnet);
         let cables = ends.map(|end| [self.outermost(index), self.outermost(end)]);
         cables.filter(|[from, to]| from != to).collect()
@@ -163,9 +170,11 @@ impl Network<'_> {
                 _ => edges.extend(self.cables_of(index)),
             }
             // Pulling the networks of a cluster together leaves its nodes between them and its disks.
-            if let Some(&host) = node.joins.first().filter(|_| node.is_composite) {
-                let Node { parent, joins, .. } = &self.nodes[host];
-                edges.extend(joins.iter().filter_map(|&other| Some([(*parent)?, other])));
+            if node.is_composite
+                && let Some(&host) = node.joins.first()
+                && let Some(subnet) = self.nodes[host].parent
+            {
+                edges.extend(self.nodes[host].joins.iter().map(|&other| [subnet, other]));
             }
         }
         edges
@@ -186,7 +195,9 @@ impl Network<'_> {
             let is_spoke = degrees[ends[1]] > 2 * degrees[ends[0]];
             let ends = ends.map(|end| places[end].expect("a dot lies between boxes"));
             let dot = place_dot(ends, is_spoke, &obstacles);
-            obstacles.extend((obstacles.len() < obstacles_max).then_some(dot));
+            if obstacles.len() < obstacles_max {
+                obstacles.push(dot);
+            }
             places[node] = Some(dot);
         }
     }
@@ -197,15 +208,16 @@ fn forms(nodes: &[Node]) -> Vec<Form> {
     // A host on several subnets, or in a cluster, stands between the sites to which it is connected.
     let mut free_hosts = SortedSet::new();
     for (index, node) in nodes.iter().enumerate() {
-        match node.kind {
-            _ if node.is_composite => free_hosts.extend(&node.joins),
-            "hosts" if !node.joins.is_empty() => free_hosts.extend([index]),
-            _ => {}
+        if node.is_composite {
+            free_hosts.extend(&node.joins);
+        } else if node.kind == "hosts" && !node.joins.is_empty() {
+            free_hosts.insert(index);
         }
     }
     if free_hosts.len() > FREE_HOSTS_MAX {
         free_hosts.clear();
     }
+
     let links = nodes.iter().filter(|node| node.kind == "link").count();
     let form = |(index, node): (usize, &Node)| match node.kind {
         "subnet" => Form::Site,
@@ -234,7 +246,8 @@ fn arrange(
         }
     }
     let box_sizes = Vec::from_iter(sizes.iter().flatten().copied());
-    let (centers, (width, height)) = layout(&box_sizes, &Vec::from_iter(pairs), GAP);
+    let Layout { centers, width, height } = layout(&box_sizes, &Vec::from_iter(pairs), GAP);
+
     let mut places = vec![None; sizes.len()];
     for ((node, center), size) in boxes.into_iter().zip(centers).zip(box_sizes) {
         places[node] = Some(Place::around(center, size, forms[node]));
@@ -246,16 +259,17 @@ fn arrange(
 /// Returns a place on the line between `ends` that none of the `obstacles` covers, if there is one. The
 /// place is next to the first end if `is_spoke` is set, and near the middle otherwise.
 fn place_dot(ends: [Place; 2], is_spoke: bool, obstacles: &[Place]) -> Place {
-    let [from, to] = ends.map(|end| end.center());
+    let [(from_x, from_y), (to_x, to_y)] = ends.map(|end| end.center());
     let mut candidates = Vec::new();
     for step in 1..DOT_POSITIONS {
         let share = f64::from(step) / f64::from(DOT_POSITIONS);
-        let center = (from.0 + (to.0 - from.0) * share, from.1 + (to.1 - from.1) * share);
+        let center = (from_x + (to_x - from_x) * share, from_y + (to_y - from_y) * share);
         let dot = Place::around(center, DOT, Form::Dot);
         if !ends.iter().any(|end| end.overlaps(&dot)) {
             candidates.push(dot);
         }
     }
+
     let preferred = if is_spoke { 0 } else { candidates.len() / 2 };
     let mut order = Vec::from_iter(0..candidates.len());
     order.sort_by_key(|index| index.abs_diff(preferred));
@@ -282,17 +296,19 @@ impl Grid {
 
     /// Returns the size of the whole site. A site without members is as high as a box.
     fn size(&self) -> Point {
-        let width = PADDING + self.columns as f64 * (BOX.0 + PADDING);
-        (width, (TITLE + self.rows as f64 * (BOX.1 + PADDING)).max(BOX.1))
+        let (box_width, box_height) = BOX;
+        let width = PADDING + self.columns as f64 * (box_width + PADDING);
+        (width, (TITLE + self.rows as f64 * (box_height + PADDING)).max(box_height))
     }
 
     fn cell(&self, site: &Place, position: usize) -> Place {
+        let (box_width, box_height) = BOX;
         let (row, column) = (position / self.columns, position % self.columns);
         Place {
-            x: site.x + PADDING + column as f64 * (BOX.0 + PADDING),
-            y: site.y + TITLE + row as f64 * (BOX.1 + PADDING),
-            width: BOX.0,
-            height: BOX.1,
+            x: site.x + PADDING + column as f64 * (box_width + PADDING),
+            y: site.y + TITLE + row as f64 * (box_height + PADDING),
+            width: box_width,
+            height: box_height,
             form: Form::Member,
         }
     }

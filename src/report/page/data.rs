@@ -132,9 +132,10 @@ pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Picture {
     for (count, limit, what) in
         [(result.faults.len(), MARKS_MAX, "faults"), (plan.subnets.len(), SUBNETS_MAX, "subnets")]
     {
-        let [shown, all] = [limit, count].map(|it| grouped(it as u64));
-        omissions
-            .extend((count > limit).then(|| format!("Only {shown} of {all} {what} are shown.")));
+        if count > limit {
+            let [shown, all] = [limit, count].map(|number| grouped(number as u64));
+            omissions.push(format!("Only {shown} of {all} {what} are shown."));
+        }
     }
     let marked = &result.faults[..result.faults.len().min(MARKS_MAX)];
     let Map { nodes, layouts } = Map::new(plan, marked);
@@ -184,10 +185,12 @@ pub fn outcome(result: &RunResult) -> Outcome {
 
 fn metric(result: &RunResult, metric: &metrics::Metric) -> Metric {
     let metrics::Metric { name, unit, n, p50, max, .. } = metric;
-    let text = match is_single(metric) {
-        _ if *n == 0 => None,
-        true => Some(maximum(metric)),
-        false => Some(format!("median {}, max {}", value(*p50, unit), maximum(metric))),
+    let text = if *n == 0 {
+        None
+    } else if is_single(metric) {
+        Some(maximum(metric))
+    } else {
+        Some(format!("median {}, max {}", value(*p50, unit), maximum(metric)))
     };
     Metric {
         name: name.clone(),

@@ -89,23 +89,28 @@ pub(super) fn micros_of(seconds: f64) -> u64 {
 /// The lanes of the timeline share `spans_max` spans equally, and so do the other lanes. A lane with
 /// more changes than its share ends in an unknown state.
 pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
-    let (mut states, mut lanes) = (Interner::default(), Vec::new());
+    let mut states = Interner::default();
+    let mut lanes = Vec::new();
     for (all, is_listed) in [(&result.lanes, true), (&result.activity.other_lanes, false)] {
         for TimeLane { name, host, spans } in all {
             let (shown, rest) = spans.split_at(spans.len().min(spans_max / all.len()));
-            let shown =
-                shown.iter().map(|(at, tone, text)| (*at, State(Some(*tone), text.clone())));
-            let omitted = format!("{} not shown", pluralize(rest.len() as u64, "later change"));
-            let spans = shown.chain(rest.first().map(|first| (first.0, State(None, omitted))));
-            let (times, own): (Vec<_>, Vec<_>) =
-                spans.map(|(at, state)| (micros(at), states.intern(state))).unzip();
-            lanes.push(Lane {
+            let mut lane = Lane {
                 name: name.clone(),
                 host: host.map(|actor| actor.0),
                 listed: is_listed,
-                times,
-                states: own,
-            });
+                times: Vec::new(),
+                states: Vec::new(),
+            };
+            for (at, tone, text) in shown {
+                lane.times.push(micros(*at));
+                lane.states.push(states.intern(State(Some(*tone), text.clone())));
+            }
+            if let Some((at, ..)) = rest.first() {
+                let omitted = format!("{} not shown", pluralize(rest.len() as u64, "later change"));
+                lane.times.push(micros(*at));
+                lane.states.push(states.intern(State(None, omitted)));
+            }
+            lanes.push(lane);
         }
     }
     Lanes { lanes, states: states.into_list() }
@@ -150,64 +155,95 @@ pub(super) fn fault_mark(fault: &FaultSpan) -> Mark {
 
 /// Returns the panels of the lead chart, as bars of equal width over the whole run.
 pub(super) fn chart(result: &RunResult) -> LeadChart {
-    let (activity, end) = (&result.activity, result.sim_time.as_secs_f64());
+    let end = result.sim_time.as_secs_f64();
     let width = (end / BARS_MAX).ceil().max(1.0);
-    let count = (end / width).ceil().max(1.0) as usize;
-    let index = |at: f64| ((at / width) as usize).min(count - 1);
-    let bars = |tally: &Tally, without: &Tally| {
-        let mut bars = vec![0; count];
-        tally.iter().for_each(|&(at, n)| bars[index(at)] += n);
-        without.iter().for_each(|&(at, n)| bars[index(at)] -= n);
-        bars
-    };
-    let mut panels = Vec::new();
-    if !activity.lookups.is_empty() {
-        let layers = vec![
-            Layer(
-                "failed or wrong".into(),
-                "troubled".into(),
-                bars(&activity.lookups, &activity.correct),
-            ),
-            Layer(
-                "slower than 1 s".into(),
-                "slow".into(),
-                bars(&activity.correct, &activity.prompt),
-            ),
-            Layer("within 1 s".into(), "serving".into(), bars(&activity.prompt, &Tally::new())),
-        ];
-        panels.push(ChartPanel { title: "lookups".into(), is_count: true, layers });
+    let bars = Bars { width, count: (end / width).ceil().max(1.0) as usize };
+    let panels =
+        [lookups_panel(result, &bars), answers_panel(result, &bars), records_panel(result, &bars)];
+    LeadChart { bar: micros_of(width), panels: panels.into_iter().flatten().collect() }
+}
+
+/// The division of a run into bars.
+struct Bars {
+    /// The width of a bar in seconds.
+    width: f64,
+    count: usize,
+}
+
+impl Bars {
+    /// Returns the bar that holds the time `at`, in seconds.
+    fn index(&self, at: f64) -> usize {
+        ((at / self.width) as usize).min(self.count - 1)
     }
-    // The servers of the busiest service show a failover as it reaches the clients.
-    let total =
-        |tally: &Tally| std::cmp::Reverse(tally.iter().map(|it| u64::from(it.1)).sum::<u64>());
-    let busiest = activity.answers.iter().min_by_key(|it| total(&it.2)).map(|it| it.0);
-    let servers = Vec::from_iter(activity.answers.iter().filter(|it| Some(it.0) == busiest));
-    if let [(service, ..), _, ..] = servers[..] {
-        let (named, rest) = servers.split_at(servers.len().min(SERVERS_MAX));
-        let rest = Tally::from_iter(rest.iter().flat_map(|it| it.2.iter().copied()));
-        let all = named
-            .iter()
-            .map(|it| (&*it.1, &it.2))
-            .chain([("others", &rest)])
-            .filter(|it| !it.1.is_empty());
-        let mut layers = Vec::new();
-        for (number, (name, tally)) in all.enumerate() {
-            layers.push(Layer(name.into(), format!("series-{number}"), bars(tally, &Tally::new())));
+
+    /// Returns the number of events in each bar.
+    fn sums(&self, tally: &Tally) -> Vec<u32> {
+        let mut sums = vec![0; self.count];
+        for &(at, count) in tally {
+            sums[self.index(at)] += count;
         }
-        panels.push(ChartPanel { title: format!("{service} answers"), is_count: true, layers });
+        sums
     }
-    let differing = result.series.iter().find(|series| series.chart == DIFFERING_RECORDS.id);
-    if let Some(points) = differing.map(|series| &series.points) {
-        let mut peaks = vec![0; count];
-        for (&(from, records), until) in
-            points.iter().zip(points[1..].iter().map(|it| it.0).chain([end]))
-        {
-            peaks[index(from)..=index(until)]
-                .iter_mut()
-                .for_each(|it| *it = (records as u32).max(*it));
+
+    /// Returns the number of events in each bar that are in `tally` but not in its `subset`.
+    fn sums_without(&self, tally: &Tally, subset: &Tally) -> Vec<u32> {
+        let mut sums = self.sums(tally);
+        for &(at, count) in subset {
+            sums[self.index(at)] -= count;
         }
-        let layers = vec![Layer("on which the servers disagree".into(), "diverged".into(), peaks)];
-        panels.push(ChartPanel { title: "records".into(), is_count: false, layers });
+        sums
     }
-    LeadChart { bar: micros_of(width), panels }
+}
+
+/// Returns the outcomes of the lookups, if there were any.
+fn lookups_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
+    let activity = &result.activity;
+    if activity.lookups.is_empty() {
+        return None;
+    }
+    let failed = bars.sums_without(&activity.lookups, &activity.correct);
+    let slow = bars.sums_without(&activity.correct, &activity.prompt);
+    let layers = vec![
+        Layer("failed or wrong".into(), "troubled".into(), failed),
+        Layer("slower than 1 s".into(), "slow".into(), slow),
+        Layer("within 1 s".into(), "serving".into(), bars.sums(&activity.prompt)),
+    ];
+    Some(ChartPanel { title: "lookups".into(), is_count: true, layers })
+}
+
+/// Returns the answers by each server of the busiest service, which show a failover as it reaches
+/// the clients. Returns `None` unless that service has several servers.
+fn answers_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
+    let answers = &result.activity.answers;
+    let total = |tally: &Tally| tally.iter().map(|&(_, count)| u64::from(count)).sum::<u64>();
+    let (busiest, ..) = answers.iter().min_by_key(|(.., tally)| std::cmp::Reverse(total(tally)))?;
+    let servers = Vec::from_iter(answers.iter().filter(|(service, ..)| service == busiest));
+    if servers.len() < 2 {
+        return None;
+    }
+
+    let (named, rest) = servers.split_at(servers.len().min(SERVERS_MAX));
+    let named = named.iter().map(|(_, host, tally)| (host.as_str(), tally));
+    let rest = Tally::from_iter(rest.iter().flat_map(|(.., tally)| tally).copied());
+    let mut layers = Vec::new();
+    for (name, tally) in named.chain([("others", &rest)]) {
+        if !tally.is_empty() {
+            layers.push(Layer(name.into(), format!("series-{}", layers.len()), bars.sums(tally)));
+        }
+    }
+    Some(ChartPanel { title: format!("{busiest} answers"), is_count: true, layers })
+}
+
+/// Returns the peak number of differing records in each bar, if the run recorded that series.
+fn records_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
+    let points = &result.series.iter().find(|series| series.chart == DIFFERING_RECORDS.id)?.points;
+    let ends = points[1..].iter().map(|&(at, _)| at).chain([result.sim_time.as_secs_f64()]);
+    let mut peaks = vec![0; bars.count];
+    for (&(from, records), until) in points.iter().zip(ends) {
+        for peak in &mut peaks[bars.index(from)..=bars.index(until)] {
+            *peak = (records as u32).max(*peak);
+        }
+    }
+    let layers = vec![Layer("on which the servers disagree".into(), "diverged".into(), peaks)];
+    Some(ChartPanel { title: "records".into(), is_count: false, layers })
 }

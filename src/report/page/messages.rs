@@ -107,8 +107,11 @@ pub fn messages(excerpts: Vec<&Excerpt>, plan: &Plan) -> (PackedMessages, Option
             let row = PackedRow::Event(data.step_to(from), -1, RowKind::Gap, text, 0);
             data.rows.push(row);
         }
-        let new = excerpt.rows.iter().filter(|row| Some(row.0.at) > covered);
-        new.for_each(|(incident, delivery)| data.add(incident, delivery.as_ref()));
+        for (incident, delivery) in &excerpt.rows {
+            if Some(incident.at) > covered {
+                data.add(incident, delivery.as_ref());
+            }
+        }
         covered = covered.max(Some(excerpt.until));
     }
     let texts = data.texts.into_list().into_iter().map(Cow::into_owned).collect();
@@ -126,7 +129,7 @@ impl<'a> DiagramData<'a> {
     /// or is not a host, such as a fault or the operator.
     fn host(&mut self, actor: Option<ActorId>) -> i64 {
         let host = actor.map(|actor| HostId(actor.0));
-        let Some(host) = host.filter(|it| it.index() < self.plan.hosts.len()) else { return -1 };
+        let Some(host) = host.filter(|id| id.index() < self.plan.hosts.len()) else { return -1 };
         let (plan, texts) = (self.plan, &mut self.texts);
         self.hosts.entry(host.0).or_insert_with(|| {
             (plan.name_of(host).into(), texts.intern(plan.group_of(host).template.as_str().into()))
@@ -136,10 +139,13 @@ impl<'a> DiagramData<'a> {
 
     /// Adds a diagram row for `incident`.
     fn add(&mut self, incident: &'a Incident, delivery: Option<&'a MessageDelivery>) {
-        let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
+        let step = self.step_to(incident.at);
+        let host = self.host(Some(incident.actor));
         let text = self.texts.intern(incident.description.as_str().into());
-        let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step);
-        let about = about.map_or(0, |about| self.texts.intern(about.into()));
+        let about = match incident.about.first() {
+            Some(about) if incident.kind < IncidentKind::Step => self.texts.intern(about.into()),
+            _ => 0,
+        };
         // The view offers to explain a lookup that failed or was slow, which is never routine.
         let is_harmed_lookup =
             incident.is_lookup_result() && incident.kind == IncidentKind::Decision;

@@ -130,8 +130,8 @@ fn about(page: &mut Document, plan: &Plan) {
             continue;
         }
         // Text between backticks is code.
-        let mark = |(n, it): (usize, &str)| {
-            if n % 2 == 1 { format!("<code>{it}</code>") } else { it.into() }
+        let mark = |(index, part): (usize, &str)| {
+            if index % 2 == 1 { format!("<code>{part}</code>") } else { part.into() }
         };
         let text: String = escape(&lines.join(" ")).split('`').enumerate().map(mark).collect();
         page.markup(&format!("<p>{text}</p>"));

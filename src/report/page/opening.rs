@@ -220,7 +220,9 @@ fn losses(result: &RunResult, focus: &Focus, from: u64, until: u64) -> Vec<Strin
         let sentence = format!("{changes} to {} on {} lost at {at}", value.name, loss.host);
         sentences.insert(sentences.len().min(1), sentence);
     }
-    if let Some((since, found)) = longest_wait(result).filter(|_| !result.storms.is_empty()) {
+    if !result.storms.is_empty()
+        && let Some((since, found)) = longest_wait(result)
+    {
         sentences.push(format!(
             "Hosts could not be found for up to {} after booting",
             duration(found - since)
@@ -231,7 +233,10 @@ fn losses(result: &RunResult, focus: &Focus, from: u64, until: u64) -> Vec<Strin
 
 /// Says until when the servers disagreed that the fault of `focus` had separated, if they did.
 fn disagreement(result: &RunResult, focus: &Focus) -> Option<String> {
-    let healed = Some(focus.cause.until).filter(|_| focus.cause.separates_servers)?;
+    if !focus.cause.separates_servers {
+        return None;
+    }
+    let healed = focus.cause.until;
     let disagrees = |lane: &&TimeLane| {
         let span = lane.spans.iter().rfind(|(at, ..)| at.as_secs_f64() < healed);
         lane.host.is_some() && span.is_some_and(|&(_, tone, _)| tone == LaneTone::Diverged)

@@ -110,7 +110,10 @@ fn summary<'a>(
             is_internal: file.reproduction.is_internal,
             runs: file.reproduction.runs,
             first_run: file.run,
-            baseline: outline.baselines.get(file.reproduction.baseline).map(|it| &*it.description),
+            baseline: outline
+                .baselines
+                .get(file.reproduction.baseline)
+                .map(|run| &*run.description),
             faults: &file.reproduction.faults,
             file: folder.map(|folder| file.path(folder)),
             commands: OrderedObject(commands.map(|(label, line)| (label.into(), line)).collect()),
@@ -165,7 +168,7 @@ fn classes_csv(report: &SearchReport) -> String {
     csv_row(&mut out, ["kind", "class", "baseline", "points", "planned", "tried"]);
     for (index, class) in report.outline.classes.iter().enumerate() {
         let baseline =
-            report.outline.baselines.get(class.baseline).map_or("", |it| &it.description);
+            report.outline.baselines.get(class.baseline).map_or("", |run| &run.description);
         let counts = [class.points, class.planned, report.tried(index)].map(|n| n.to_string());
         let texts = [class.kind.title(), &class.description, baseline];
         csv_row(&mut out, texts.into_iter().chain(counts.iter().map(String::as_str)));
@@ -181,10 +184,15 @@ fn single_points_csv(report: &SearchReport) -> String {
     csv_row(&mut out, head.split(','));
     for (rank, point) in (1_u64..).zip(report.single_points()) {
         let mut cells = vec![rank.to_string(), point.kind.clone(), point.name.clone()];
-        if let Some(it) = &point.lookups {
-            let counts = [it.hosts_cut_off, it.hosts_interrupted, it.hosts_slowed, it.names_lost];
+        if let Some(lookups) = &point.lookups {
+            let counts = [
+                lookups.hosts_cut_off,
+                lookups.hosts_interrupted,
+                lookups.hosts_slowed,
+                lookups.names_lost,
+            ];
             cells.extend(counts.map(|n| n.to_string()));
-            cells.push((it.is_estimated || report.outline.assumes_lookups).to_string());
+            cells.push((lookups.is_estimated || report.outline.assumes_lookups).to_string());
         }
         cells.resize(8, String::new());
         cells.push(point.services.count.to_string());

@@ -130,7 +130,7 @@ impl SearchReport {
 
     /// Returns whether a run panicked or stalled.
     pub fn has_internal_error(&self) -> bool {
-        self.results.findings.values().any(|it| it.is_internal)
+        self.results.findings.values().any(|finding| finding.is_internal)
     }
 
     /// Returns the verdict. A search fails if it has a finding, or if it is complete and has not
@@ -152,7 +152,8 @@ impl SearchReport {
             (OutcomeKind::Impact, &self.results.impact),
         ] {
             let folder = kind.title();
-            for (number, reproduction) in (1..).zip(sorted_by_key(all.values(), |it| it.job)) {
+            for (number, reproduction) in (1..).zip(sorted_by_key(all.values(), |found| found.job))
+            {
                 let title = slug(&reproduction.violated);
                 let words = wrap(title.split('-'), "-", NAME_MAX).into_iter().next();
                 let title = String::from_iter(words.unwrap_or_default().chars().take(NAME_MAX));
@@ -182,16 +183,20 @@ impl SearchReport {
 
     /// Returns the single points of failure, the worst first.
     pub(super) fn single_points(&self) -> Vec<&SinglePoint> {
-        sorted_by_key(&self.results.single_points, |it| (Reverse(it.severity()), it.job))
+        sorted_by_key(&self.results.single_points, |point| (Reverse(point.severity()), point.job))
     }
 
     /// Returns the part that the finished job `job` takes out for good, and statements of the effects.
     /// Returns `None` for any other job.
     pub fn single_point_of(&self, job: u64) -> Option<(String, Vec<String>)> {
-        let point = self.results.single_points.iter().find(|it| it.job == job)?;
+        let point = self.results.single_points.iter().find(|point| point.job == job)?;
         let mut lines = effects(point, 4, 4);
-        lines.extend(lines.is_empty().then(|| "no effect was observed".into()));
-        lines.extend(point.lookups.is_none().then(|| "lookups: not measured".into()));
+        if lines.is_empty() {
+            lines.push("no effect was observed".into());
+        }
+        if point.lookups.is_none() {
+            lines.push("lookups: not measured".into());
+        }
         Some((part(point), lines))
     }
 
@@ -206,7 +211,7 @@ impl SearchReport {
 
     /// Returns the numbers of points of each kind that the scenario has.
     pub(super) fn counts_by_kind(&self) -> Vec<(PointKind, PointCounts)> {
-        let kinds = SortedSet::from_iter(self.outline.classes.iter().map(|it| it.kind));
+        let kinds = SortedSet::from_iter(self.outline.classes.iter().map(|class| class.kind));
         kinds.into_iter().map(|kind| (kind, self.counts(Some(kind)))).collect()
     }
 
@@ -227,45 +232,17 @@ impl SearchReport {
     /// Returns whether every job is finished and every point of every class has been tried.
     pub(super) fn is_exhaustive(&self) -> bool {
         let mut classes = self.outline.classes.iter().enumerate();
-        self.missing_jobs() == 0 && classes.all(|(index, it)| self.tried(index) == it.points)
+        self.missing_jobs() == 0 && classes.all(|(index, class)| self.tried(index) == class.points)
     }
 
     pub(super) fn has_only_single_points(&self) -> bool {
-        self.outline.classes.iter().all(|it| it.kind == PointKind::SinglePoint)
+        self.outline.classes.iter().all(|class| class.kind == PointKind::SinglePoint)
     }
 
     /// Returns the statements that summarize the search, starting with the most important one.
     pub fn statements(&self) -> Vec<String> {
-        let (results, counts) = (&self.results, self.counts(None));
-        let is_permanent = self.has_only_single_points();
-        let all = pluralize(
-            counts.points,
-            if is_permanent { "permanent failure" } else { "single fault" },
-        );
-        let mut first = match results.findings.len() as u64 {
-            0 if self.is_exhaustive()
-                && results.documented.is_empty()
-                && counts.points > 1
-                && !is_permanent =>
-            {
-                format!("all {all} are survived")
-            }
-            0 => format!("no bugs in {} of {all}", grouped(counts.tried)),
-            count => {
-                format!(
-                    "{} after trying {} of {all}",
-                    pluralize(count, "finding"),
-                    grouped(counts.tried)
-                )
-            }
-        };
-        if self.missing_jobs() == 0 && counts.tried < counts.points {
-            first += " (a few of each class)";
-            if !self.options.iter().any(|it| it == "--exhaustive") {
-                first += "; --exhaustive tries the rest";
-            }
-        }
-        let mut statements = vec![first];
+        let results = &self.results;
+        let mut statements = vec![self.single_faults_statement()];
         if self.outline.pair_jobs > 0 && (results.pairs > 0 || self.missing_jobs() == 0) {
             let (tried, pairs) = (grouped(results.pairs_tried), pluralize(results.pairs, "pair"));
             statements.push(format!(
@@ -281,22 +258,55 @@ impl SearchReport {
             let expectations = pluralize(results.impact.len() as u64, "expectation");
             statements.push(format!("added faults have an impact on {expectations}"));
         }
+
         let mut harmful = self.single_points();
-        harmful.retain(|it| it.is_harmful());
+        harmful.retain(|point| point.is_harmful());
         if let Some(worst) = harmful.first() {
             let tried = pluralize(results.single_points.len() as u64, "part");
-            let (count, worst) = (harmful.len(), part(worst));
+            let count = harmful.len();
+            let worst = part(worst);
             let text = format!(
                 "the permanent failure of {count} of {tried} has an effect; the worst is {worst}"
             );
-            let is_first = is_permanent && results.findings.is_empty();
+            let is_first = self.has_only_single_points() && results.findings.is_empty();
             statements.insert(if is_first { 0 } else { statements.len() }, text);
         }
+
         statements.extend(coverage_violations(&results.coverage, &self.catalogue));
         if self.missing_jobs() == 0 {
-            statements.extend(self.unreached().iter().map(|it| format!("no run reached \"{it}\"")));
+            statements
+                .extend(self.unreached().iter().map(|title| format!("no run reached \"{title}\"")));
         }
         statements
+    }
+
+    /// States how many single faults were tried, and how many findings there are.
+    fn single_faults_statement(&self) -> String {
+        let counts = self.counts(None);
+        let is_permanent = self.has_only_single_points();
+        let noun = if is_permanent { "permanent failure" } else { "single fault" };
+        let all = pluralize(counts.points, noun);
+        let tried = grouped(counts.tried);
+        let findings = self.results.findings.len() as u64;
+
+        let mut text = if findings > 0 {
+            format!("{} after trying {tried} of {all}", pluralize(findings, "finding"))
+        } else if self.is_exhaustive()
+            && self.results.documented.is_empty()
+            && counts.points > 1
+            && !is_permanent
+        {
+            format!("all {all} are survived")
+        } else {
+            format!("no bugs in {tried} of {all}")
+        };
+        if self.missing_jobs() == 0 && counts.tried < counts.points {
+            text += " (a few of each class)";
+            if !self.options.iter().any(|option| option == "--exhaustive") {
+                text += "; --exhaustive tries the rest";
+            }
+        }
+        text
     }
 
     /// Returns the seed and the number of runs.
@@ -306,22 +316,30 @@ impl SearchReport {
 
     /// Returns a statement of the missing jobs, or `None` if the search is complete.
     pub(super) fn missing(&self) -> Option<String> {
-        let (done, jobs) = (grouped(self.results.jobs), self.outline.planned_jobs());
+        let done = grouped(self.results.jobs);
+        let jobs = self.outline.planned_jobs();
         (self.missing_jobs() > 0).then(|| format!("only {done} of the planned {jobs} are finished"))
     }
 
     /// Returns the labeled lines that describe a reproduction: its faults, its failure and its cause.
     pub fn details(&self, reproduction: &Reproduction) -> Vec<(&'static str, String)> {
-        let baseline =
-            self.outline.baselines.get(reproduction.baseline).map(|it| it.description.clone());
-        let faults = reproduction.faults.iter().map(|it| ("fault", it.description.clone()));
-        let rest = [
-            ("run", baseline),
-            ("seen", Some(reproduction.detail.clone())),
-            ("cause", reproduction.cause.clone()),
-        ];
-        let rest = rest.into_iter().filter_map(|(label, text)| Some((label, text?)));
-        faults.chain(rest.filter(|it| !it.1.is_empty())).collect()
+        let mut lines = Vec::new();
+        for fault in &reproduction.faults {
+            lines.push(("fault", fault.description.clone()));
+        }
+        let baseline = self.outline.baselines.get(reproduction.baseline);
+        for (label, text) in [
+            ("run", baseline.map(|baseline| &baseline.description)),
+            ("seen", Some(&reproduction.detail)),
+            ("cause", reproduction.cause.as_ref()),
+        ] {
+            if let Some(text) = text
+                && !text.is_empty()
+            {
+                lines.push((label, text.clone()));
+            }
+        }
+        lines
     }
 }
 
@@ -333,23 +351,23 @@ impl ReproductionFile<'_> {
 
     /// Returns the commands that repeat the run and investigate it, each with a label.
     pub(super) fn commands(&self, folder: &Path) -> Vec<(&'static str, String)> {
-        let file = [self.path(folder), format!("--failure={}", self.reproduction.violated)];
-        let rerun = ("rerun", command_line("run", &file[..1]));
-        match (self.kind != OutcomeKind::Finding, self.reproduction.is_internal) {
-            (true, _) => vec![rerun, ("why", command_line("why", &file))],
-            (false, true) => vec![rerun],
-            (false, false) => {
-                let [why, shrink] =
-                    ["why", "shrink"].map(|verb| (verb, command_line(verb, &file[..1])));
-                vec![rerun, why, shrink]
-            }
+        let file = [self.path(folder)];
+        let mut commands = vec![("rerun", command_line("run", &file))];
+        if self.kind != OutcomeKind::Finding {
+            let failure = format!("--failure={}", self.reproduction.violated);
+            commands.push(("why", command_line("why", &[self.path(folder), failure])));
+        } else if !self.reproduction.is_internal {
+            commands.push(("why", command_line("why", &file)));
+            commands.push(("shrink", command_line("shrink", &file)));
         }
+        commands
     }
 
     /// Returns what failed, how often, and in which run it first failed.
     pub(super) fn headline(&self) -> String {
         let first = if self.reproduction.faults.len() > 1 { "by" } else { "in" };
-        let (runs, run) = (pluralize(self.reproduction.runs, "run"), grouped(self.run));
+        let runs = pluralize(self.reproduction.runs, "run");
+        let run = grouped(self.run);
         format!("{} ({runs}, first {first} run {run})", self.reproduction.violated)
     }
 }

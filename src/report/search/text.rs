@@ -69,7 +69,7 @@ impl<'a> EarlyFailure<'a> {
             ("seen", self.detail),
             ("cause", cause),
         ];
-        for (label, text) in lines.into_iter().filter(|it| !it.1.is_empty()) {
+        for (label, text) in lines.into_iter().filter(|(_, text)| !text.is_empty()) {
             out.labelled(label, text);
         }
         out.labelled("why", Text::code(&self.why));

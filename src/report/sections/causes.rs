@@ -16,7 +16,7 @@ pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
     let causes = &why.findings.causes;
     // The summary of a run shows events without calling them a cause, so it needs no disclaimer.
     let shows_only_events = !is_detailed && causes.is_empty() && !why.brief.is_empty();
-    if let Some(statement) = missing_mechanism(why).filter(|_| !shows_only_events) {
+    if !shows_only_events && let Some(statement) = missing_mechanism(why) {
         out.paragraph(statement);
     }
     for cause in causes {
@@ -77,12 +77,16 @@ pub(crate) fn missing_mechanism(why: &Explanation) -> Option<&'static str> {
 pub(crate) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, String)> {
     let causes = &why.findings.causes;
     let settings = causes.iter().flat_map(|cause| &cause.settings);
-    let mut lines = Vec::from_iter(settings.map(|it| ("setting", it.to_string())));
-    let notes = why.notes.iter().take(hops_max);
-    lines.extend(notes.map(|it| ("warning", format!("{} ({}:{})", it.message, it.file, it.line))));
-    let (label, hops): (_, Vec<&Hop>) = match causes.iter().any(|it| !it.path.is_empty()) {
-        true => ("detail", causes.iter().flat_map(|cause| &cause.path).collect()),
-        false => ("ruled out", why.findings.ruled_out.iter().collect()),
+    let mut lines = Vec::from_iter(settings.map(|setting| ("setting", setting.to_string())));
+    for note in why.notes.iter().take(hops_max) {
+        lines.push(("warning", format!("{} ({}:{})", note.message, note.file, note.line)));
+    }
+
+    let path: Vec<&Hop> = causes.iter().flat_map(|cause| &cause.path).collect();
+    let (label, hops) = if path.is_empty() {
+        ("ruled out", why.findings.ruled_out.iter().collect())
+    } else {
+        ("detail", path)
     };
     let shown = &hops[hops.len().saturating_sub(hops_max)..];
     lines.extend(shown.iter().map(|hop| (label, hop.description.clone())));
@@ -99,15 +103,20 @@ pub(crate) fn fix(out: &mut Document, result: &RunResult, why: &Explanation) {
 
 /// Returns a sentence that says what the confirmed fix achieves, and the fix as options.
 pub(crate) fn fix_lines(result: &RunResult, why: &Explanation) -> Option<(String, String)> {
+    let fix = &why.findings.fix;
+    if fix.is_empty() {
+        return None;
+    }
     let options = |overrides: &[String]| {
-        shell_line(&Vec::from_iter(overrides.iter().flat_map(|it| ["--set".into(), it.clone()])))
+        shell_line(&Vec::from_iter(overrides.iter().flat_map(|set| ["--set".into(), set.clone()])))
     };
-    let (fix, mut replaced) = (&why.findings.fix, result.overrides.clone());
+    let mut replaced = result.overrides.clone();
     replaced.retain(|old| is_replaced(old, fix));
-    let instead = match replaced.is_empty() {
-        true => String::new(),
-        false => format!(" in place of {}", options(&replaced)),
+    let instead = if replaced.is_empty() {
+        String::new()
+    } else {
+        format!(" in place of {}", options(&replaced))
     };
     let effect = format!("Tested: with this change{instead}, {}:", why.findings.fix_effect);
-    (!fix.is_empty()).then(|| (effect, options(fix)))
+    Some((effect, options(fix)))
 }

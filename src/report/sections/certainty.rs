@@ -36,17 +36,16 @@ pub(crate) fn observed_in(need: &NameNeed) -> Option<&str> {
 
 /// Returns the files or commands that would settle a row, or `None` if it is observed and certain.
 pub(crate) fn settled_by(need: &NameNeed) -> Option<String> {
-    let sources = unique_in_order(need.uncertain.iter().map(|it| &*it.settled_by));
-    match sources.is_empty() {
-        true => observed_in(need).is_none().then(|| CAPTURE.into()),
-        false => Some(sources.join("; ")),
+    if need.uncertain.is_empty() {
+        return observed_in(need).is_none().then(|| CAPTURE.into());
     }
+    Some(unique_in_order(need.uncertain.iter().map(|doubt| &*doubt.settled_by)).join("; "))
 }
 
 /// Returns the note that follows the cause of a row: its basis, and what would settle it. A brief
 /// note omits the names of captures, and all alternatives but the worst.
 pub(crate) fn note(need: &NameNeed, is_brief: bool) -> String {
-    let other = |it: &Uncertainty| format!("{} if {}", effect(it.other), it.condition);
+    let other = |doubt: &Uncertainty| format!("{} if {}", effect(doubt.other), doubt.condition);
     match (&need.uncertain[..], &need.evidence) {
         ([], Evidence::Observed(_)) if is_brief => "observed".into(),
         ([], Evidence::Observed(source)) => format!("lookup observed in {source}"),
@@ -57,7 +56,8 @@ pub(crate) fn note(need: &NameNeed, is_brief: bool) -> String {
             format!("guessed: {}, among other cases; check {sources}", other(worst))
         }
         (all, _) => {
-            let others = all.iter().map(|it| format!("{}; check {}", other(it), it.settled_by));
+            let others =
+                all.iter().map(|doubt| format!("{}; check {}", other(doubt), doubt.settled_by));
             format!("guessed: {}", Vec::from_iter(others).join(". Or "))
         }
     }
@@ -65,15 +65,21 @@ pub(crate) fn note(need: &NameNeed, is_brief: bool) -> String {
 
 /// Returns the clauses that follow the summary of a setting, each starting with a semicolon.
 pub(crate) fn gaps(impact: &Impact) -> String {
-    let count =
-        |n: usize, noun, what| (n > 0).then(|| format!("{} {what}", pluralize(n as u64, noun)));
-    let all = [
-        count(impact.names_uncertain(), "name", "uncertain"),
-        count(impact.unread.len(), "item", "not checked"),
-        impact.has_unweighed_guesses.then(|| "guesses not tested".into()),
-        (!impact.health.is_good()).then(|| "unhealthy before the change".into()),
-    ];
-    all.into_iter().flatten().map(|it| format!("; {it}")).collect()
+    let mut clauses = String::new();
+    let uncertain = impact.names_uncertain() as u64;
+    if uncertain > 0 {
+        clauses += &format!("; {} uncertain", pluralize(uncertain, "name"));
+    }
+    if !impact.unread.is_empty() {
+        clauses += &format!("; {} not checked", pluralize(impact.unread.len() as u64, "item"));
+    }
+    if impact.has_unweighed_guesses {
+        clauses += "; guesses not tested";
+    }
+    if !impact.health.is_good() {
+        clauses += "; unhealthy before the change";
+    }
+    clauses
 }
 
 /// Returns one line on what is uncertain under any of the settings, apart from what has a warning of its own.
@@ -97,37 +103,59 @@ pub(crate) fn of_all_settings(all: &[(String, Impact)]) -> Option<String> {
 
 /// Returns a warning if the network is unhealthy before the change under any setting.
 pub(crate) fn ill_health(all: &[(String, Impact)]) -> Option<String> {
-    let unhealthy = all.iter().map(|(_, it)| it.health).filter(|it| !it.is_good());
-    let worst = unhealthy.max_by_key(|it| (it.hosts_without_address, it.failing_pairs))?;
-    let (hosts, failing) = (worst.hosts_without_address, worst.failing_pairs);
-    let symptoms = [
-        (hosts > 0).then(|| format!("{} without an address", pluralize(hosts, "host"))),
-        (failing > 0).then(|| {
-            format!("{} of {} host-name pairs failing", grouped(failing), grouped(worst.pairs))
-        }),
-    ];
+    let unhealthy = all.iter().map(|(_, impact)| impact.health).filter(|health| !health.is_good());
+    let worst =
+        unhealthy.max_by_key(|health| (health.hosts_without_address, health.failing_pairs))?;
+
+    let mut symptoms = Vec::new();
+    if worst.hosts_without_address > 0 {
+        let hosts = pluralize(worst.hosts_without_address, "host");
+        symptoms.push(format!("{hosts} without an address"));
+    }
+    if worst.failing_pairs > 0 {
+        let failing = grouped(worst.failing_pairs);
+        symptoms.push(format!("{failing} of {} host-name pairs failing", grouped(worst.pairs)));
+    }
     Some(format!(
         "Warning: the network is unhealthy before the change ({}), so the results may understate \
          what breaks.",
-        Vec::from_iter(symptoms.into_iter().flatten()).join(", ")
+        symptoms.join(", ")
     ))
 }
 
 /// Returns one line for each distinct unread item and caveat. If one applies to only some of the
 /// settings, its line names those settings.
 pub(crate) fn warnings(all: &[(String, Impact)]) -> Vec<String> {
-    let of = |impact: &Impact| {
-        let unread = impact.unread.iter();
-        let unread = unread.map(|it| ("Not checked", format!("{}; {}", it.what, it.remedy)));
-        Vec::from_iter(unread.chain(impact.caveats.iter().map(|it| ("Warning", it.clone()))))
-    };
-    let each = Vec::from_iter(all.iter().map(|(plan, impact)| (&**plan, of(impact))));
-    let line = |warning: &(&str, String)| {
-        let (label, text) = warning;
-        match Vec::from_iter(each.iter().filter(|it| it.1.contains(warning)).map(|it| it.0)) {
-            plans if plans.len() < all.len() => format!("{label} ({}): {text}", plans.join(", ")),
-            _ => format!("{label}: {text}"),
+    let by_plan = Vec::from_iter(all.iter().map(|(plan, impact)| (plan, warnings_of(impact))));
+    let mut lines = Vec::new();
+    for warning in unique_in_order(by_plan.iter().flat_map(|(_, warnings)| warnings)) {
+        let affected = by_plan.iter().filter(|(_, warnings)| warnings.contains(warning));
+        let plans = Vec::from_iter(affected.map(|(plan, _)| plan.as_str()));
+        let Warning { label, text } = warning;
+        if plans.len() < all.len() {
+            lines.push(format!("{label} ({}): {text}", plans.join(", ")));
+        } else {
+            lines.push(format!("{label}: {text}"));
         }
-    };
-    unique_in_order(each.iter().flat_map(|it| &it.1)).into_iter().map(line).collect()
+    }
+    lines
+}
+
+/// An unread item or a caveat.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Warning {
+    label: &'static str,
+    text: String,
+}
+
+fn warnings_of(impact: &Impact) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    for unread in &impact.unread {
+        let text = format!("{}; {}", unread.what, unread.remedy);
+        warnings.push(Warning { label: "Not checked", text });
+    }
+    for caveat in &impact.caveats {
+        warnings.push(Warning { label: "Warning", text: caveat.clone() });
+    }
+    warnings
 }

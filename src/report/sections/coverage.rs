@@ -55,7 +55,8 @@ pub(crate) fn append(
 /// Returns one sentence for each cell that occurred although it is declared impossible.
 pub fn coverage_violations(coverage: &Coverage, catalogue: &Catalogue) -> Vec<String> {
     let matrices = coverage.matrices(catalogue);
-    let all = matrices.iter().flat_map(|matrix| matrix.violations().map(move |it| (matrix, it)));
+    let all =
+        matrices.iter().flat_map(|matrix| matrix.violations().map(move |cell| (matrix, cell)));
     all.map(|(matrix, cell)| describe_violation(matrix, cell)).collect()
 }
 

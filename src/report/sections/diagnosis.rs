@@ -204,7 +204,7 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
         ComparisonRun::WithSettings(overrides) => sets = overrides,
     }
     let rows =
-        divergence.rows.iter().map(|row| row.each_ref().map(|it| it.as_ref().map(reason_json)));
+        divergence.rows.iter().map(|row| row.each_ref().map(|side| side.as_ref().map(reason_json)));
     json!({
         "scenario": result.scenario,
         "seed": result.seed,

@@ -2,14 +2,14 @@
 //! is written to the terminal, the page, CSV and JSON.
 
 use super::certainty::{self, basis, gaps, settled_by};
-use super::rows::{self, Row, affected_hosts, explanation, listed, root_cause, seconds};
+use super::rows::{self, Cells, Row, affected_hosts, explanation, listed, root_cause, seconds};
 use crate::document::{Column, Document, row};
 use crate::format::{clock, grouped, pluralize, sorted_by_key, unique_in_order};
 use crate::limits::Limits;
 use crate::style::Paint;
 use serde::Serialize;
 use std::cmp::Reverse;
-use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, Unread};
+use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, NameNeed, Unread};
 
 /// The maximum number of host entries or names in one row on the terminal.
 const LISTED_MAX: usize = 4;
@@ -79,16 +79,16 @@ pub(crate) fn lines(all: &Impacts) -> Vec<ImpactLine> {
                 name: need.name.clone(),
                 hosts: affected_hosts(need),
                 host_count: need.hosts(),
-                first_s: need.worst.as_ref().map(|it| since(it.first_ns)),
-                last_s: need.worst.as_ref().map(|it| since(it.last_ns)),
+                first_s: need.worst.as_ref().map(|harm| since(harm.first_ns)),
+                last_s: need.worst.as_ref().map(|harm| since(harm.last_ns)),
                 lookup_after_s: need.after.took_ns.map(seconds),
                 lookup_before_s: need.before.took_ns.map(seconds),
                 cause: explanation(effect, &[need], false) + &root_cause(&[need]),
                 basis: basis(need),
                 observed_in: certainty::observed_in(need).map(String::from),
                 uncertain: !need.uncertain.is_empty(),
-                other_effect: need.uncertain.first().map(|it| it.other),
-                other_if: need.uncertain.first().map(|it| it.condition.clone()),
+                other_effect: need.uncertain.first().map(|doubt| doubt.other),
+                other_if: need.uncertain.first().map(|doubt| doubt.condition.clone()),
                 settled_by: settled_by(need),
                 root_cause: need.cause().cloned(),
             }));
@@ -152,6 +152,7 @@ pub(crate) fn cells(all: &Impacts) -> Vec<[String; 16]> {
     [head.map(String::from)].into_iter().chain(rows).collect()
 }
 
+/// Returns the row of one setting in the table that compares the settings.
 fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
     let figure = |n: u64| match n {
         _ if impact.lookups == 0 => "inconclusive".into(),
@@ -170,65 +171,113 @@ fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
 /// Summarizes an impact in a sentence. If `has_names` is set, the sentence lists the first few
 /// hosts and names.
 fn outcome(impact: &Impact, has_names: bool) -> String {
-    let findings = impact.findings();
-    let needs = |kinds: &[ImpactKind]| {
-        Vec::from_iter(findings.iter().filter(|it| kinds.contains(&it.0)).flat_map(|it| &it.1))
-    };
-    let names = |kinds| unique_in_order(needs(kinds).iter().map(|need| need.name.clone()));
-    let hosts = |kinds| {
-        let largest_first = sorted_by_key(needs(kinds), |need| Reverse(need.hosts()));
-        unique_in_order(largest_first.iter().map(|need| affected_hosts(need)))
-    };
-    let with_list = |text: String, items: Vec<String>| match has_names && !items.is_empty() {
-        true => format!("{text} ({})", listed(items, NAMED_MAX)),
-        false => text,
-    };
-    let up_to = if impact.is_combined { "up to " } else { "" };
-    // Over several runs, a count is the maximum of one run, whereas a list has the hosts of all runs.
-    let is_one_host =
-        |kinds| hosts(kinds).len() == 1 && needs(kinds).iter().all(|it| it.hosts() == 1);
-    let count_hosts = |n, kinds| match pluralize(n, "host") {
-        count if !impact.is_combined || is_one_host(kinds) => with_list(count, hosts(kinds)),
-        count if !has_names || hosts(kinds).is_empty() => format!("up to {count} per run"),
-        count => format!(
-            "up to {count} per run (such as {})",
-            Vec::from_iter(hosts(kinds).into_iter().take(NAMED_MAX)).join(", ")
-        ),
-    };
-    let lost = &[ImpactKind::NotFound, ImpactKind::Elsewhere][..];
-    let slowed = &[ImpactKind::Interrupted, ImpactKind::Slower][..];
-    let mut text = match (impact.lookups, impact.cut_off, impact.slowed) {
-        (0, ..) => return "INCONCLUSIVE: no lookup tested the change".into(),
-        (lookups, 0, 0) if impact.is_conclusive() => {
-            format!("nothing breaks in {}", pluralize(lookups, "lookup"))
-        }
-        (lookups, 0, 0) => {
-            format!("inconclusive: no new failure in {}", pluralize(lookups, "lookup"))
-        }
-        (_, 0, n) => format!("{} slowed or interrupted", count_hosts(n, slowed)),
-        (_, n, others) => {
-            let verb = if n == 1 { "loses" } else { "lose" };
-            let count = impact.names_lost() as u64;
-            let some = if count > 1 && !is_one_host(lost) { "some of " } else { "" };
-            let names = with_list(format!("{some}{}", pluralize(count, "name")), names(lost));
-            let others = (others > 0)
-                .then(|| format!("; {up_to}{} more slowed or interrupted", grouped(others)));
-            format!("{} {verb} {names}{}", count_hosts(n, lost), others.unwrap_or_default())
-        }
-    };
-    // A name that never resolved has the effect "slower" under a plan that delays the failure.
-    let failing = impact.needs.iter();
-    let failing = failing
-        .filter(|it| it.harm() == Some(ImpactKind::FailedBefore) || it.before.always_failed());
-    let misdirected = if has_names { names(&[ImpactKind::Elsewhere]).len() } else { 0 };
-    for (n, what) in [
-        (misdirected, "misdirected"),
-        (unique_in_order(failing.map(|it| &it.name)).len(), "already failing"),
-        (names(&[ImpactKind::NotAsked]).len(), "untested"),
-    ] {
-        text.extend((n > 0).then(|| format!("; {} {what}", pluralize(n as u64, "name"))));
+    if impact.lookups == 0 {
+        return "INCONCLUSIVE: no lookup tested the change".into();
     }
-    text
+    let outcome = Outcome { impact, findings: impact.findings(), has_names };
+    outcome.main_clause() + &outcome.further_clauses()
+}
+
+/// The data from which [`outcome`] builds its sentence.
+struct Outcome<'a> {
+    impact: &'a Impact,
+    findings: Vec<(ImpactKind, Vec<&'a NameNeed>)>,
+    has_names: bool,
+}
+
+impl Outcome<'_> {
+    /// States how many hosts lose names or are slowed, or that none is.
+    fn main_clause(&self) -> String {
+        const LOST: &[ImpactKind] = &[ImpactKind::NotFound, ImpactKind::Elsewhere];
+        const SLOWED: &[ImpactKind] = &[ImpactKind::Interrupted, ImpactKind::Slower];
+
+        let impact = self.impact;
+        if impact.cut_off == 0 {
+            let lookups = pluralize(impact.lookups, "lookup");
+            return if impact.slowed > 0 {
+                format!("{} slowed or interrupted", self.describe_hosts(impact.slowed, SLOWED))
+            } else if impact.is_conclusive() {
+                format!("nothing breaks in {lookups}")
+            } else {
+                format!("inconclusive: no new failure in {lookups}")
+            };
+        }
+
+        let verb = if impact.cut_off == 1 { "loses" } else { "lose" };
+        let count = impact.names_lost() as u64;
+        let some = if count > 1 && !self.is_one_host(LOST) { "some of " } else { "" };
+        let names = self.with_list(format!("{some}{}", pluralize(count, "name")), self.names(LOST));
+        let mut text = format!("{} {verb} {names}", self.describe_hosts(impact.cut_off, LOST));
+        if impact.slowed > 0 {
+            let up_to = if impact.is_combined { "up to " } else { "" };
+            text += &format!("; {up_to}{} more slowed or interrupted", grouped(impact.slowed));
+        }
+        text
+    }
+
+    /// Counts the names with other effects, in clauses that each start with a semicolon.
+    fn further_clauses(&self) -> String {
+        // A name that never resolved has the effect "slower" under a plan that delays the failure.
+        let failing = self.impact.needs.iter().filter(|need| {
+            need.harm() == Some(ImpactKind::FailedBefore) || need.before.always_failed()
+        });
+        let misdirected =
+            if self.has_names { self.names(&[ImpactKind::Elsewhere]).len() } else { 0 };
+
+        let mut text = String::new();
+        for (count, effect) in [
+            (misdirected, "misdirected"),
+            (unique_in_order(failing.map(|need| &need.name)).len(), "already failing"),
+            (self.names(&[ImpactKind::NotAsked]).len(), "untested"),
+        ] {
+            if count > 0 {
+                text += &format!("; {} {effect}", pluralize(count as u64, "name"));
+            }
+        }
+        text
+    }
+
+    /// Describes the `count` hosts that suffer one of the effects `kinds`.
+    fn describe_hosts(&self, count: u64, kinds: &[ImpactKind]) -> String {
+        let count = pluralize(count, "host");
+        let mut hosts = self.hosts(kinds);
+        if !self.impact.is_combined || self.is_one_host(kinds) {
+            return self.with_list(count, hosts);
+        }
+        // Over several runs, the count is the maximum of one run, whereas the list has the hosts of
+        // all runs.
+        if !self.has_names || hosts.is_empty() {
+            return format!("up to {count} per run");
+        }
+        hosts.truncate(NAMED_MAX);
+        format!("up to {count} per run (such as {})", hosts.join(", "))
+    }
+
+    fn with_list(&self, text: String, items: Vec<String>) -> String {
+        if self.has_names && !items.is_empty() {
+            format!("{text} ({})", listed(items, NAMED_MAX))
+        } else {
+            text
+        }
+    }
+
+    fn needs(&self, kinds: &[ImpactKind]) -> Vec<&NameNeed> {
+        let findings = self.findings.iter().filter(|(kind, _)| kinds.contains(kind));
+        findings.flat_map(|(_, needs)| needs).copied().collect()
+    }
+
+    fn names(&self, kinds: &[ImpactKind]) -> Vec<String> {
+        unique_in_order(self.needs(kinds).iter().map(|need| need.name.clone()))
+    }
+
+    fn hosts(&self, kinds: &[ImpactKind]) -> Vec<String> {
+        let largest_first = sorted_by_key(self.needs(kinds), |need| Reverse(need.hosts()));
+        unique_in_order(largest_first.into_iter().map(affected_hosts))
+    }
+
+    fn is_one_host(&self, kinds: &[ImpactKind]) -> bool {
+        self.hosts(kinds).len() == 1 && self.needs(kinds).iter().all(|need| need.hosts() == 1)
+    }
 }
 
 /// Returns the [`outcome`], followed by what is uncertain about it.
@@ -243,8 +292,14 @@ fn estimate_mark(impact: &Impact) -> &'static str {
 
 /// Returns the settings in the order in which the terminal and the page list them.
 fn worst_first(all: &Impacts) -> Vec<(String, Impact)> {
-    sorted_by_key(all.iter().cloned(), |(_, it)| {
-        Reverse((it.cut_off, it.names_lost(), it.names_uncertain(), it.slowed, it.lookups == 0))
+    sorted_by_key(all.iter().cloned(), |(_, impact)| {
+        Reverse((
+            impact.cut_off,
+            impact.names_lost(),
+            impact.names_uncertain(),
+            impact.slowed,
+            impact.lookups == 0,
+        ))
     })
 }
 
@@ -293,12 +348,13 @@ fn sentences(out: &mut Document, all: &Impacts, limits: Limits) {
         if !has_rows {
             continue;
         }
+
         let mut rows = rows::all(impact, NAMED_MAX, false);
         if rows.len() > DETAILED_ROWS_MAX {
             rows = rows::all(impact, NAMED_MAX, true);
         }
         let (rows, rest) = rows::shown(&rows, limits.findings, NAMED_MAX);
-        for Row { cells: [effect, names, hosts, _, _, cause], .. } in rows {
+        for Row { cells: Cells { effect, names, hosts, cause, .. }, .. } in rows {
             out.item(label("").and(["-", &format!("{names} {effect} for {hosts}: {cause}")]));
         }
         if let Some(rest) = rest {
@@ -325,6 +381,7 @@ fn tables(out: &mut Document, all: &Impacts, limits: Limits) {
             all.iter().map(|one| crate::document::Row::new(overview(one))).collect(),
         );
     }
+
     let listed = if limits.is_page { PAGE_LISTED_MAX } else { LISTED_MAX };
     let mut reported = Vec::new();
     for (plan, impact) in all {
@@ -335,14 +392,17 @@ fn tables(out: &mut Document, all: &Impacts, limits: Limits) {
             clock(seconds(impact.since_ns)),
             qualified_outcome(impact, false)
         )));
+
         // Report a failure that predates the change only once, since no plan caused it.
         let mut rows = rows::all(impact, listed, false);
         rows.retain(|row| {
-            row.kind != ImpactKind::FailedBefore || !reported.contains(&row.cells[1..3].concat())
+            let Cells { names, hosts, .. } = &row.cells;
+            row.kind != ImpactKind::FailedBefore || !reported.contains(&format!("{names}{hosts}"))
         });
         let (shown, _) = rows::shown(&rows, limits.findings, listed);
         let mut table = Vec::new();
-        for Row { kind, cells: [effect, names, hosts, since, takes, cause], .. } in &shown {
+        for Row { kind, cells, .. } in &shown {
+            let Cells { effect, names, hosts, starts, lookup_time, cause } = cells;
             let paint = match kind {
                 ImpactKind::NotFound | ImpactKind::Elsewhere => Paint::Bad,
                 ImpactKind::FailedBefore => Paint::Dim,
@@ -352,7 +412,7 @@ fn tables(out: &mut Document, all: &Impacts, limits: Limits) {
                 reported.push(format!("{names}{hosts}"));
             }
             table.push(
-                row![paint.text(effect), names, hosts, since, takes]
+                row![paint.text(effect), names, hosts, starts, lookup_time]
                     .with_notes(vec![cause.clone()]),
             );
         }

@@ -73,7 +73,9 @@ pub fn state_json<'a>(
         seed: result.seed,
         time_ns: result.sim_time.nanos(),
         faults: faults.iter().map(|fault| fault.title()).collect(),
-        tables: OrderedObject(tables.iter().map(|it| (it.head.0.into(), rows(it))).collect()),
+        tables: OrderedObject(
+            tables.iter().map(|table| (table.head.0.into(), rows(table))).collect(),
+        ),
     })
 }
 
@@ -145,7 +147,7 @@ struct ChangeJson<'a> {
 /// Returns the complete history of `name` as a JSON object.
 pub fn history_json<'a>(result: &RunResult, name: &str, changes: &'a [NameChange]) -> String {
     let change = |NameChange { at, host, kind, entry }: &'a NameChange| {
-        let current = Some(entry).filter(|_| *kind == NameChangeKind::Set);
+        let current = (*kind == NameChangeKind::Set).then_some(entry);
         ChangeJson {
             time_ns: at.0,
             host,

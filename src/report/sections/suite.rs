@@ -57,8 +57,10 @@ pub fn suite_text(cases: &[SuiteCase], extras: &SummaryExtras, style: Style) -> 
         for cause in result.why.iter().flat_map(|why| &why.findings.causes) {
             out.item(row!["", Paint::Dim.text("cause"), &cause.summary]);
         }
-        for warning in result.warnings.iter().filter(|_| !result.denies_warnings) {
-            out.item(row!["", Paint::Open.text("warning"), warning]);
+        if !result.denies_warnings {
+            for warning in &result.warnings {
+                out.item(row!["", Paint::Open.text("warning"), warning]);
+            }
         }
         if result.verdict() != Verdict::Pass {
             out.item(row!["", Paint::Dim.text("rerun"), Text::code(replay_command(result))]);

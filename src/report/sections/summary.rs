@@ -86,8 +86,10 @@ pub(crate) fn document(
         format!("{} simulated{}", duration(result.sim_time.as_secs_f64()), extras.in_wall_time()),
         format!("digest {:016x} (the same whenever this run is repeated)", result.digest),
     ];
-    let verdict = Some(result.verdict()).filter(|_| !result.is_impact_only());
-    let (mut out, impacts) = (Document::new(verdict, title_of(result), facts), result.impacts());
+    let verdict = if result.is_impact_only() { None } else { Some(result.verdict()) };
+    let impacts = result.impacts();
+
+    let mut out = Document::new(verdict, title_of(result), facts);
     for line in headline::lines(result) {
         out.headline(line);
     }
@@ -96,13 +98,10 @@ pub(crate) fn document(
     }
     impact::health(&mut out, &impacts);
     if !result.missing.is_zero() {
-        let (at, rest) =
-            (clock(result.sim_time.as_secs_f64()), duration(result.missing.as_secs_f64()));
-        out.paragraph(
-            Paint::Open.text(format!(
-                "interrupted at {at}: the results do not cover the remaining {rest}"
-            )),
-        );
+        let at = clock(result.sim_time.as_secs_f64());
+        let rest = duration(result.missing.as_secs_f64());
+        let warning = format!("interrupted at {at}: the results do not cover the remaining {rest}");
+        out.paragraph(Paint::Open.text(warning));
     }
     out.charts(charts, Placement::Lead);
     if let Some(swarm) = &result.swarm {
@@ -111,6 +110,7 @@ pub(crate) fn document(
     for program in &result.programs {
         out.paragraph(program.to_string());
     }
+
     expectations(&mut out, result, limits);
     if let Some(why) = &result.why {
         out.section_with("why", &why.failure.title());
@@ -124,14 +124,17 @@ pub(crate) fn document(
     for warning in &result.warnings {
         out.paragraph(warning);
     }
+
     storms(&mut out, result, limits);
     faults(&mut out, result, limits);
     steps(&mut out, result, limits);
     out.fold(true);
-    match (result.is_impact_only() && !limits.is_page, limits.verbose) {
-        (true, _) => {}
-        (false, true) => all_metrics(&mut out, result, limits),
-        (false, false) => key_metrics(&mut out, result, limits),
+    if limits.is_page || !result.is_impact_only() {
+        if limits.verbose {
+            all_metrics(&mut out, result, limits);
+        } else {
+            key_metrics(&mut out, result, limits);
+        }
     }
     out.fold(false);
     impact::sections(&mut out, &impacts, limits);
@@ -171,7 +174,8 @@ fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
         return;
     }
     let passed = all.iter().filter(|one| one.verdict == Verdict::Pass).count();
-    let (mut shown, problems) = (Vec::from_iter(all), all.len() - passed);
+    let problems = all.len() - passed;
+    let mut shown = Vec::from_iter(all);
     if limits.verbose {
         out.section("expectations");
     } else {
@@ -249,8 +253,8 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
     }
     out.section("storms");
     for storm in result.storms.iter().take(limits.faults) {
-        let (hosts, within) =
-            (pluralize(storm.hosts as u64, "host"), duration(storm.within.as_secs_f64()));
+        let hosts = pluralize(storm.hosts as u64, "host");
+        let within = duration(storm.within.as_secs_f64());
         out.item(row![
             time(storm.from.as_secs_f64()),
             format!("{}: {hosts} powered on within {within}", storm.name)
@@ -260,31 +264,24 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
 }
 
 fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
-    let (all, metrics) = (result.faults.len(), result.fault_metrics());
+    let all = result.faults.len();
+    let metrics = result.fault_metrics();
     let ranking = result.faults_by_cost();
     let is_ranked =
-        !limits.verbose && ranking.first().is_some_and(|it| it.1 > FaultCost::default());
-    let mut shown = match limits.verbose {
-        true => Vec::from_iter(0..all.min(limits.faults)),
-        false => ranking.iter().take(limits.faults).map(|&(index, _)| index).collect(),
+        !limits.verbose && ranking.first().is_some_and(|(_, cost)| *cost > FaultCost::default());
+    let mut shown = if limits.verbose {
+        Vec::from_iter(0..all.min(limits.faults))
+    } else {
+        ranking.iter().take(limits.faults).map(|&(index, _)| index).collect()
     };
     shown.sort_unstable();
+
     let row = |&index: &usize| {
-        let (fault, metrics) = (&result.faults[index], &metrics[index]);
-        let is_nonzero = |definition: &MetricDefinition| {
-            metrics.iter().any(|it| it.max > 0.0 && definition.parts(&it.name).is_some())
-        };
-        // If lookups were only slow, the recovery time would read like the length of an outage.
-        let has_failures =
-            [&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
-        let is_shown = |metric: &Metric| {
-            let is_recovery_time = RECOVERY_TIME.parts(&metric.name).is_some();
-            let is_key = is_key_metric(result, metric) && (has_failures || !is_recovery_time);
-            is_key || result.expected_metrics.contains(&metric.name)
-        };
-        let figures = match limits.verbose {
-            true => fault_figures(result, fault, metrics),
-            false => describe_cost(result, fault, metrics, is_shown),
+        let fault = &result.faults[index];
+        let figures = if limits.verbose {
+            fault_figures(result, fault, &metrics[index])
+        } else {
+            key_fault_figures(result, fault, &metrics[index])
         };
         let period =
             TextKind::Fault { from: fault.from, until: fault.until, hit: fault.hit.clone() };
@@ -293,12 +290,28 @@ fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
     let title = if is_ranked && all > shown.len() { "costliest faults" } else { "faults" };
     out.section(title);
     out.list(shown.iter().map(row).collect());
+
     let ineffective = (0..all).filter(|i| result.faults[*i].had_no_effect && !shown.contains(i));
     let rest = match ineffective.count() {
         0 => String::new(),
         count => format!(", of which {count} had no effect"),
     };
     out.more(all, shown.len(), &rest);
+}
+
+/// Formats the cost of `fault` with those of its `metrics` that the short summary shows.
+fn key_fault_figures(result: &RunResult, fault: &FaultSpan, metrics: &[&Metric]) -> Vec<String> {
+    let is_nonzero = |definition: &MetricDefinition| {
+        metrics.iter().any(|metric| metric.max > 0.0 && definition.parts(&metric.name).is_some())
+    };
+    // If lookups were only slow, the recovery time would read like the length of an outage.
+    let has_failures =
+        [&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
+    describe_cost(result, fault, metrics, |metric| {
+        let is_recovery_time = RECOVERY_TIME.parts(&metric.name).is_some();
+        let is_key = is_key_metric(result, metric) && (has_failures || !is_recovery_time);
+        is_key || result.expected_metrics.contains(&metric.name)
+    })
 }
 
 /// Appends the steps of the run and their outcomes.
@@ -321,41 +334,51 @@ pub(crate) fn time(seconds: f64) -> Text {
 /// Formats the time of a fault as `09:00:00 to 09:30:00`, `09:00:00 to the end`, or a single time
 /// if it was instantaneous.
 pub(crate) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
-    match clock(fault.from) {
-        from if fault.until <= fault.from => from,
-        from if fault.until >= result.sim_time.as_secs_f64() => format!("{from} to the end"),
-        from => format!("{from} to {}", clock(fault.until)),
+    let from = clock(fault.from);
+    if fault.until <= fault.from {
+        from
+    } else if fault.until >= result.sim_time.as_secs_f64() {
+        format!("{from} to the end")
+    } else {
+        format!("{from} to {}", clock(fault.until))
     }
 }
 
 /// Formats a metric briefly: its one or two values, or their median and maximum.
-pub(crate) fn brief(m: &Metric) -> String {
-    match maximum(m) {
-        _ if m.n == 0 => "not measured".to_string(),
-        max if is_single(m) => max,
-        max if value(m.max, &m.unit) == value(m.min, &m.unit) => {
-            format!("{max} ({} times)", grouped(m.n))
-        }
+pub(crate) fn brief(metric: &Metric) -> String {
+    if metric.n == 0 {
+        return "not measured".to_string();
+    }
+    let max = maximum(metric);
+    if is_single(metric) {
+        return max;
+    }
+    let min = value(metric.min, &metric.unit);
+    if min == value(metric.max, &metric.unit) {
+        format!("{max} ({} times)", grouped(metric.n))
+    } else if metric.n == 2 && metric.is_lower_bound {
         // Either value may be the unfinished one.
-        max if m.n == 2 && m.is_lower_bound => {
-            format!("at least {} and {max}", value(m.min, &m.unit))
-        }
-        max if m.n == 2 => format!("{} and {max}", value(m.min, &m.unit)),
-        max => {
-            let (median, count) = (value(m.p50, &m.unit), pluralize(m.n, "value"));
-            format!("median {median}, max {max} ({count})")
-        }
+        format!("at least {min} and {max}")
+    } else if metric.n == 2 {
+        format!("{min} and {max}")
+    } else {
+        let median = value(metric.p50, &metric.unit);
+        format!("median {median}, max {max} ({})", pluralize(metric.n, "value"))
     }
 }
 
 /// Formats the largest value of a metric, with "at least" if it is a lower bound.
-pub(crate) fn maximum(m: &Metric) -> String {
-    format!("{}{}", if m.is_lower_bound { "at least " } else { "" }, value(m.max, &m.unit))
+pub(crate) fn maximum(metric: &Metric) -> String {
+    format!(
+        "{}{}",
+        if metric.is_lower_bound { "at least " } else { "" },
+        value(metric.max, &metric.unit)
+    )
 }
 
 /// Returns whether a single number fully describes a metric.
-pub(crate) fn is_single(m: &Metric) -> bool {
-    m.n <= 1 || (m.min == m.max && seconds_per(&m.unit).is_none())
+pub(crate) fn is_single(metric: &Metric) -> bool {
+    metric.n <= 1 || (metric.min == metric.max && seconds_per(&metric.unit).is_none())
 }
 
 /// Selects at most `limit` metrics for the full summary, and returns them in their original order.
@@ -367,10 +390,11 @@ fn most_informative<'a>(
     rows: &[&'a Metric],
     limit: usize,
 ) -> Vec<&'a Metric> {
-    select(rows, limit, |m| {
+    select(rows, limit, |metric| {
         // A zero is informative for a metric where more is better.
-        let is_wanted = || catalogue.find(&m.name).is_some_and(|it| it.better == Better::More);
-        (m.max == 0.0 && !is_wanted(), matches!(catalogue.rank(&m.name), Rank::Detail(_)))
+        let is_wanted =
+            || catalogue.find(&metric.name).is_some_and(|known| known.better == Better::More);
+        (metric.max == 0.0 && !is_wanted(), matches!(catalogue.rank(&metric.name), Rank::Detail(_)))
     })
 }
 
@@ -379,22 +403,28 @@ fn most_informative<'a>(
 /// that an expectation names.
 fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
     let headlines = headline::shown(result);
-    let is_key = |m: &&Metric| {
-        !m.name.starts_with("fault.")
-            && is_key_metric(result, m)
-            && headlines.iter().all(|headline| headline.metric != m.name)
+    let is_key = |metric: &&Metric| {
+        !metric.name.starts_with("fault.")
+            && is_key_metric(result, metric)
+            && headlines.iter().all(|headline| headline.metric != metric.name)
     };
     let rows = Vec::from_iter(result.metrics.iter().filter(is_key));
-    let shown = select(&rows, lines_shown(rows.len(), limits.metrics), |m| {
-        let is_shortfall = m.name == lookups::SUCCESS.name && m.max < 100.0;
-        let is_cost = m.max > 0.0 && result.catalogue.prominence(&m.name) == Prominence::Cost;
-        let is_count = is_cost && seconds_per(&m.unit).is_none();
-        let is_expected = result.expected_metrics.contains(&m.name);
-        (!is_shortfall, !is_count, !is_cost, !is_expected, result.catalogue.rank(&m.name))
+    let shown = select(&rows, lines_shown(rows.len(), limits.metrics), |metric| {
+        let is_shortfall = metric.name == lookups::SUCCESS.name && metric.max < 100.0;
+        let is_cost =
+            metric.max > 0.0 && result.catalogue.prominence(&metric.name) == Prominence::Cost;
+        let is_count = is_cost && seconds_per(&metric.unit).is_none();
+        let is_expected = result.expected_metrics.contains(&metric.name);
+        (!is_shortfall, !is_count, !is_cost, !is_expected, result.catalogue.rank(&metric.name))
     });
 
     out.section(if result.faults.is_empty() { "metrics" } else { "metrics of the whole run" });
-    out.list(shown.iter().map(|m| row![metric_label_in(result, &m.name), brief(m)]).collect());
+    out.list(
+        shown
+            .iter()
+            .map(|metric| row![metric_label_in(result, &metric.name), brief(metric)])
+            .collect(),
+    );
     out.more(rows.len(), shown.len(), "");
 }
 
@@ -402,18 +432,25 @@ fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
 fn all_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
     let with_faults =
         Vec::from_iter(result.fault_metrics().into_iter().take(limits.faults).flatten());
-    let is_free = |m: &&Metric| !with_faults.iter().any(|other| other.name == m.name);
+    let is_free = |metric: &&Metric| !with_faults.iter().any(|other| other.name == metric.name);
     let rows: Vec<&Metric> = result.metrics.iter().filter(is_free).collect();
     let informative = most_informative(&result.catalogue, &rows, limits.metrics);
     // The full summary must not lack a metric that the short one has.
-    let is_key = |m: &Metric| !m.name.starts_with("fault.") && is_key_metric(result, m);
-    let shown =
-        Vec::from_iter(rows.iter().copied().filter(|m| informative.contains(m) || is_key(m)));
+    let is_key =
+        |metric: &Metric| !metric.name.starts_with("fault.") && is_key_metric(result, metric);
+    let shown = Vec::from_iter(
+        rows.iter().copied().filter(|metric| informative.contains(metric) || is_key(metric)),
+    );
     let (single, spread): (Vec<&Metric>, Vec<&Metric>) =
-        shown.iter().copied().partition(|m| is_single(m));
+        shown.iter().copied().partition(|metric| is_single(metric));
 
     out.section("metrics");
-    out.list(single.iter().map(|m| row![metric_label_in(result, &m.name), brief(m)]).collect());
+    out.list(
+        single
+            .iter()
+            .map(|metric| row![metric_label_in(result, &metric.name), brief(metric)])
+            .collect(),
+    );
     if !spread.is_empty() {
         out.section("distributions");
     }
@@ -426,9 +463,12 @@ fn all_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
         Column::number("max"),
         Column::number("count"),
     ];
-    let row = |m: &&Metric| {
-        let quantiles = [m.min, m.p50, m.p90, m.p99].map(|figure| value(figure, &m.unit));
-        row![metric_label_in(result, &m.name)].and(quantiles).and([maximum(m), grouped(m.n)])
+    let row = |metric: &&Metric| {
+        let quantiles = [metric.min, metric.p50, metric.p90, metric.p99]
+            .map(|figure| value(figure, &metric.unit));
+        row![metric_label_in(result, &metric.name)]
+            .and(quantiles)
+            .and([maximum(metric), grouped(metric.n)])
     };
     out.table(columns, spread.iter().map(row).collect());
     out.more(rows.len(), shown.len(), " in the files that --out writes");

@@ -54,18 +54,18 @@ pub(crate) fn describe_cost(
     for metric in metrics.iter().filter(|metric| is_shown(metric)) {
         let definition = result.catalogue.find(&metric.name);
         let figure = match definition {
-            Some(it) if metric.is_lower_bound && !it.each => unfinished(metric.max),
+            Some(known) if metric.is_lower_bound && !known.each => unfinished(metric.max),
             _ if metric.max == 0.0 || metric.n == 0 => brief(metric),
-            Some(it) if *it == RECOVERY_TIME => brief(metric) + " from the fault's start",
-            Some(it) if *it == CONVERGENCE_TIME && !fault.acts_on_network => {
+            Some(known) if *known == RECOVERY_TIME => brief(metric) + " from the fault's start",
+            Some(known) if *known == CONVERGENCE_TIME && !fault.acts_on_network => {
                 brief(metric) + " from the fault's end, including any time in which a server boots"
             }
-            Some(it) if *it == CONVERGENCE_TIME => brief(metric) + " from the fault's end",
+            Some(known) if *known == CONVERGENCE_TIME => brief(metric) + " from the fault's end",
             _ => brief(metric),
         };
-        let title = definition.map_or(&*metric.name, |it| it.title);
-        figures
-            .push(format!("{title}{}: {figure}", crate::format::caveat_mark(result, &metric.name)));
+        let title = definition.map_or(&*metric.name, |known| known.title);
+        let caveat = crate::format::caveat_mark(result, &metric.name);
+        figures.push(format!("{title}{caveat}: {figure}"));
     }
     let affected = |hit: PacketsHit| format!("Packets {}: {}", hit.how, grouped(hit.count));
     figures.extend(fault.packets.map(affected));
@@ -81,7 +81,7 @@ pub(crate) fn describe_cost(
 /// Returns the number of other faults that overlap `fault`.
 pub(crate) fn overlapping_faults(result: &RunResult, fault: &FaultSpan) -> u64 {
     let overlaps = |other: &&FaultSpan| other.from < fault.until && fault.from < other.until;
-    let others = result.faults.iter().filter(overlaps).filter(|it| !std::ptr::eq(*it, fault));
+    let others = result.faults.iter().filter(overlaps).filter(|other| !std::ptr::eq(*other, fault));
     others.filter(|other| !other.had_no_effect).count() as u64
 }
 
@@ -95,23 +95,35 @@ pub(crate) fn describe_interruptions(
     result: &RunResult,
     select: &dyn Fn(&Interruptions) -> Vec<Period>,
 ) -> Vec<String> {
-    let describe = |all: &Interruptions| {
-        let periods = select(all);
-        let longest = periods.iter().max_by_key(|period| result.length_of(period))?;
+    let mut services = Vec::new();
+    for service in &result.interruptions {
+        let periods = select(service);
+        let Some(longest) = periods.iter().max_by_key(|period| result.length_of(period)) else {
+            continue;
+        };
         let length = result.length_of(longest);
+        if length.is_zero() {
+            continue;
+        }
         let mut text = duration(length.as_secs_f64());
-        if longest.1.is_none() {
+        let (_, until) = longest;
+        if until.is_none() {
             text = format!("until the end (at least {text})");
         }
         if periods.len() > 1 {
             text = format!("{} times, longest {text}", grouped(periods.len() as u64));
         }
-        (length.0 > 0).then(|| (Reverse(length), format!("{}: {text}", one_line(&all.title))))
-    };
-    let all = sorted_by_key(result.interruptions.iter().filter_map(describe), |it| it.0);
-    let rest = all.len().saturating_sub(INTERRUPTIONS_MAX) as u64;
-    let rest = (rest > 0).then(|| format!("Other services interrupted: {}", grouped(rest)));
-    all.into_iter().take(INTERRUPTIONS_MAX).map(|it| it.1).chain(rest).collect()
+        services.push((length, format!("{}: {text}", one_line(&service.title))));
+    }
+
+    let longest_first = sorted_by_key(services, |&(length, _)| Reverse(length));
+    let mut lines = Vec::from_iter(longest_first.into_iter().map(|(_, line)| line));
+    if lines.len() > INTERRUPTIONS_MAX {
+        let others = grouped((lines.len() - INTERRUPTIONS_MAX) as u64);
+        lines.truncate(INTERRUPTIONS_MAX);
+        lines.push(format!("Other services interrupted: {others}"));
+    }
+    lines
 }
 
 /// Describes how many packets a fault dropped, delayed or duplicated, as in `12 packets dropped`.
@@ -143,12 +155,12 @@ pub(crate) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
             all.push(entry(fault.until, fault.end_text() + &figures));
         }
     }
-    all.extend(result.notable.iter().map(|e| TimelineEntry {
-        at: e.at.as_secs_f64(),
-        who: e.who.clone(),
-        what: e.what.clone(),
+    all.extend(result.notable.iter().map(|event| TimelineEntry {
+        at: event.at.as_secs_f64(),
+        who: event.who.clone(),
+        what: event.what.clone(),
         fault: false,
-        step: e.by == EventOrigin::Step,
+        step: event.by == EventOrigin::Step,
     }));
     all.sort_by(|a, b| a.at.total_cmp(&b.at));
     all
@@ -157,9 +169,9 @@ pub(crate) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
 /// Formats the timeline as text, in columns for the time, actor and description.
 pub fn timeline(result: &RunResult) -> String {
     let all = entries(result);
-    let times: Vec<String> = all.iter().map(|e| clock(e.at)).collect();
-    let time_column = times.iter().map(|t| t.chars().count()).max().unwrap_or(0);
-    let who_column = all.iter().map(|e| e.who.chars().count()).max().unwrap_or(0).min(24);
+    let times: Vec<String> = all.iter().map(|entry| clock(entry.at)).collect();
+    let time_column = times.iter().map(|time| time.chars().count()).max().unwrap_or(0);
+    let who_column = all.iter().map(|entry| entry.who.chars().count()).max().unwrap_or(0).min(24);
     let mut out = String::new();
     let day_of = |at: f64| (result.epoch_unix_s as f64 + at) as u64 / 86_400;
     let mut day = None;

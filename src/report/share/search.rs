@@ -84,7 +84,9 @@ impl SavedSearch {
     ///
     /// Returns an error if the progress cannot be read or removed, or if the search is running.
     pub fn discard(dir: &Path) -> Result<(), ShareError> {
-        let Some(old) = SavedSearch::find(dir)?.filter(|it| !it.is_shared()) else { return Ok(()) };
+        let Some(old) = SavedSearch::find(dir)?.filter(|saved| !saved.is_shared()) else {
+            return Ok(());
+        };
         let guard = old.store.lock_or_refuse()?;
         if old.store.is_merged(&SavedSearch::stamp(&old.store.list()?)) {
             guard.remove_blocks()?;
@@ -138,8 +140,8 @@ impl SavedSearch {
                 damaged.push(path);
                 continue;
             };
-            let Some(rows) = self.rows(*block, &text).filter(|_| block.until < report.jobs())
-            else {
+            let rows = if block.until < report.jobs() { self.rows(*block, &text) } else { None };
+            let Some(rows) = rows else {
                 let why = "does not belong to this search; delete the file".to_string();
                 return Err(ShareError::Other { path, why });
             };

@@ -28,9 +28,10 @@ impl SharedSweep {
     /// Returns an error if the header cannot be read, or was written by another version of
     /// winstorm, whose rows may have a different meaning.
     pub fn find(catalogue: &Catalogue, dir: &Path) -> Result<Option<SharedSweep>, ShareError> {
-        (blocks_head(dir) == Some(SWEEP_HEAD))
-            .then(|| SharedSweep::read(catalogue, dir))
-            .transpose()
+        if blocks_head(dir) != Some(SWEEP_HEAD) {
+            return Ok(None);
+        }
+        SharedSweep::read(catalogue, dir).map(Some)
     }
 
     /// Joins the shared sweep in `dir`, or starts it there if there is none yet. `definition` is the
@@ -72,7 +73,8 @@ impl SharedSweep {
     /// Returns an error if a file cannot be read or belongs to another sweep, or if a run appears
     /// twice with different results.
     pub fn gather(&self, list: &BlockList) -> Result<(Sweep, Vec<PathBuf>), ShareError> {
-        let (mut sweep, mut damaged) = (self.definition.clone(), Vec::new());
+        let mut sweep = self.definition.clone();
+        let mut damaged = Vec::new();
         sweep.seeds = list.seeds_or(&sweep.seeds);
         for (block, name) in &list.done {
             let (path, text) = self.store.read(*block, name)?;
@@ -80,16 +82,19 @@ impl SharedSweep {
                 damaged.push(path);
                 continue;
             };
-            let (before, head) = (sweep.rows.len(), self.store.first_line(*block));
-            let taken = head.map(|head| resume_rows(&mut sweep, head, &text, &self.store.dir));
+            let before = sweep.rows.len();
+            let has_own_header = match self.store.first_line(*block) {
+                Some(head) => resume_rows(&mut sweep, head, &text, &self.store.dir).is_ok(),
+                None => false,
+            };
             let runs = sweep.rows[before..].iter().map(|row| (row.combination as usize, row.seed));
-            if taken.is_none_or(|it| it.is_err())
-                || !runs.eq((block.from..=block.until).map(|s| (block.combination, s)))
-            {
+            let expected_runs = (block.from..=block.until).map(|seed| (block.combination, seed));
+            if !has_own_header || !runs.eq(expected_runs) {
                 let why = "does not belong to this sweep; delete the file".to_string();
                 return Err(ShareError::Other { path, why });
             }
         }
+
         // Only the first seeds keep their series. A process that started at a higher seed kept
         // those of runs that are no longer among the first.
         let first = *sweep.seeds.start();
@@ -104,17 +109,22 @@ impl SharedSweep {
     fn read(catalogue: &Catalogue, dir: &Path) -> Result<SharedSweep, ShareError> {
         let (path, head) = BlockStore::header(dir, SWEEP_HEAD)?;
         let is_valid = |sweep: &Sweep| {
-            let fits = sweep.combinations.iter().all(|c| c.values.len() == sweep.axes.len());
+            let fits =
+                sweep.combinations.iter().all(|setting| setting.values.len() == sweep.axes.len());
             let is_whole = sweep.shard.is_none() && sweep.compared.is_none();
             fits && is_whole && !sweep.combinations.is_empty() && !sweep.seeds.is_empty()
         };
         let header = serde_json::from_slice::<SweepHeader>(&head).ok();
-        let Some(definition) = header.map(|it| it.sweep(catalogue.clone())).filter(is_valid) else {
+        let Some(definition) =
+            header.map(|header| header.sweep(catalogue.clone())).filter(is_valid)
+        else {
             let why =
                 "is damaged or was written by another version of winstorm; choose another folder";
             return Err(ShareError::Other { path, why: why.to_string() });
         };
-        if let Some(other) = definition.combinations.iter().find(|c| c.version != VERSION) {
+        if let Some(other) =
+            definition.combinations.iter().find(|setting| setting.version != VERSION)
+        {
             let why = format!(
                 "contains a sweep from winstorm {}, but this is version {VERSION}; use the same \
                  version, or choose another folder",
@@ -122,27 +132,41 @@ impl SharedSweep {
             );
             return Err(ShareError::Other { path: dir.to_path_buf(), why });
         }
-        let first_lines = definition.combinations.iter().map(|c| {
-            let plan = c.plan.unwrap_or_default();
+        let first_lines = definition.combinations.iter().map(|setting| {
+            let plan = setting.plan.unwrap_or_default();
             format!("{{\"version\":\"{VERSION}\",\"plan\":\"{plan:016x}\"}}\n")
         });
         Ok(SharedSweep { store: BlockStore::new(dir, first_lines.collect()), definition })
     }
 }
 
+/// A setting of a sweep, as [`difference`] compares it.
+#[derive(PartialEq)]
+struct Setting {
+    name: String,
+    /// The digest of the plan.
+    plan: u64,
+}
+
+fn settings(sweep: &Sweep) -> Vec<Setting> {
+    let mut settings = Vec::new();
+    for combination in &sweep.combinations {
+        let values = sweep.axes.iter().zip(&combination.values);
+        let name = Vec::from_iter(values.map(|(axis, value)| format!("{axis}={value}"))).join("; ");
+        settings.push(Setting { name, plan: combination.plan.unwrap_or_default() });
+    }
+    settings
+}
+
 /// Describes how the sweep in a folder (`theirs`) differs from the one that tries to join it
 /// (`mine`).
 fn difference(theirs: &Sweep, mine: &Sweep) -> String {
-    let settings = |sweep: &Sweep| {
-        Vec::from_iter(sweep.combinations.iter().map(|c| {
-            let set = sweep.axes.iter().zip(&c.values).map(|(axis, it)| format!("{axis}={it}"));
-            (Vec::from_iter(set).join("; "), c.plan.unwrap_or_default())
-        }))
-    };
     let (theirs, mine) = (settings(theirs), settings(mine));
-    for (name, plan) in &theirs {
-        let namesake = mine.iter().find(|it| it.0 == *name);
-        if let Some((_, own)) = namesake.filter(|it| it.1 != *plan) {
+    for Setting { name, plan } in &theirs {
+        let namesake = mine.iter().find(|setting| setting.name == *name);
+        if let Some(Setting { plan: own, .. }) = namesake
+            && own != plan
+        {
             let with = if name.is_empty() { String::new() } else { format!("with `{name}` ") };
             return format!(
                 "{with}the existing sweep's plan has the digest {plan:016x}, but this sweep's \
@@ -154,16 +178,17 @@ fn difference(theirs: &Sweep, mine: &Sweep) -> String {
         (&mine, &theirs, "the existing sweep does not have the"),
         (&theirs, &mine, "this sweep lacks the existing sweep's"),
     ] {
-        let mut names = some.iter().map(|it| &it.0).filter(|name| !name.is_empty());
-        if let Some(name) = names.find(|name| others.iter().all(|it| it.0 != **name)) {
+        let mut names = some.iter().map(|setting| &setting.name).filter(|name| !name.is_empty());
+        if let Some(name) = names.find(|name| others.iter().all(|setting| setting.name != **name)) {
             return format!("{description} setting `{name}`");
         }
     }
-    match theirs == mine {
-        true => "the existing sweep has different expectations".to_string(),
-        false => "the existing sweep lists the same settings in a different order or a different \
-             number of times"
-            .to_string(),
+    if theirs == mine {
+        "the existing sweep has different expectations".to_string()
+    } else {
+        "the existing sweep lists the same settings in a different order or a different number of \
+         times"
+            .to_string()
     }
 }
 

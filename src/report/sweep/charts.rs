@@ -42,44 +42,52 @@ pub(super) fn charts(report: &SweepReport<'_>, files: FileSet) -> Vec<Chart> {
         if is_compared { differs_visibly(sweep, metric) } else { !metric.is_constant() }
     };
     let chart = |metric| curve(sweep, metric).unwrap_or_else(|| strip(sweep, metric));
+
     let mut key = Vec::from_iter(report.key.iter().filter(varies));
     let mut rest = Vec::new();
     if report.extras.metrics.is_empty() {
         key.truncate(KEY_METRICS_MAX);
         rest.extend(losses::chart(sweep, metrics, subtitle(sweep)));
-        let mut time_charts = over_time(sweep);
         if files == FileSet::All {
             let others = further_metrics(sweep, metrics).into_iter();
             rest.extend(
                 others.filter(|other| key.iter().all(|own| own.name != other.name)).map(chart),
             );
             rest.extend(difference_charts(sweep, metrics));
+            rest.extend(over_time(sweep));
         } else {
-            let is_about_convergence = report
-                .key
-                .first()
-                .is_some_and(|metric| faults::CONVERGENCE_TIME.parts(&metric.key).is_some());
-            let wanted = if is_about_convergence {
-                catalogue::DIFFERING_RECORDS
-            } else {
-                catalogue::FIRST_CHARTS[0]
-            };
-            time_charts.retain(|chart| !is_compared || chart.lines.len() > 1);
-            time_charts.sort_by_key(|chart| {
-                (chart.key != wanted.id, chart.key != catalogue::HOSTS_FOUND.id)
-            });
-            time_charts.truncate(1);
+            rest.extend(main_time_chart(report));
         }
-        rest.extend(time_charts);
     } else if files == FileSet::All {
         rest.extend(report.key.iter().filter(|metric| !varies(metric)).map(chart));
     }
+
     let mut all = Vec::from_iter(key.into_iter().map(chart).chain(rest));
     // The answer of an impact analysis is its table.
-    if let Some(first) = all.first_mut().filter(|_| !report.key.is_empty()) {
+    if !report.key.is_empty()
+        && let Some(first) = all.first_mut()
+    {
         first.placement = Placement::Lead;
     }
     with_unique_names(all)
+}
+
+/// Returns the one time chart that is among the main files.
+fn main_time_chart(report: &SweepReport<'_>) -> Option<Chart> {
+    let is_about_convergence = report
+        .key
+        .first()
+        .is_some_and(|metric| faults::CONVERGENCE_TIME.parts(&metric.key).is_some());
+    let wanted = if is_about_convergence {
+        catalogue::DIFFERING_RECORDS
+    } else {
+        catalogue::FIRST_CHARTS[0]
+    };
+    let is_compared = report.sweep.combinations.len() > 1;
+    over_time(report.sweep)
+        .into_iter()
+        .filter(|chart| !is_compared || chart.lines.len() > 1)
+        .min_by_key(|chart| (chart.key != wanted.id, chart.key != catalogue::HOSTS_FOUND.id))
 }
 
 pub(super) fn subtitle(sweep: &Sweep) -> String {
@@ -112,7 +120,7 @@ pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
 
 /// Returns whether the `--metric` argument `wanted` selects `metric`.
 pub(super) fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
-    let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize].0);
+    let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize]).map(|(name, _)| name);
     // A name that is copied from a table may end with a caveat.
     let wanted = wanted.strip_suffix(&metric.mark).unwrap_or(wanted);
     let is_named = |name: &String| is_wanted(&sweep.catalogue, name, wanted);
@@ -145,33 +153,55 @@ pub fn printed_name(text: &str) -> &str {
 }
 
 fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
-    let (title, what) = (capitalize(&metric.name), metric.name.clone());
+    let title = capitalize(&metric.name);
+    let what = metric.name.clone();
     // The name of the file does not depend on a caveat.
     let name = metric.name.strip_suffix(&metric.mark);
     let mut chart = Chart::strips(name.unwrap_or(&metric.name), title, what, &metric.unit);
     let dots = " · dots: runs; shade: 10th to 90th percentile; line: median";
     chart.subtitle = subtitle(sweep) + dots;
-    for (c, label) in metric.distinct_settings(sweep) {
-        let runs = pluralize(sweep.rows_of(c).len() as u64, "run");
+    for (setting, label) in metric.distinct_settings(sweep) {
+        let runs = pluralize(sweep.rows_of(setting).len() as u64, "run");
         let name = if sweep.axes.is_empty() { runs } else { label };
-        let spread = metric.spread(c);
-        let note = spread.map_or("not measured".to_string(), |s| {
-            let end = if metric.better == Better::More { "lowest" } else { "highest" };
-            // A median that is a bound is long, and already tells the worst.
-            let worst = s.worst.filter(|_| s.median.is_exact());
-            let worst = worst.map(|v| format!(", {end} {}", metric.describe_briefly(v)));
-            let lines = [
-                Some(format!("median {}{}", metric.describe(s.median), worst.unwrap_or_default())),
-                metric.partial_coverage(sweep, c).map(|runs| format!("measured in {runs}")),
-                s.describe_unfinished().map(|text| format!("▶ {text}")),
-                Some(format!("95 % CI: {}", metric.describe_interval(&s))),
-            ];
-            Vec::from_iter(lines.into_iter().flatten()).join("\n")
-        });
-        let estimate = spread.map(|s| (s.median, s.interval));
-        chart.add_strip(marks::series(name, metric.values(c), estimate, note));
+        let note = strip_note(sweep, metric, setting);
+        let estimate = metric.spread(setting).map(|spread| (spread.median, spread.interval));
+        chart.add_strip(marks::series(name, metric.values(setting), estimate, note));
     }
     chart
+}
+
+/// Returns the lines of text beside the strip of `setting`.
+fn strip_note(sweep: &Sweep, metric: &ComparedMetric, setting: usize) -> String {
+    let Some(spread) = metric.spread(setting) else { return "not measured".to_string() };
+    let mut note = format!("median {}", metric.describe(spread.median));
+    // A median that is a bound is long, and already tells the worst.
+    if spread.median.is_exact()
+        && let Some(worst) = spread.worst
+    {
+        let end = if metric.better == Better::More { "lowest" } else { "highest" };
+        note += &format!(", {end} {}", metric.describe_briefly(worst));
+    }
+    if let Some(runs) = metric.partial_coverage(sweep, setting) {
+        note += &format!("\nmeasured in {runs}");
+    }
+    if let Some(unfinished) = spread.describe_unfinished() {
+        note += &format!("\n▶ {unfinished}");
+    }
+    note + &format!("\n95 % CI: {}", metric.describe_interval(&spread))
+}
+
+/// The names that identify a time series in every run.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct SeriesKey<'a> {
+    chart: &'a str,
+    line: &'a str,
+    unit: &'a str,
+}
+
+impl SeriesKey<'_> {
+    fn of(series: &SampledSeries) -> SeriesKey<'_> {
+        SeriesKey { chart: &series.chart, line: &series.line, unit: &series.unit }
+    }
 }
 
 /// Returns time charts that show the median of each series across the runs.
@@ -179,63 +209,120 @@ fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
 /// If the sweep compares settings, each series gets its own chart, with a line per setting.
 /// Otherwise, the series are grouped into charts as they are for a single run.
 fn over_time(sweep: &Sweep) -> Vec<Chart> {
-    // Keep the order of the runs, so that each line has the same colour as in the charts of a
-    // single run.
-    let lines = sweep.rows.iter().flat_map(|row| &row.lines);
-    let mut keys = unique_in_order(lines.map(|s| (&*s.chart, &*s.line, &*s.unit)));
-    let several = (0..sweep.combinations.len()).any(|c| sweep.rows_of(c).len() > 1);
-    keys.retain(|(_, _, unit)| !several || catalogue::is_quantity(unit));
-    let compared = sweep.combinations.len() > 1;
-    // Settings are compared by when no host had a role, and not by which host had it.
-    keys.retain(|(_, line, unit)| {
-        !compared || catalogue::is_quantity(unit) || line.ends_with(NONE_SERIES_SUFFIX)
-    });
-    let first = catalogue::FIRST_CHARTS[0].id;
-    let until = sweep.combinations.iter().map(|c| c.duration.as_secs_f64()).fold(0.0, f64::max);
-    let faults = common_faults(sweep);
-    let mut all: Vec<(&str, Chart)> = Vec::new();
-    for (chart, line, unit) in keys {
-        let named = if compared { line } else { "" };
-        let known = all.iter().position(|(c, made)| !compared && *c == chart && made.unit == unit);
-        let place = known.unwrap_or_else(|| {
-            let mut made = Chart::over_time(&sweep.catalogue, chart, named, unit, until);
-            if compared && made.has_lanes() {
-                describe_vacancy(&mut made, line);
-            }
-            made.title.extend(several.then_some(", median of the runs"));
-            let overlaid_max = if chart == first { OVERLAID_SHARES_MAX } else { OVERLAID_MAX };
-            made.has_rows = !made.has_lanes() && sweep.combinations.len() > overlaid_max;
-            made.steps.extend(common_change(sweep).map(|at| (at, "the change begins".into())));
-            made.subtitle = subtitle(sweep);
-            made.faults = faults.clone();
-            made.close_up_fault = common_close_up_fault(sweep, chart, &faults);
-            all.push((chart, made));
-            all.len() - 1
-        });
-        for c in 0..sweep.combinations.len() {
-            let name = if compared { super::stats::label(sweep, c) } else { line.to_string() };
-            let drawn = |span| {
-                let line = median_line(sweep, c, (chart, line, unit), span)?;
-                Some(ChartLine { name: name.clone(), ..line })
-            };
-            let end = sweep.combinations[c].duration.as_secs_f64();
-            let fault = faults.get(all[place].1.close_up_fault);
-            let close = fault.and_then(|fault| close_up(chart, fault, end)).and_then(drawn);
-            // Add an empty line, so that the other lines keep their colors. It has no entry in a
-            // legend, but a row needs its name.
-            let is_row = all[place].1.has_rows || all[place].1.has_lanes();
-            let label = if is_row { name.clone() } else { String::new() };
-            let whole = drawn((0.0, end)).unwrap_or(ChartLine::new(label, true, Vec::new()));
-            all[place].1.close_up_lines.push(close.unwrap_or_else(|| whole.clone()));
-            all[place].1.lines.push(whole);
+    let durations = sweep.combinations.iter().map(|setting| setting.duration.as_secs_f64());
+    let builder = TimeCharts {
+        sweep,
+        is_compared: sweep.combinations.len() > 1,
+        has_several_runs: (0..sweep.combinations.len()).any(|index| sweep.rows_of(index).len() > 1),
+        until: durations.fold(0.0, f64::max),
+        faults: common_faults(sweep),
+    };
+
+    let mut charts: Vec<Chart> = Vec::new();
+    for key in builder.series() {
+        if !builder.is_compared
+            && let Some(chart) =
+                charts.iter_mut().find(|chart| chart.key == key.chart && chart.unit == key.unit)
+        {
+            builder.add_lines(chart, key);
+        } else {
+            let mut chart = builder.empty_chart(key);
+            builder.add_lines(&mut chart, key);
+            charts.push(chart);
         }
     }
-    all.retain(|(_, chart)| !is_flat(chart));
+
+    charts.retain(|chart| !is_flat(chart));
     // Put overall charts before those of a single site or server.
-    all = sorted_by_key(all, |(id, made)| (*id != first, !made.title.contains("all sites")));
-    all.truncate(LINES_MAX);
-    for (_, chart) in &mut all {
-        if compared && are_all_equal(&chart.lines) && are_all_equal(&chart.close_up_lines) {
+    let first = catalogue::FIRST_CHARTS[0].id;
+    charts =
+        sorted_by_key(charts, |chart| (chart.key != first, !chart.title.contains("all sites")));
+    charts.truncate(LINES_MAX);
+    for chart in &mut charts {
+        builder.tidy(chart);
+    }
+    finish(charts, builder.until)
+}
+
+/// The facts that all time charts of a sweep share.
+struct TimeCharts<'a> {
+    sweep: &'a Sweep,
+    /// Whether the sweep has several settings.
+    is_compared: bool,
+    /// Whether any setting has more than one run.
+    has_several_runs: bool,
+    /// The end of the longest run, in seconds.
+    until: f64,
+    faults: Vec<FaultSpan>,
+}
+
+impl TimeCharts<'_> {
+    /// Returns the series to draw. The order is that of the runs, so that each line has the same
+    /// colour as in the charts of a single run.
+    fn series(&self) -> Vec<SeriesKey<'_>> {
+        let lines = self.sweep.rows.iter().flat_map(|row| &row.lines);
+        let mut keys = unique_in_order(lines.map(SeriesKey::of));
+        if self.has_several_runs {
+            keys.retain(|key| catalogue::is_quantity(key.unit));
+        }
+        if self.is_compared {
+            // Settings are compared by when no host had a role, and not by which host had it.
+            keys.retain(|key| {
+                catalogue::is_quantity(key.unit) || key.line.ends_with(NONE_SERIES_SUFFIX)
+            });
+        }
+        keys
+    }
+
+    fn empty_chart(&self, key: SeriesKey<'_>) -> Chart {
+        let sweep = self.sweep;
+        let line = if self.is_compared { key.line } else { "" };
+        let mut chart = Chart::over_time(&sweep.catalogue, key.chart, line, key.unit, self.until);
+        if self.is_compared && chart.has_lanes() {
+            describe_vacancy(&mut chart, key.line);
+        }
+        if self.has_several_runs {
+            chart.title += ", median of the runs";
+        }
+        chart.subtitle = subtitle(sweep);
+
+        let is_share = key.chart == catalogue::FIRST_CHARTS[0].id;
+        let overlaid_max = if is_share { OVERLAID_SHARES_MAX } else { OVERLAID_MAX };
+        chart.has_rows = !chart.has_lanes() && sweep.combinations.len() > overlaid_max;
+        if let Some(at) = common_change(sweep) {
+            chart.steps.push((at, "the change begins".into()));
+        }
+        chart.faults = self.faults.clone();
+        chart.close_up_fault = common_close_up_fault(sweep, key.chart, &self.faults);
+        chart
+    }
+
+    /// Adds the median of a series under each setting to `chart` and to its close-up.
+    fn add_lines(&self, chart: &mut Chart, key: SeriesKey<'_>) {
+        for (index, setting) in self.sweep.combinations.iter().enumerate() {
+            let name =
+                if self.is_compared { setting.label(&self.sweep.axes) } else { key.line.into() };
+            let median = |span| {
+                let line = median_line(self.sweep, index, key, span)?;
+                Some(ChartLine { name: name.clone(), ..line })
+            };
+            let end = setting.duration.as_secs_f64();
+            let fault = self.faults.get(chart.close_up_fault);
+            let close = fault.and_then(|fault| close_up(key.chart, fault, end)).and_then(median);
+
+            // A setting without data gets an empty line, so that the other lines keep their colors.
+            // That line has no entry in a legend, but a row needs its name.
+            let is_row = chart.has_rows || chart.has_lanes();
+            let label = if is_row { name.clone() } else { String::new() };
+            let whole = median((0.0, end)).unwrap_or(ChartLine::new(label, true, Vec::new()));
+            chart.close_up_lines.push(close.unwrap_or_else(|| whole.clone()));
+            chart.lines.push(whole);
+        }
+    }
+
+    /// Merges equal lines, drops bands that would cover each other, and completes the subtitle.
+    fn tidy(&self, chart: &mut Chart) {
+        if self.is_compared && are_all_equal(&chart.lines) && are_all_equal(&chart.close_up_lines) {
             chart.has_rows = false;
             for lines in [&mut chart.lines, &mut chart.close_up_lines] {
                 lines.truncate(1);
@@ -243,23 +330,23 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
             }
         }
         if chart.lines.len() > OVERLAID_MAX && !chart.has_rows {
-            let lines = chart.lines.iter_mut().chain(&mut chart.close_up_lines);
-            lines.for_each(|line| line.band.clear());
-        } else if several {
+            for line in chart.lines.iter_mut().chain(&mut chart.close_up_lines) {
+                line.band.clear();
+            }
+        } else if self.has_several_runs {
             chart.subtitle.push_str(" · shade: 10th to 90th percentile");
         }
-        if sweep.combinations.iter().any(|c| c.faults == CommonFaults::Different) {
+        if self.sweep.combinations.iter().any(|setting| setting.faults == CommonFaults::Different) {
             chart.subtitle.push_str(" · fault times differ between runs");
         }
     }
-    finish(all.into_iter().map(|(_, chart)| chart).collect(), until)
 }
 
 /// Returns whether all `lines` have the same points and bands, including their gaps.
 fn are_all_equal(lines: &[ChartLine]) -> bool {
     let numbers = |line: &ChartLine| {
-        let points = line.points.iter().flat_map(|it| [it.0, it.1]);
-        let band = line.band.iter().flat_map(|it| [it.1, it.2]);
+        let points = line.points.iter().flat_map(|&(at, value)| [at, value]);
+        let band = line.band.iter().flat_map(|&(_, low, high)| [low, high]);
         Vec::from_iter(points.chain(band).map(f64::to_bits))
     };
     lines.windows(2).all(|pair| numbers(&pair[0]) == numbers(&pair[1]))
@@ -286,12 +373,11 @@ fn common_change(sweep: &Sweep) -> Option<f64> {
 /// constant value.
 fn is_flat(chart: &Chart) -> bool {
     let lines = || chart.lines.iter().chain(&chart.close_up_lines);
-    let points =
-        lines().flat_map(|l| l.points.iter().map(|p| p.1).chain(l.band.iter().map(|b| b.1)));
-    let tops = lines().flat_map(|l| l.band.iter().map(|b| b.2));
-    let mut values = points.chain(tops).filter(|v| v.is_finite());
+    let points = lines().flat_map(|line| &line.points).map(|&(_, value)| value);
+    let edges = lines().flat_map(|line| &line.band).flat_map(|&(_, low, high)| [low, high]);
+    let mut values = points.chain(edges).filter(|value| value.is_finite());
     let first = values.next();
-    values.all(|v| Some(v) == first)
+    values.all(|value| Some(value) == first)
 }
 
 /// Returns the faults of the sweep if all runs had the same faults, or an empty list otherwise.
@@ -328,12 +414,10 @@ fn common_close_up_fault(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> us
 fn median_line(
     sweep: &Sweep,
     combination: usize,
-    key: (&str, &str, &str),
+    key: SeriesKey<'_>,
     span: (f64, f64),
 ) -> Option<ChartLine> {
-    let same = |s: &&SampledSeries| {
-        (s.chart.as_str(), s.line.as_str(), s.unit.as_str()) == key && s.has_span(span)
-    };
+    let same = |series: &&SampledSeries| SeriesKey::of(series) == key && series.has_span(span);
     let rows = sweep.rows_of(combination).iter();
     let runs: Vec<&SampledSeries> = rows.filter_map(|row| row.lines.iter().find(same)).collect();
     let first = runs.first()?;
@@ -342,30 +426,34 @@ fn median_line(
     for (cell, &at) in first.times()[..CELLS].iter().enumerate() {
         // Most series are steps, and keep their value for many cells.
         if cell == 0
-            || runs.iter().any(|it| it.values[cell].to_bits() != it.values[cell - 1].to_bits())
+            || runs.iter().any(|run| run.values[cell].to_bits() != run.values[cell - 1].to_bits())
         {
             values = ascending(
-                runs.iter().map(|run| f64::from(run.values[cell])).filter(|v| v.is_finite()),
+                runs.iter()
+                    .map(|run| f64::from(run.values[cell]))
+                    .filter(|value| value.is_finite()),
             );
         }
         // A median is not representative if fewer than half of the runs have a value.
-        let [low, middle, high] = match values.len() * 2 >= runs.len() && !values.is_empty() {
-            true => [100, 500, 900].map(|q| quantile(&values, q)),
-            false => [f64::NAN; 3],
+        let [low, middle, high] = if values.len() * 2 >= runs.len() && !values.is_empty() {
+            [100, 500, 900].map(|per_mille| quantile(&values, per_mille))
+        } else {
+            [f64::NAN; 3]
         };
         line.points.push((at, middle));
         if runs.len() > 1 {
             line.band.push((at, low, high));
         }
     }
-    line.points.iter().any(|p| p.1.is_finite()).then_some(line)
+    line.points.iter().any(|(_, median)| median.is_finite()).then_some(line)
 }
 
 /// Formats the duration of the runs, joining different durations with "or".
 pub(crate) fn run_length(sweep: &Sweep) -> String {
-    let mut lengths = sorted_by_key(sweep.combinations.iter().map(|c| c.duration), |it| *it);
+    let mut lengths =
+        sorted_by_key(sweep.combinations.iter().map(|setting| setting.duration), |length| *length);
     lengths.dedup();
-    Vec::from_iter(lengths.iter().map(|it| duration(it.as_secs_f64()))).join(" or ")
+    Vec::from_iter(lengths.iter().map(|length| duration(length.as_secs_f64()))).join(" or ")
 }
 
 #[cfg(test)]

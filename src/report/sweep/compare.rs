@@ -91,12 +91,21 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
     };
     let mut rows = sweep.rows.clone();
     for row in &mut rows {
-        row.verdicts.iter_mut().for_each(|(id, _)| *id = place(*id));
-        row.failures.iter_mut().for_each(|one| one.expectation = one.expectation.map(place));
-        row.causes.iter_mut().for_each(|it| it.expectation = place(it.expectation));
-        row.caveats.iter_mut().for_each(|(id, _)| *id = place(*id));
-        row.inconclusive.iter_mut().for_each(|(id, _)| *id = place(*id));
-        row.for_some_run.iter_mut().for_each(|id| *id = place(*id));
+        for (id, _) in &mut row.verdicts {
+            *id = place(*id);
+        }
+        for failure in &mut row.failures {
+            failure.expectation = failure.expectation.map(place);
+        }
+        for cause in &mut row.causes {
+            cause.expectation = place(cause.expectation);
+        }
+        for (id, _) in row.caveats.iter_mut().chain(&mut row.inconclusive) {
+            *id = place(*id);
+        }
+        for id in &mut row.for_some_run {
+            *id = place(*id);
+        }
     }
     whole.append(sweep.metrics, rows, first);
 }

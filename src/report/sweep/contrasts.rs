@@ -28,9 +28,12 @@ fn most_sensitive(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<ComparedMetr
     all.retain(|metric| metric.depends_on_setting());
     all.dedup_by(|a, b| a.key == b.key);
     sorted_by_key(all, |metric| {
-        let medians = (0..sweep.combinations.len()).filter_map(|c| Some(metric.spread(c)?.median));
-        let (low, high) =
-            medians.fold((f64::MAX, 0.0), |(low, high), it| (it.low.min(low), it.high.max(high)));
+        let mut low = f64::MAX;
+        let mut high = 0.0;
+        for spread in (0..sweep.combinations.len()).filter_map(|index| metric.spread(index)) {
+            low = spread.median.low.min(low);
+            high = spread.median.high.max(high);
+        }
         let tenths = if high > 0.0 { (low / high * 10.0) as u8 } else { 10 };
         (metric.better == Better::Neither, tenths)
     })
@@ -39,31 +42,41 @@ fn most_sensitive(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<ComparedMetr
 /// Returns charts that compare each setting with the first setting, for the metrics that depend
 /// most on the setting. Each dot is the difference between the two runs with the same seed.
 pub(crate) fn difference_charts(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Chart> {
-    let chart = |metric: &ComparedMetric| {
-        let first = sweep.combinations.first()?.label(&sweep.axes);
-        let (name, what) =
-            (format!("difference {}", metric.name), format!("difference from {first}"));
-        let title = format!("{}: difference on the same seed", capitalize(&metric.name));
-        let mut chart = Chart::strips(&name, title, what, &metric.unit);
-        chart.first_colour = 1;
-        chart.subtitle = format!(
-            "{} · compared with {first} · each dot is one seed; the line is the median",
-            sweep.title
-        );
-        for (c, combination) in sweep.combinations.iter().enumerate().skip(1) {
-            let difference = metric.difference(c);
-            let note = match difference.map(|it| metric.describe_difference(&it)) {
-                None => "no seed has a value under both settings".into(),
-                Some([median, interval]) => format!("median {median}\n95 % CI: {interval}"),
-            };
-            let (name, values) = (combination.label(&sweep.axes), metric.differences(c));
-            let estimate = difference.map(|it| (it.median, it.interval));
-            chart.add_strip(marks::series(name, &values, estimate, note));
-        }
-        let differs = chart.lines.iter().flat_map(|line| &line.points).any(|&it| it != (0.0, 0.0));
-        differs.then_some(chart)
-    };
-    most_sensitive(sweep, metrics).iter().filter_map(chart).take(METRICS_MAX).collect()
+    let sensitive = most_sensitive(sweep, metrics);
+    sensitive
+        .iter()
+        .filter_map(|metric| difference_chart(sweep, metric))
+        .take(METRICS_MAX)
+        .collect()
+}
+
+/// Returns the difference chart of `metric`, or `None` if all differences are exactly zero.
+fn difference_chart(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
+    let first = sweep.combinations.first()?.label(&sweep.axes);
+    let name = format!("difference {}", metric.name);
+    let what = format!("difference from {first}");
+    let title = format!("{}: difference on the same seed", capitalize(&metric.name));
+    let mut chart = Chart::strips(&name, title, what, &metric.unit);
+    chart.first_colour = 1;
+    chart.subtitle = format!(
+        "{} · compared with {first} · each dot is one seed; the line is the median",
+        sweep.title
+    );
+
+    for (index, combination) in sweep.combinations.iter().enumerate().skip(1) {
+        let difference = metric.difference(index);
+        let note = match difference.map(|difference| metric.describe_difference(&difference)) {
+            None => "no seed has a value under both settings".into(),
+            Some([median, interval]) => format!("median {median}\n95 % CI: {interval}"),
+        };
+        let name = combination.label(&sweep.axes);
+        let values = metric.differences(index);
+        let estimate = difference.map(|difference| (difference.median, difference.interval));
+        chart.add_strip(marks::series(name, &values, estimate, note));
+    }
+    let differs =
+        chart.lines.iter().flat_map(|line| &line.points).any(|&point| point != (0.0, 0.0));
+    differs.then_some(chart)
 }
 
 /// A run whose value is far from those of the other runs with the same setting.
@@ -78,27 +91,41 @@ pub(crate) struct Outlier {
 /// Returns, for each metric and setting, the run furthest beyond Tukey's outer fences, which lie
 /// three interquartile ranges outside the quartiles.
 pub(crate) fn outliers(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Outlier> {
-    let farthest = |metric: &ComparedMetric, combination| {
-        let sample = Sample::new(metric.values(combination).iter().copied())
-            .filter(|it| it.len() >= RUNS_MIN)?;
-        let [low, median, high] = [250, 500, 750].map(|q| sample.quantile(q));
-        let (low, high) = (low.low, high.high);
-        // Enforce a minimum distance: if most runs are identical, not every other run is an
-        // outlier.
-        let reach = (3.0 * (high - low)).max(median.low.abs() / 100.0);
-        let beyond = |figure: Bounds| (low - figure.high).max(figure.low - high) - reach;
-        let runs = metric.seeds(combination).iter().zip(metric.values(combination)).rev();
-        let (&seed, &figure) = runs.max_by(|a, b| beyond(*a.1).total_cmp(&beyond(*b.1)))?;
-        let metric = (beyond(figure) > 0.0).then(|| metric.clone())?;
-        Some(Outlier { metric, combination, seed, figure, median })
-    };
-    let metrics = informative_metrics(sweep, metrics);
-    let all = metrics
-        .iter()
-        .flat_map(|it| (0..sweep.combinations.len()).filter_map(move |c| farthest(it, c)));
+    let mut outliers = Vec::new();
     // List each run once, because an outlier in one metric is usually one in others too.
-    let mut runs = winstorm_base::SortedSet::new();
-    all.filter(|it| runs.insert((it.combination, it.seed))).take(OUTLIERS_MAX).collect()
+    let mut listed_runs = winstorm_base::SortedSet::new();
+    for metric in informative_metrics(sweep, metrics) {
+        for combination in 0..sweep.combinations.len() {
+            if let Some(outlier) = farthest_outlier(&metric, combination)
+                && listed_runs.insert((combination, outlier.seed))
+            {
+                outliers.push(outlier);
+                if outliers.len() == OUTLIERS_MAX {
+                    return outliers;
+                }
+            }
+        }
+    }
+    outliers
+}
+
+fn farthest_outlier(metric: &ComparedMetric, combination: usize) -> Option<Outlier> {
+    let sample = Sample::new(metric.values(combination).iter().copied())?;
+    if sample.len() < RUNS_MIN {
+        return None;
+    }
+    let low = sample.quantile(250).low;
+    let median = sample.quantile(500);
+    let high = sample.quantile(750).high;
+    // Enforce a minimum distance: if most runs are identical, not every other run is an outlier.
+    let reach = (3.0 * (high - low)).max(median.low.abs() / 100.0);
+    let beyond = |figure: &Bounds| (low - figure.high).max(figure.low - high) - reach;
+
+    // In reverse, the lowest seed wins a tie.
+    let runs = metric.seeds(combination).iter().zip(metric.values(combination)).rev();
+    let (&seed, &figure) = runs.max_by(|(_, a), (_, b)| beyond(a).total_cmp(&beyond(b)))?;
+    let is_outlier = beyond(&figure) > 0.0;
+    is_outlier.then(|| Outlier { metric: metric.clone(), combination, seed, figure, median })
 }
 
 /// Appends heat maps for each pair of varied axes: the share of failing runs, and the medians of
@@ -115,25 +142,45 @@ pub(crate) fn heat_maps(page: &mut Document, sweep: &Sweep, metrics: &[ComparedM
             ""
         };
         page.paragraph(Paint::Dim.text(format!("A stronger color means a higher value.{others}")));
-        heat_map(page, sweep, pair, "Failed runs", |cell| {
-            let failed: u64 = cell.iter().map(|&c| tally(sweep, c)[1]).sum();
-            let runs: usize = cell.iter().map(|&c| sweep.rows_of(c).len()).sum();
-            let share = (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)?;
-            Some((share, value(share, "%")))
-        });
+
+        heat_map(page, sweep, pair, "Failed runs", |cell| failed_share(sweep, cell));
         for metric in most_sensitive(sweep, metrics).iter().take(METRICS_MAX) {
             let title = format!("{}: median over the runs", capitalize(&metric.name));
             heat_map(page, sweep, pair, &title, |cell| {
-                let values = cell.iter().flat_map(|&c| metric.values(c));
+                let values = cell.iter().flat_map(|&combination| metric.values(combination));
                 let median = Sample::new(values.copied())?.quantile(500);
-                Some((median.low, metric.describe(median)))
+                Some(HeatCell { value: median.low, text: metric.describe(median) })
             });
         }
     }
 }
 
+/// Returns the distinct values that the combinations have on `axis`.
 pub(super) fn values_on(sweep: &Sweep, axis: usize) -> Vec<&str> {
     unique_in_order(sweep.combinations.iter().map(|combination| &*combination.values[axis]))
+}
+
+/// A cell of a heat map.
+struct HeatCell {
+    /// The number that determines the color.
+    value: f64,
+    text: String,
+}
+
+/// Returns the percentage of failed runs under `combinations`, or `None` if they have no runs.
+fn failed_share(sweep: &Sweep, combinations: &[usize]) -> Option<HeatCell> {
+    let mut failures = 0;
+    let mut runs = 0;
+    for &combination in combinations {
+        let [_, failed, _] = tally(sweep, combination);
+        failures += failed;
+        runs += sweep.rows_of(combination).len();
+    }
+    if runs == 0 {
+        return None;
+    }
+    let share = failures as f64 * 100.0 / runs as f64;
+    Some(HeatCell { value: share, text: value(share, "%") })
 }
 
 /// Appends one heat map, as a table that includes the values, so that it is readable without
@@ -143,26 +190,26 @@ fn heat_map(
     sweep: &Sweep,
     [down, across]: [usize; 2],
     title: &str,
-    figure: impl Fn(&[usize]) -> Option<(f64, String)>,
+    figure: impl Fn(&[usize]) -> Option<HeatCell>,
 ) {
     let (rows, columns) = (values_on(sweep, down), values_on(sweep, across));
     let mut cells: SortedMap<[&str; 2], Vec<usize>> = SortedMap::new();
-    for (c, combination) in sweep.combinations.iter().enumerate() {
-        cells.entry([down, across].map(|axis| &*combination.values[axis])).or_default().push(c);
+    for (index, combination) in sweep.combinations.iter().enumerate() {
+        cells.entry([down, across].map(|axis| &*combination.values[axis])).or_default().push(index);
     }
     let at = |row, column| figure(cells.get(&[row, column]).map_or(&[], Vec::as_slice));
     let figures: Vec<Vec<_>> =
         rows.iter().map(|row| columns.iter().map(|column| at(row, column)).collect()).collect();
-    let all = || figures.iter().flatten().flatten().map(|it| it.0);
-    let (low, high) =
-        (all().fold(f64::INFINITY, f64::min), all().fold(f64::NEG_INFINITY, f64::max));
-    let cell = |figure: &Option<(f64, String)>| match figure {
-        None => Paint::Dim.text("not measured"),
-        Some((figure, text)) => Text::of_kind(
-            TextKind::Heat(if high > low { (figure - low) / (high - low) } else { 0.0 }),
-            text,
-        ),
+
+    let values = || figures.iter().flatten().flatten().map(|cell| cell.value);
+    let low = values().fold(f64::INFINITY, f64::min);
+    let high = values().fold(f64::NEG_INFINITY, f64::max);
+    let cell = |cell: &Option<HeatCell>| {
+        let Some(cell) = cell else { return Paint::Dim.text("not measured") };
+        let heat = if high > low { (cell.value - low) / (high - low) } else { 0.0 };
+        Text::of_kind(TextKind::Heat(heat), &cell.text)
     };
+
     page.paragraph(Paint::Strong.text(title));
     let [down, across] = [down, across].map(|axis| axis_label(&sweep.axes[axis], &sweep.axes));
     let rows = rows.iter().zip(&figures).map(|(name, row)| row![name].and(row.iter().map(cell)));

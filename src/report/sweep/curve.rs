@@ -5,7 +5,7 @@ use super::contrasts::values_on;
 use super::intervals::{Bounds, NoInterval};
 use super::stats::{ComparedMetric, Spread};
 use crate::charts::canvas::{Anchor, Colour, Shape, segment};
-use crate::charts::chart::{Chart, ChartLine, Placement, SIZE};
+use crate::charts::chart::{Chart, ChartLine, HEIGHT, Placement, WIDTH};
 use crate::charts::draw::{self, MARGIN, Plot, SOFT, TEXT, text};
 use crate::charts::ticks::{self, Tick};
 use crate::format::{capitalize, unique_in_order};
@@ -118,7 +118,7 @@ pub(super) fn curve(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
         axis_label(&sweep.axes[axis], &sweep.axes)
     );
     let titles = [title, subtitle(sweep) + " · line: median; band: 10th to 90th percentile"];
-    let mut chart = Chart::drawing(name, titles, Placement::Charts, Vec::new(), SIZE);
+    let mut chart = Chart::drawing(name, titles, Placement::Charts, Vec::new(), (WIDTH, HEIGHT));
     chart.lines = names.into_iter().map(|name| ChartLine::new(name, true, Vec::new())).collect();
 
     let mut out = Vec::new();
@@ -180,9 +180,9 @@ fn plot_area(x_ticks: &[Tick], y_ticks: &[Tick], top: f64, y_top: f64) -> Plot {
     let margin = (high - low) / 40.0;
     Plot {
         left: draw::left_edge(y_ticks),
-        right: f64::from(SIZE.0) - MARGIN,
+        right: f64::from(WIDTH) - MARGIN,
         top,
-        bottom: f64::from(SIZE.1) - 74.0,
+        bottom: f64::from(HEIGHT) - 74.0,
         x: (low - margin, high + margin),
         log,
         y_top,

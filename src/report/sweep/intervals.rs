@@ -83,7 +83,7 @@ impl Sample {
     /// Collects `values`, or returns `None` if there are none.
     pub(super) fn new(values: impl IntoIterator<Item = Bounds>) -> Option<Sample> {
         let (lows, highs): (Vec<_>, Vec<_>) =
-            values.into_iter().map(|it| (it.low, it.high)).unzip();
+            values.into_iter().map(|value| (value.low, value.high)).unzip();
         (!lows.is_empty()).then(|| Sample { lows: ascending(lows), highs: ascending(highs) })
     }
 
@@ -172,8 +172,8 @@ impl Rate {
             format!("{sign}{}", round(percent * scale) / scale)
         };
         match self.interval {
-            Ok(it) => {
-                format!("{} to {} %", rounded(it.low, f64::floor), rounded(it.high, f64::ceil))
+            Ok(ends) => {
+                format!("{} to {} %", rounded(ends.low, f64::floor), rounded(ends.high, f64::ceil))
             }
             Err(why) => why.describe().to_string(),
         }
@@ -192,7 +192,7 @@ impl NoInterval {
 
 /// Describes `interval`, or the reason why there is none. `number` formats its ends.
 pub(super) fn describe_interval(interval: Interval, number: impl Fn(f64) -> String) -> String {
-    interval.map_or_else(|why| why.describe().to_string(), |it| it.describe(number))
+    interval.map_or_else(|why| why.describe().to_string(), |ends| ends.describe(number))
 }
 
 #[cfg(test)]

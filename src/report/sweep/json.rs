@@ -233,7 +233,8 @@ fn figures(sweep: &Sweep, metric: &ComparedMetric) -> (String, MetricJson) {
         let Spread { n, unfinished, median, interval, p10, p90, worst } = metric.spread(c)?;
         let named =
             [("median", Some(median)), ("p10", Some(p10)), ("p90", Some(p90)), ("worst", worst)];
-        let inexact = named.iter().filter(|it| it.1.is_some_and(|figure| !figure.is_exact()));
+        let inexact =
+            named.iter().filter(|(_, figure)| figure.is_some_and(|figure| !figure.is_exact()));
         let difference = metric.difference(c).map(|Difference { n, median, interval }| {
             DifferenceJson { n, median, interval: IntervalJson::of(interval) }
         });
@@ -243,8 +244,8 @@ fn figures(sweep: &Sweep, metric: &ComparedMetric) -> (String, MetricJson) {
             median: median.low,
             p10: p10.low,
             p90: p90.low,
-            worst: worst.map(|it| it.low),
-            lower_bounds: inexact.map(|it| it.0).collect(),
+            worst: worst.map(|worst| worst.low),
+            lower_bounds: inexact.map(|&(name, _)| name).collect(),
             caveat: metric.caveat(c).map(String::from),
             text: metric.describe(median),
             interval: IntervalJson::of(interval),
@@ -291,7 +292,7 @@ fn summary<'a>(
     let failures = sweep.failure_groups().into_iter().map(|g| FailureJson {
         share_percent: g.share(),
         share_ci95: rate(sweep, g.combination as usize, g.count, g.runs)
-            .and_then(|it| it.interval.ok()),
+            .and_then(|rate| rate.interval.ok()),
         combination: label(g.combination as usize),
         rerun: replay_command(sweep, g.combination as usize, g.first_seed),
         expectation: g.expectation,
@@ -309,7 +310,7 @@ fn summary<'a>(
         why,
     });
     let impacts = sweep.impacts();
-    let coverage = Some(sweep.coverage()).filter(|it| !it.is_empty());
+    let coverage = Some(sweep.coverage()).filter(|coverage| !coverage.is_empty());
     SweepSummary {
         header: SweepHeader::of(sweep),
         verdict: sweep.outcome(),
@@ -321,7 +322,7 @@ fn summary<'a>(
         failures: failures.collect(),
         always_inconclusive: open.collect(),
         some_run: some_run_lines(sweep),
-        state_coverage: coverage.map(|it| coverage_json(&it, &sweep.catalogue)),
+        state_coverage: coverage.map(|coverage| coverage_json(&coverage, &sweep.catalogue)),
         coverage: reached(sweep),
         metrics: OrderedObject(metrics.iter().map(|metric| figures(sweep, metric)).collect()),
         impact_summary: impact::summaries(&impacts),

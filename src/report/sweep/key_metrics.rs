@@ -58,10 +58,10 @@ pub(super) fn key_metrics(
         let spreads = Vec::from_iter(settings().filter_map(|c| metric.spread(c)));
         // An event that some run never reached is the most important finding.
         let is_unreached =
-            metric.is_time_until_event() && spreads.iter().any(|it| it.unfinished > 0);
+            metric.is_time_until_event() && spreads.iter().any(|spread| spread.unfinished > 0);
         // Settings are best compared by metrics whose medians differ by more than a tenth.
-        let lowest = spreads.iter().map(|it| it.median.low).fold(f64::INFINITY, f64::min);
-        let differs = spreads.iter().any(|it| lowest < 0.9 * it.median.high);
+        let lowest = spreads.iter().map(|spread| spread.median.low).fold(f64::INFINITY, f64::min);
+        let differs = spreads.iter().any(|spread| lowest < 0.9 * spread.median.high);
         let is_lacking = spreads.len() < settings().len();
         // The metrics of the whole run include what its faults cost, but not their recovery times.
         let of_fault = metric.key.starts_with("fault.") && !metric.is_time_until_event();

@@ -123,9 +123,10 @@ pub(crate) fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
         let mut table = ParquetTable::new(&[RUN, long.columns].concat());
         for row in &sweep.rows {
             let combination = &sweep.combinations[row.combination as usize];
-            let (number, setting) = (row.combination + 1, combination.overrides.join("; "));
+            let setting = combination.overrides.join("; ");
             let plan = combination.plan.map(|plan| format!("{plan:016x}")).unwrap_or_default();
-            let (scenario, number) = (Text(&combination.scenario), Integer(number.into()));
+            let scenario = Text(&combination.scenario);
+            let number = Integer((row.combination + 1).into());
             let run = [scenario, number, Text(&setting), text_or_null(&plan), Integer(row.seed)];
             (long.rows)(sweep, row, &mut RunRows { table: &mut table, run });
         }
@@ -135,22 +136,25 @@ pub(crate) fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
 }
 
 fn metrics(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
-    for (id, f) in &row.figures {
+    for (id, values) in &row.figures {
         let (name, unit) = &sweep.metrics[*id as usize];
-        let (mean, deviation) = match &f.dispersion {
-            Some(it) => (Double(it.mean), Double(it.deviation)),
-            None if f.is_single() => (Double(f.max), Double(0.0)),
+        let (mean, deviation) = match &values.dispersion {
+            Some(dispersion) => (Double(dispersion.mean), Double(dispersion.deviation)),
+            None if values.is_single() => (Double(values.max), Double(0.0)),
             None => (Null, Null),
         };
         let bin = |&(bin, count): &(u16, u64)| {
             let (low, high) = edges(bin);
             (low, high, count)
         };
-        let bins = Vec::from_iter(f.dispersion.iter().flat_map(|it| &it.bins).map(bin));
-        let [min, p50, p90, p99, max] = [f.min, f.p50, f.p90, f.p99, f.max].map(Double);
-        let (name, unit, n) = (Text(name), Text(unit), Integer(f.n));
-        let bound = Boolean(f.is_lower_bound);
-        let caveat = f.caveat.as_deref().map_or(Null, Text);
+        let bins = Vec::from_iter(
+            values.dispersion.iter().flat_map(|dispersion| &dispersion.bins).map(bin),
+        );
+        let [min, p50, p90, p99, max] =
+            [values.min, values.p50, values.p90, values.p99, values.max].map(Double);
+        let (name, unit, n) = (Text(name), Text(unit), Integer(values.n));
+        let bound = Boolean(values.is_lower_bound);
+        let caveat = values.caveat.as_deref().map_or(Null, Text);
         rows.add(
             1,
             &[name, unit, n, mean, deviation, min, p50, p90, p99, max, bound, caveat, Bins(&bins)],
@@ -160,12 +164,12 @@ fn metrics(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
 
 fn runs(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
     let combination = &sweep.combinations[row.combination as usize];
-    let (failed, digest) = (describe_failures(sweep, row), format!("{:016x}", row.digest));
-    let (digest, events) = match row.panicked() {
-        true => (Null, Null),
-        false => (Text(&digest), Integer(row.events)),
-    };
-    let (duration, version) = (Double(combination.duration.as_secs_f64()), &combination.version);
+    let failed = describe_failures(sweep, row);
+    let digest = format!("{:016x}", row.digest);
+    let digest = if row.panicked() { Null } else { Text(&digest) };
+    let events = if row.panicked() { Null } else { Integer(row.events) };
+    let duration = Double(combination.duration.as_secs_f64());
+    let version = &combination.version;
     rows.add(
         1,
         &[Text(verdict_of(row)), text_or_null(&failed), digest, events, duration, Text(version)],
@@ -173,24 +177,34 @@ fn runs(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
 }
 
 fn expectations(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
-    // The details and the caveats of each expectation.
-    let mut texts: SortedMap<Option<u32>, [Vec<&str>; 2]> = SortedMap::new();
+    /// The texts about one expectation.
+    #[derive(Default)]
+    struct Texts<'a> {
+        details: Vec<&'a str>,
+        caveats: Vec<&'a str>,
+    }
+
+    let mut texts: SortedMap<Option<u32>, Texts<'_>> = SortedMap::new();
     for failure in &row.failures {
-        texts.entry(failure.expectation).or_default()[0].push(&failure.detail);
+        texts.entry(failure.expectation).or_default().details.push(&failure.detail);
     }
-    for (column, all) in [&row.inconclusive, &row.caveats].into_iter().enumerate() {
-        all.iter().for_each(|(id, text)| texts.entry(Some(*id)).or_default()[column].push(text));
+    for (id, reason) in &row.inconclusive {
+        texts.entry(Some(*id)).or_default().details.push(reason);
     }
+    for (id, caveat) in &row.caveats {
+        texts.entry(Some(*id)).or_default().caveats.push(caveat);
+    }
+
     let evaluated = row.verdicts.iter().map(|&(id, verdict)| (Some(id), verdict));
     for (id, verdict) in evaluated.chain(row.panicked().then_some((None, Verdict::Fail))) {
-        let [detail, caveats] = texts.remove(&id).unwrap_or_default().map(|all| all.join("; "));
+        let Texts { details, caveats } = texts.remove(&id).unwrap_or_default();
         rows.add(
             1,
             &[
                 Text(sweep.expectation_name(id)),
                 Text(verdict_name(verdict)),
-                text_or_null(&detail),
-                text_or_null(&caveats),
+                text_or_null(&details.join("; ")),
+                text_or_null(&caveats.join("; ")),
             ],
         );
     }
@@ -208,14 +222,18 @@ fn varied(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
 
 fn series(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
     let end = sweep.combinations[row.combination as usize].duration.as_secs_f64();
-    let (mut times, mut times_span) = (Vec::new(), None);
-    for it in &row.lines {
-        let span = Text(if it.has_span((0.0, end)) { "run" } else { "fault" });
-        let [chart, line, unit] = [&it.chart, &it.line, &it.unit].map(|text| Text(text));
-        if times_span != Some((it.from, it.until)) {
-            (times, times_span) = (it.times(), Some((it.from, it.until)));
+    // Consecutive series with the same span share their times.
+    let mut times = Vec::new();
+    let mut times_span = None;
+    for series in &row.lines {
+        let span = Text(if series.has_span((0.0, end)) { "run" } else { "fault" });
+        let [chart, line, unit] =
+            [&series.chart, &series.line, &series.unit].map(|text| Text(text));
+        if times_span != Some((series.from, series.until)) {
+            times = series.times();
+            times_span = Some((series.from, series.until));
         }
-        rows.add(times.len(), &[chart, line, unit, span, Doubles(&times), Floats(&it.values)]);
+        rows.add(times.len(), &[chart, line, unit, span, Doubles(&times), Floats(&series.values)]);
     }
 }
 

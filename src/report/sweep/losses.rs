@@ -32,7 +32,7 @@ fn loss_metrics<'a>(
     if sweep.combinations.len() < 2 {
         return Vec::new();
     }
-    let find = |name| metrics.iter().find(|it| it.key == name);
+    let find = |name| metrics.iter().find(|metric| metric.key == name);
     LOSSES.iter().filter_map(|&(name, what)| Some((find(name)?, what))).collect()
 }
 
@@ -77,7 +77,7 @@ pub(super) fn chart(sweep: &Sweep, metrics: &[ComparedMetric], subtitle: String)
     }
     let panel = |(metric, what): (&ComparedMetric, &str)| {
         let line = |c: usize| {
-            let estimate = metric.spread(c).map(|it| (it.median, it.interval));
+            let estimate = metric.spread(c).map(|spread| (spread.median, spread.interval));
             let note = estimate.map(|(median, _)| metric.describe(median)).unwrap_or_default();
             marks::series(label(sweep, c), metric.values(c), estimate, note)
         };

@@ -12,16 +12,24 @@ pub(super) fn series(
     estimate: Option<(Bounds, Interval)>,
     note: String,
 ) -> ChartLine {
-    let point = |it: &Bounds| match (it.low.is_finite(), it.high.is_finite()) {
-        _ if it.is_exact() => Some((it.low, 0.0)),
-        (true, _) => Some((it.low, 1.0)),
-        (false, true) => Some((it.high, -1.0)),
-        (false, false) => None,
-    };
-    ChartLine {
-        median: estimate.and_then(|(median, _)| Some(point(&median)?.0)),
-        interval: estimate.and_then(|(_, interval)| interval.ok()).map(|it| (it.low, it.high)),
-        note,
-        ..ChartLine::new(name, true, values.iter().filter_map(point).collect())
+    let mut line = ChartLine::new(name, true, values.iter().filter_map(point).collect());
+    line.note = note;
+    if let Some((median, interval)) = estimate {
+        line.median = point(&median).map(|(value, _)| value);
+        line.interval = interval.ok().map(|ends| (ends.low, ends.high));
+    }
+    line
+}
+
+/// Converts a value to a point of a strip, as [`ChartLine::points`] describes it.
+fn point(value: &Bounds) -> Option<(f64, f64)> {
+    if value.is_exact() {
+        Some((value.low, 0.0))
+    } else if value.low.is_finite() {
+        Some((value.low, 1.0))
+    } else if value.high.is_finite() {
+        Some((value.high, -1.0))
+    } else {
+        None
     }
 }

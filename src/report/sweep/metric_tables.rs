@@ -108,7 +108,9 @@ pub(super) fn metric_table(
         }
     }
     if settings().all(|c| sweep.rows_of(c).len() <= 1) {
-        rows.iter_mut().for_each(|row| row.cells.truncate(2));
+        for row in &mut rows {
+            row.cells.truncate(2);
+        }
         out.table(Column::all(&["metrics"], &["value"]), rows);
     } else {
         let columns = vec![

@@ -2,7 +2,7 @@
 //! difference, too few runs for a confidence interval, and verdicts that depend on a guess.
 
 use super::intervals::{MEDIAN_VALUES_MIN, NoInterval};
-use super::stats::{ComparedMetric, has_identical_runs, informative_metrics, label, tally};
+use super::stats::{ComparedMetric, Spread, has_identical_runs, informative_metrics, label, tally};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::metrics::studies::sweep::Sweep;
@@ -16,56 +16,15 @@ pub(super) fn notes(
     metrics: &[ComparedMetric],
     shown: &[ComparedMetric],
 ) -> Vec<String> {
-    let settings = 0..sweep.combinations.len();
-    let identical = Vec::from_iter(settings.clone().filter(|&c| has_identical_runs(sweep, c)));
-    let runs = settings.clone().map(|c| sweep.rows_of(c).len()).max().unwrap_or(0);
-    let mut notes = Vec::new();
-    if identical.len() == settings.len() {
-        notes.push(format!(
-            "Every seed gave the same run, so there are no confidence intervals. To vary the runs, \
-             {HOW_TO_VARY}."
-        ));
-    } else {
-        // If other results vary, only a constant reaction to a fault suggests timers in lockstep.
-        let varies = |metric: &ComparedMetric| {
-            let mut spreads = (0..sweep.combinations.len()).filter_map(|c| metric.spread(c));
-            spreads.any(|it| it.interval.is_ok())
-        };
-        let is_uniform = !shown.iter().any(varies);
-        let names = abbreviate_list(
-            shown
-                .iter()
-                .filter(|it| has_no_spread(sweep, it) && (is_uniform || it.is_time_until_event()))
-                .map(|it| &it.name)
-                .map(|name| format!("\"{name}\"")),
-        );
-        if !identical.is_empty() {
-            let labels =
-                abbreviate_list(identical.iter().map(|&c| format!("`{}`", label(sweep, c))));
-            notes.push(format!(
-                "With {labels}, every seed gave the same run. To vary the runs, {HOW_TO_VARY}."
-            ));
-        } else if !names.is_empty() {
-            notes.push(format!(
-                "The seed made no difference to {names}. If timing should matter, {HOW_TO_VARY}."
-            ));
-        }
-        if runs == 1 && !sweep.is_impact_only() {
-            notes.push("One run per setting gives no confidence intervals; use more seeds.".into());
-        } else if (2..MEDIAN_VALUES_MIN).contains(&runs) && !shown.is_empty() {
-            notes.push(format!(
-                "The medians have no confidence intervals, which need at least \
-                 {MEDIAN_VALUES_MIN} seeds."
-            ));
-        }
-    }
+    let mut notes = seed_notes(sweep, shown);
     if are_settings_alike(sweep, shown) {
-        let others =
-            informative_metrics(sweep, metrics).into_iter().filter(|it| differs_visibly(sweep, it));
-        let others = abbreviate_list(others.map(|it| format!("\"{}\"", it.name)));
+        let mut others = informative_metrics(sweep, metrics);
+        others.retain(|metric| differs_visibly(sweep, metric));
+        let others = abbreviate_list(others.iter().map(|metric| format!("\"{}\"", metric.name)));
         let rest = if others.is_empty() { others } else { format!(" They differ in {others}.") };
         notes.push(format!("The settings do not differ in their verdicts or main metrics.{rest}"));
     }
+
     let mut caveats: SortedMap<&str, SortedSet<u32>> = SortedMap::new();
     for (id, caveat) in sweep.rows.iter().flat_map(|row| &row.caveats) {
         caveats.entry(caveat).or_default().insert(*id);
@@ -77,13 +36,67 @@ pub(super) fn notes(
     notes
 }
 
+/// Returns the notes on seeds that made no difference, or that are too few.
+fn seed_notes(sweep: &Sweep, shown: &[ComparedMetric]) -> Vec<String> {
+    let settings = 0..sweep.combinations.len();
+    let identical =
+        Vec::from_iter(settings.clone().filter(|&setting| has_identical_runs(sweep, setting)));
+    if identical.len() == settings.len() {
+        return vec![format!(
+            "Every seed gave the same run, so there are no confidence intervals. To vary the runs, \
+             {HOW_TO_VARY}."
+        )];
+    }
+
+    let mut notes = Vec::new();
+    let names = names_without_spread(sweep, shown);
+    if !identical.is_empty() {
+        let labels = abbreviate_list(
+            identical.iter().map(|&setting| format!("`{}`", label(sweep, setting))),
+        );
+        notes.push(format!(
+            "With {labels}, every seed gave the same run. To vary the runs, {HOW_TO_VARY}."
+        ));
+    } else if !names.is_empty() {
+        notes.push(format!(
+            "The seed made no difference to {names}. If timing should matter, {HOW_TO_VARY}."
+        ));
+    }
+
+    let runs = settings.map(|setting| sweep.rows_of(setting).len()).max().unwrap_or(0);
+    if runs == 1 && !sweep.is_impact_only() {
+        notes.push("One run per setting gives no confidence intervals; use more seeds.".into());
+    } else if (2..MEDIAN_VALUES_MIN).contains(&runs) && !shown.is_empty() {
+        notes.push(format!(
+            "The medians have no confidence intervals, which need at least \
+             {MEDIAN_VALUES_MIN} seeds."
+        ));
+    }
+    notes
+}
+
+/// Lists those of the metrics `shown` whose lack of spread is worth a note.
+fn names_without_spread(sweep: &Sweep, shown: &[ComparedMetric]) -> String {
+    let mut all_spreads = shown.iter().flat_map(|metric| spreads(sweep, metric));
+    let is_uniform = all_spreads.all(|spread| spread.interval.is_err());
+    // If other results vary, only a constant reaction to a fault suggests timers in lockstep.
+    let constant = shown.iter().filter(|metric| {
+        has_no_spread(sweep, metric) && (is_uniform || metric.is_time_until_event())
+    });
+    abbreviate_list(constant.map(|metric| format!("\"{}\"", metric.name)))
+}
+
+/// Returns the spread of `metric` under each setting that recorded it.
+fn spreads(sweep: &Sweep, metric: &ComparedMetric) -> Vec<Spread> {
+    (0..sweep.combinations.len()).filter_map(|setting| metric.spread(setting)).collect()
+}
+
 /// Returns whether `metric` has the same value with all seeds of each setting. A metric that shows
 /// no loss at all is expected to do so, and does not count.
 fn has_no_spread(sweep: &Sweep, metric: &ComparedMetric) -> bool {
-    let spreads = (0..sweep.combinations.len()).filter_map(|c| metric.spread(c));
-    let spreads = Vec::from_iter(spreads);
-    spreads.iter().all(|it| it.interval == Err(NoInterval::NoSpread))
-        && spreads.iter().any(|it| it.median != metric.flawless())
+    let spreads = spreads(sweep, metric);
+    spreads.iter().all(|spread| spread.interval == Err(NoInterval::NoSpread))
+        && spreads.iter().any(|spread| spread.median != metric.flawless())
 }
 
 /// Returns whether there are several settings, and a table of their verdicts and of the metrics
@@ -93,17 +106,18 @@ pub(super) fn are_settings_alike(sweep: &Sweep, shown: &[ComparedMetric]) -> boo
     !others.is_empty()
         && !sweep.rows.is_empty()
         && sweep.rows.iter().all(|row| row.impact.is_none())
-        && others.all(|c| tally(sweep, c) == tally(sweep, 0))
+        && others.all(|setting| tally(sweep, setting) == tally(sweep, 0))
         && !shown.iter().any(|metric| differs_visibly(sweep, metric))
 }
 
 /// Returns whether the printed statistics of `metric` differ between settings.
 pub(super) fn differs_visibly(sweep: &Sweep, metric: &ComparedMetric) -> bool {
-    let printed = |c| {
-        let it = metric.spread(c)?;
-        let figures = [it.median, it.p10, it.p90].into_iter().chain(it.worst);
-        Some((it.n, it.unfinished, Vec::from_iter(figures.map(|it| metric.describe(it)))))
+    let printed = |setting| {
+        let spread = metric.spread(setting)?;
+        let figures = [spread.median, spread.p10, spread.p90].into_iter().chain(spread.worst);
+        let figures = Vec::from_iter(figures.map(|figure| metric.describe(figure)));
+        Some((spread.n, spread.unfinished, figures))
     };
     let first = printed(0);
-    (1..sweep.combinations.len()).any(|c| printed(c) != first)
+    (1..sweep.combinations.len()).any(|setting| printed(setting) != first)
 }

@@ -29,21 +29,36 @@ pub(super) fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
     let mut held: Vec<CoverageItem> =
         sweep.expectations.iter().map(|name| new(format!("\"{name}\""))).collect();
     for row in &sweep.rows {
-        let add = |it: &mut CoverageItem| {
-            it.runs += 1;
-            it.first.get_or_insert((row.combination as usize, row.seed));
+        let add = |item: &mut CoverageItem| {
+            item.runs += 1;
+            item.first.get_or_insert((row.combination as usize, row.seed));
         };
-        let nonzero = row.figures.iter().filter(|it| it.1.max > 0.0);
-        nonzero.for_each(|it| add(&mut counted[it.0 as usize]));
-        let passed = row.verdicts.iter().filter(|it| it.1 == Verdict::Pass);
-        passed.for_each(|it| add(&mut held[it.0 as usize]));
+        for (id, values) in &row.figures {
+            if values.max > 0.0 {
+                add(&mut counted[*id as usize]);
+            }
+        }
+        for &(id, verdict) in &row.verdicts {
+            if verdict == Verdict::Pass {
+                add(&mut held[id as usize]);
+            }
+        }
     }
-    let counted = sweep.metrics.iter().zip(counted);
-    let counted = counted.filter(|((name, unit), _)| unit == "1" && !name.starts_with("fault."));
-    let counted =
-        counted.map(|((name, _), it)| (if name.starts_with("swarm.") { 0 } else { 2 }, it));
-    let all = counted.chain(held.into_iter().map(|it| (1, it)));
-    sorted_by_key(all, |(group, it)| (*group, it.runs)).into_iter().map(|(_, it)| it).collect()
+
+    let mut families = Vec::new();
+    let mut counters = Vec::new();
+    for ((name, unit), item) in sweep.metrics.iter().zip(counted) {
+        if unit != "1" || name.starts_with("fault.") {
+            continue;
+        }
+        if name.starts_with("swarm.") {
+            families.push(item);
+        } else {
+            counters.push(item);
+        }
+    }
+    let groups = [families, held, counters];
+    groups.into_iter().flat_map(|group| sorted_by_key(group, |item| item.runs)).collect()
 }
 
 /// Returns the fault families of a swarm that no run injected.
@@ -51,7 +66,7 @@ pub(super) fn families_never_injected(sweep: &Sweep) -> Vec<&str> {
     let families = (0..).zip(&sweep.metrics).filter_map(|(id, (name, _))| {
         let family = *faults::FAMILY.parts(name)?.first()?;
         let mut figures = sweep.rows.iter().flat_map(|row| &row.figures);
-        figures.all(|it| it.0 != id || it.1.max == 0.0).then_some(family)
+        figures.all(|(metric, values)| *metric != id || values.max == 0.0).then_some(family)
     });
     families.collect()
 }
@@ -74,21 +89,14 @@ pub(super) fn sections(out: &mut Document, sweep: &Sweep, limits: Limits) {
         reached(sweep).into_iter().partition(|item| item.runs == 0);
     let (always, sometimes): (Vec<_>, Vec<_>) =
         some.into_iter().partition(|item| item.runs == sweep.rows.len() as u64);
+
     out.section("coverage (number of runs)");
-    list(
-        out,
-        sometimes
-            .iter()
-            .chain(&always)
-            .map(|item| format!("{} ({})", item.what, grouped(item.runs)))
-            .collect(),
-    );
+    let with_runs = |item: &CoverageItem| format!("{} ({})", item.what, grouped(item.runs));
+    list(out, sometimes.iter().chain(&always).map(with_runs).collect());
     if limits.is_page {
         for item in &sometimes {
-            out.item(
-                row![&item.what]
-                    .and(item.first.map(|(c, seed)| Text::code(replay_command(sweep, c, seed)))),
-            );
+            let replay = item.first.map(|(setting, seed)| replay_command(sweep, setting, seed));
+            out.item(row![&item.what].and(replay.map(Text::code)));
         }
     }
     out.section("not covered by any run");

@@ -128,15 +128,20 @@ pub fn read_sweep(
     let mut lines = text.lines();
     let header: SweepHeader = serde_json::from_str(lines.next().unwrap_or_default())
         .map_err(|e| ReadError(format!("the first line is not a valid header: {e}")))?;
-    let (metrics, mut sweep) = (header.units.clone(), header.sweep(catalogue.clone()));
-    if sweep.combinations.iter().any(|c| c.values.len() != sweep.axes.len()) {
+    let metrics = header.units.clone();
+    let mut sweep = header.sweep(catalogue.clone());
+    if sweep.combinations.iter().any(|setting| setting.values.len() != sweep.axes.len()) {
         return Err(ReadError("a setting does not have one value for each varied key".to_string()));
     }
-    let row = |(number, line): (u64, &str)| {
-        let read = read_row(line, &sweep, metrics.len()).filter(|it| it.new_metrics.is_empty());
-        read.map(|it| it.row).ok_or_else(|| ReadError(format!("line {number} is not a valid run")))
-    };
-    let rows = (2..).zip(lines).map(row).collect::<Result<_, _>>()?;
+
+    let mut rows = Vec::new();
+    for (number, line) in (2_u64..).zip(lines) {
+        match read_row(line, &sweep, metrics.len()) {
+            // The header of a finished sweep has declared all metrics.
+            Some(read) if read.new_metrics.is_empty() => rows.push(read.row),
+            _ => return Err(ReadError(format!("line {number} is not a valid run"))),
+        }
+    }
     sweep.append(metrics, rows, 0);
     sweep.finish();
     Ok(sweep)
@@ -173,13 +178,15 @@ pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> 
 pub(crate) fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
     let how = match serde_json::from_str::<SweepHeader>(first) {
         Ok(header) if header.versions().any(|version| version != VERSION) => {
-            let version = header.versions().find(|it| *it != VERSION).unwrap_or_default();
+            let version = header.versions().find(|other| *other != VERSION).unwrap_or_default();
             format!(
-                "winstorm {version} started it, and this is winstorm {VERSION}; finish it with {version}, choose another folder"
+                "winstorm {version} started it, and this is winstorm {VERSION}; finish it with \
+                 {version}, choose another folder"
             )
         }
         Ok(header) => {
-            let (shard, sweep) = (header.shard, header.sweep(Catalogue::default()));
+            let shard = header.shard;
+            let sweep = header.sweep(Catalogue::default());
             format!("finish it with `{}`", sweep_command(&sweep, shard, &[], folder))
         }
         Err(_) => {
@@ -190,17 +197,27 @@ pub(crate) fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
 }
 
 fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
-    let (mut numbers, mut distributions) = (Vec::new(), Vec::new());
-    for (id, f) in &row.figures {
-        if f.is_single() && f.dispersion.is_none() {
-            numbers.push((*id, f.max));
+    let mut numbers = Vec::new();
+    let mut distributions = Vec::new();
+    let mut lower_bounds = Vec::new();
+    let mut metric_caveats = Vec::new();
+    for (id, values) in &row.figures {
+        if values.is_single() && values.dispersion.is_none() {
+            numbers.push((*id, values.max));
         } else {
-            let figures = [f.min, f.p50, f.p90, f.p99, f.max];
-            distributions.push((*id, f.n, figures, f.dispersion.clone()));
+            let figures = [values.min, values.p50, values.p90, values.p99, values.max];
+            distributions.push((*id, values.n, figures, values.dispersion.clone()));
+        }
+        if values.is_lower_bound {
+            lower_bounds.push(*id);
+        }
+        if let Some(caveat) = &values.caveat {
+            metric_caveats.push((*id, caveat.clone()));
         }
     }
-    let series = |s: &SampledSeries| {
-        (s.chart.clone(), s.line.clone(), s.unit.clone(), s.from, s.until, pack_values(&s.values))
+
+    let series = |SampledSeries { chart, line, unit, from, until, values }: &SampledSeries| {
+        (chart.clone(), line.clone(), unit.clone(), *from, *until, pack_values(values))
     };
     let line = RowJson {
         combination: row.combination,
@@ -221,12 +238,8 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         coverage: row.coverage.clone(),
         numbers,
         distributions,
-        lower_bounds: row.figures.iter().filter(|it| it.1.is_lower_bound).map(|it| it.0).collect(),
-        metric_caveats: row
-            .figures
-            .iter()
-            .filter_map(|it| Some((it.0, it.1.caveat.clone()?)))
-            .collect(),
+        lower_bounds,
+        metric_caveats,
         faults: faults.iter().map(StoredFault::of).collect(),
         series: row.lines.iter().map(series).collect(),
     };
@@ -244,51 +257,11 @@ struct ReadRow {
 /// Parses one row, or returns `None` if the line is malformed. `named` is the number of metric
 /// names that earlier lines have declared.
 fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
-    let line: RowJson = serde_json::from_str(line).ok()?;
-    let expected = |id: u32| (id as usize) < sweep.expectations.len();
-    let open = line.inconclusive.iter().chain(&line.caveats).map(|(id, _)| *id);
-    let open = open.chain(line.for_some_run.iter().copied());
-    let all =
-        line.verdicts.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
-    let known = (line.combination as usize) < sweep.combinations.len();
-    if !known || !all.chain(open).chain(line.causes.iter().map(|it| it.expectation)).all(expected) {
+    let mut line: RowJson = serde_json::from_str(line).ok()?;
+    if !line.belongs_to(sweep) {
         return None;
     }
-    let numbers = line.numbers.into_iter().map(|(id, value)| (id, MetricValues::single(value)));
-    let distribution = |(id, n, [min, p50, p90, p99, max], dispersion): StoredDistribution| {
-        (
-            id,
-            MetricValues {
-                n,
-                min,
-                p50,
-                p90,
-                p99,
-                max,
-                dispersion,
-                is_lower_bound: false,
-                caveat: None,
-            },
-        )
-    };
-    let mut figures =
-        Vec::from_iter(numbers.chain(line.distributions.into_iter().map(distribution)));
-    winstorm_base::sort_by_key(&mut figures, |it| it.0);
-    for id in line.lower_bounds {
-        let place = figures.binary_search_by_key(&id, |it| it.0).ok()?;
-        figures[place].1.is_lower_bound = true;
-    }
-    for (id, caveat) in line.metric_caveats {
-        let place = figures.binary_search_by_key(&id, |it| it.0).ok()?;
-        figures[place].1.caveat = Some(caveat);
-    }
-    let is_sound = |(id, figures): &(u32, MetricValues)| {
-        let mut bins = figures.dispersion.iter().flat_map(|it| &it.bins);
-        (*id as usize) < named + line.metrics.len() && bins.all(|(bin, _)| *bin <= BIN_MAX)
-    };
-    if !figures.iter().all(is_sound) {
-        return None;
-    }
+    let figures = line.take_figures(named + line.metrics.len())?;
     let series = line.series.into_iter().map(|(chart, line, unit, from, until, values)| {
         Some(SampledSeries { chart, line, unit, from, until, values: unpack_values(&values)? })
     });
@@ -318,6 +291,63 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     };
     let faults = line.faults.into_iter().map(StoredFault::span).collect();
     Some(ReadRow { row, new_metrics: line.metrics, faults })
+}
+
+impl RowJson {
+    /// Returns whether `sweep` has the combination and all expectations to which the row refers.
+    fn belongs_to(&self, sweep: &Sweep) -> bool {
+        let is_known = |expectation: u32| (expectation as usize) < sweep.expectations.len();
+        (self.combination as usize) < sweep.combinations.len()
+            && self.verdicts.iter().all(|&(id, _)| is_known(id))
+            && self.failures.iter().all(|(id, _)| id.is_none_or(is_known))
+            && self.inconclusive.iter().chain(&self.caveats).all(|&(id, _)| is_known(id))
+            && self.for_some_run.iter().all(|&id| is_known(id))
+            && self.causes.iter().all(|cause| is_known(cause.expectation))
+    }
+
+    /// Moves the values of the metrics out of the row, sorted by metric index. Returns `None` if an
+    /// index or a histogram bin is invalid.
+    fn take_figures(&mut self, metric_count: usize) -> Option<Vec<(u32, MetricValues)>> {
+        let mut figures = Vec::with_capacity(self.numbers.len() + self.distributions.len());
+        for (id, value) in self.numbers.drain(..) {
+            figures.push((id, MetricValues::single(value)));
+        }
+        for (id, n, [min, p50, p90, p99, max], dispersion) in self.distributions.drain(..) {
+            let values = MetricValues {
+                n,
+                min,
+                p50,
+                p90,
+                p99,
+                max,
+                dispersion,
+                is_lower_bound: false,
+                caveat: None,
+            };
+            figures.push((id, values));
+        }
+        winstorm_base::sort_by_key(&mut figures, |&(id, _)| id);
+
+        for id in self.lower_bounds.drain(..) {
+            values_of(&mut figures, id)?.is_lower_bound = true;
+        }
+        for (id, caveat) in self.metric_caveats.drain(..) {
+            values_of(&mut figures, id)?.caveat = Some(caveat);
+        }
+
+        let is_sound = figures.iter().all(|(id, values)| {
+            let mut bins = values.dispersion.iter().flat_map(|dispersion| &dispersion.bins);
+            (*id as usize) < metric_count && bins.all(|(bin, _)| *bin <= BIN_MAX)
+        });
+        is_sound.then_some(figures)
+    }
+}
+
+/// Finds the values of `metric` in `figures`, which is sorted by metric index.
+fn values_of(figures: &mut [(u32, MetricValues)], metric: u32) -> Option<&mut MetricValues> {
+    let place = figures.binary_search_by_key(&metric, |&(id, _)| id).ok()?;
+    let (_, values) = &mut figures[place];
+    Some(values)
 }
 
 /// Run-length encodes `values`, separated by spaces: `v*n` stands for `n` repetitions of `v`, and

@@ -30,9 +30,10 @@ pub(super) fn some_run_lines(sweep: &Sweep) -> Vec<SomeRunLine<'_>> {
         let SomeRunResult { combination: c, runs, reached, first_seed, verdict, .. } = result;
         let (combination, expectation) =
             (label(sweep, c), &*sweep.expectations[result.expectation]);
-        let title = match sweep.axes.is_empty() {
-            true => expectation.to_string(),
-            false => format!("{combination}: {expectation}"),
+        let title = if sweep.axes.is_empty() {
+            expectation.to_string()
+        } else {
+            format!("{combination}: {expectation}")
         };
         let counts = format!("reached in {} of {}", grouped(reached), pluralize(runs, "run"));
         let detail = match (first_seed, verdict) {
@@ -54,5 +55,5 @@ pub(super) fn some_run_lines(sweep: &Sweep) -> Vec<SomeRunLine<'_>> {
         }
     };
     let lines = sweep.some_run_results().into_iter().map(line);
-    winstorm_base::sorted_by_key(lines, |it| std::cmp::Reverse(it.verdict))
+    winstorm_base::sorted_by_key(lines, |line| std::cmp::Reverse(line.verdict))
 }

@@ -34,10 +34,12 @@ fn violations(sweep: &Sweep, coverage: &Coverage) -> Vec<(String, String)> {
     let mut all = Vec::new();
     for matrix in coverage.matrices(&sweep.catalogue) {
         for cell in matrix.violations() {
-            let is_same = |it: CoverageCell| (it.state, it.input) == (cell.state, cell.input);
+            let is_same =
+                |other: CoverageCell| (other.state, other.input) == (cell.state, cell.input);
             let has_cell = |row: &&Row| {
                 let own = row.coverage.matrices(&sweep.catalogue);
-                own.iter().any(|it| it.machine == matrix.machine && it.violations().any(is_same))
+                own.iter()
+                    .any(|other| other.machine == matrix.machine && other.violations().any(is_same))
             };
             // Only a damaged file can hold counts that are in the sum and in no row.
             let Some(row) = sweep.rows.iter().find(has_cell) else { continue };

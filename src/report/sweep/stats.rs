@@ -96,10 +96,13 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         sweep.metrics.iter().map(|(name, _)| preferred_direction(&sweep.catalogue, name)).collect();
     let columns = sweep.columns();
     // If the median equals the worst value in every run, one statistic is enough.
-    let is_single = |i: usize| {
-        let worst = |f: &MetricValues| if better[i] == Better::More { f.min } else { f.max };
-        columns[i].iter().all(|(_, f)| f.p50 == worst(f))
+    let is_single = |metric: usize| {
+        columns[metric].iter().all(|(_, values)| {
+            let worst = if better[metric] == Better::More { values.min } else { values.max };
+            values.p50 == worst
+        })
     };
+
     let mut groups: SortedMap<String, Vec<u32>> = SortedMap::new();
     for (id, (name, _)) in (0..).zip(&sweep.metrics) {
         groups.entry(without_occurrence(name)).or_default().push(id);
@@ -109,47 +112,56 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         let is_neutral = better[ids[0] as usize] == Better::Neither;
         (is_detail(&sweep.catalogue, key), is_neutral, sweep.catalogue.rank(key))
     });
+
     let mut all = Vec::new();
     for (key, metrics) in order {
-        let i = metrics[0] as usize;
-        let (unit, name) = (&sweep.metrics[i].1, metric_label(&sweep.catalogue, &key));
+        let first = metrics[0] as usize;
+        let (_, unit) = &sweep.metrics[first];
+        let better = better[first];
         let mut figures = Vec::new();
-        metrics.iter().for_each(|&id| figures.extend_from_slice(&columns[id as usize]));
+        for &id in &metrics {
+            figures.extend_from_slice(&columns[id as usize]);
+        }
         if metrics.len() > 1 {
             sort_by_key(&mut figures, |(row, _)| *row);
         }
-        let mut caveats = vec![None; sweep.combinations.len()];
-        for (row, f) in figures.iter().filter(|it| it.1.caveat.is_some()) {
-            let first = &mut caveats[sweep.rows[*row].combination as usize];
-            *first = first.or(f.caveat.as_deref());
-        }
+        let caveats = first_caveats(sweep, &figures);
         let caveat = caveats.iter().flatten().next();
-        let mark = caveat.map(|it| format!(" ({it})")).unwrap_or_default();
+        let mark = caveat.map(|caveat| format!(" ({caveat})")).unwrap_or_default();
+
         let mut add = |statistic: Statistic, name: String| {
-            let (name, mark, better) = (name + &mark, mark.clone(), better[i]);
-            let (metrics, key, unit) = (metrics.clone(), key.clone(), unit.clone());
-            let settings =
-                values_by_setting(sweep, &figures, statistic.per_mille(better), &caveats);
             all.push(ComparedMetric {
-                metrics,
-                key,
+                metrics: metrics.clone(),
+                key: key.clone(),
                 statistic,
-                name,
-                mark,
-                unit,
+                name: name + &mark,
+                mark: mark.clone(),
+                unit: unit.clone(),
                 better,
-                settings,
+                settings: values_by_setting(sweep, &figures, statistic.per_mille(better), &caveats),
             });
         };
-        if metrics.len() == 1 && is_single(i) {
+        let name = metric_label(&sweep.catalogue, &key);
+        if metrics.len() == 1 && is_single(first) {
             add(Statistic::Value, name);
         } else {
             add(Statistic::Median, format!("{name}{MEDIAN_SUFFIX}"));
-            let end = if better[i] == Better::Neither { "highest" } else { "worst" };
+            let end = if better == Better::Neither { "highest" } else { "worst" };
             add(Statistic::Worst, format!("{name}, {end} per run"));
         }
     }
     all
+}
+
+/// Returns, for each combination, the first caveat among the `figures` of its rows.
+fn first_caveats<'a>(sweep: &Sweep, figures: &[(usize, &'a MetricValues)]) -> Vec<Option<&'a str>> {
+    let mut caveats = vec![None; sweep.combinations.len()];
+    for &(row, values) in figures {
+        if let Some(caveat) = values.caveat.as_deref() {
+            caveats[sweep.rows[row].combination as usize].get_or_insert(caveat);
+        }
+    }
+    caveats
 }
 
 /// Reduces the `figures` of each run to their `per_mille` quantile, which is 0, 500 or 1000.
@@ -160,40 +172,47 @@ fn values_by_setting(
     per_mille: usize,
     caveats: &[Option<&str>],
 ) -> Rc<[SettingValues]> {
-    let bounds = |(_, f): &(usize, &MetricValues)| {
-        let low = [f.min, f.p50, f.max][per_mille / 500];
-        let high = if f.is_lower_bound { f64::INFINITY } else { low };
+    let bounds = |(_, values): &(usize, &MetricValues)| {
+        let low = [values.min, values.p50, values.max][per_mille / 500];
+        let high = if values.is_lower_bound { f64::INFINITY } else { low };
         low.is_finite().then_some(Bounds { low, high })
     };
+
+    let mut settings = Vec::with_capacity(caveats.len());
     let mut end = 0;
-    let of_setting = |(c, caveat): (usize, &Option<&str>)| {
-        let rows = sweep.rows_of(c);
+    for (combination, caveat) in caveats.iter().enumerate() {
+        // The rows of a combination are adjacent, so its figures lead those that remain.
+        let rows = sweep.rows_of(combination);
         end += rows.len();
-        let own;
-        (own, figures) = figures.split_at(figures.partition_point(|it| it.0 < end));
-        let (mut seeds, mut values) = (Vec::new(), Vec::new());
-        for run in own.chunk_by(|a, b| a.0 == b.0) {
+        let (own, rest) = figures.split_at(figures.partition_point(|&(row, _)| row < end));
+        figures = rest;
+
+        let mut seeds = Vec::new();
+        let mut values = Vec::new();
+        for run in own.chunk_by(|(row, _), (next_row, _)| row == next_row) {
             let value = match run {
                 [only] => bounds(only),
-                _ => Sample::new(run.iter().filter_map(bounds)).map(|it| it.quantile(per_mille)),
+                _ => Sample::new(run.iter().filter_map(bounds))
+                    .map(|sample| sample.quantile(per_mille)),
             };
             if let Some(value) = value {
-                seeds.push(sweep.rows[run[0].0].seed);
+                let (row, _) = run[0];
+                seeds.push(sweep.rows[row].seed);
                 values.push(value);
             }
         }
-        SettingValues {
+        settings.push(SettingValues {
             has_gaps: values.len() < rows.len()
                 && values.len() < rows.iter().filter(|row| !row.panicked()).count(),
             seeds,
             values,
-            has_identical_runs: has_identical_runs(sweep, c),
+            has_identical_runs: has_identical_runs(sweep, combination),
             caveat: caveat.map(String::from),
             spread: OnceCell::new(),
             difference: OnceCell::new(),
-        }
-    };
-    caveats.iter().enumerate().map(of_setting).collect()
+        });
+    }
+    settings.into()
 }
 
 /// Returns those of `metrics` that are worth highlighting in a comparison. Excludes metrics that the
@@ -202,8 +221,11 @@ pub(crate) fn informative_metrics(
     sweep: &Sweep,
     metrics: &[ComparedMetric],
 ) -> Vec<ComparedMetric> {
-    let all = metrics.iter();
-    all.filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant()).cloned().collect()
+    metrics
+        .iter()
+        .filter(|metric| !is_detail(&sweep.catalogue, &metric.key) && !metric.is_constant())
+        .cloned()
+        .collect()
 }
 
 /// Removes the occurrence number from a fault's metric name: `fault.outage.2.recovery_time` becomes
@@ -211,14 +233,14 @@ pub(crate) fn informative_metrics(
 ///
 /// A comparison of settings is about a fault's overall effect, not that of one occurrence.
 pub fn without_occurrence(name: &str) -> String {
-    let parts = name.strip_prefix("fault.").and_then(|rest| rest.split_once('.'));
-    let numbered = parts.and_then(|(label, rest)| Some((label, rest.split_once('.')?)));
-    match numbered {
-        Some((label, (number, what))) if number.parse::<u32>().is_ok() => {
-            format!("fault.{label}.{what}")
-        }
-        _ => name.to_string(),
+    if let Some(rest) = name.strip_prefix("fault.")
+        && let Some((label, rest)) = rest.split_once('.')
+        && let Some((number, what)) = rest.split_once('.')
+        && number.parse::<u32>().is_ok()
+    {
+        return format!("fault.{label}.{what}");
     }
+    name.to_string()
 }
 
 /// Returns whether the metric is useful only for inspecting the internals of a host.
@@ -263,7 +285,7 @@ impl ComparedMetric {
     pub(super) fn distinct_settings(&self, sweep: &Sweep) -> Vec<(usize, String)> {
         match sweep.combinations.len() {
             2.. if !self.depends_on_setting() => vec![(0, EVERY_SETTING.to_string())],
-            count => (0..count).map(|c| (c, label(sweep, c))).collect(),
+            count => (0..count).map(|index| (index, label(sweep, index))).collect(),
         }
     }
 
@@ -290,7 +312,7 @@ impl ComparedMetric {
             let sample = Sample::new(own.values.iter().copied())?;
             Some(Spread {
                 n: sample.len() as u64,
-                unfinished: own.values.iter().filter(|it| !it.is_exact()).count() as u64,
+                unfinished: own.values.iter().filter(|value| !value.is_exact()).count() as u64,
                 median: sample.quantile(500),
                 interval: unless_identical(own.has_identical_runs, sample.median_interval()),
                 p10: sample.quantile(100),
@@ -313,9 +335,10 @@ impl ComparedMetric {
     /// Formats a value of this metric, as in `30 s`, `at least 1 h` or `not within the run (over
     /// 1 h)`.
     pub(super) fn describe(&self, figure: Bounds) -> String {
-        match figure.high.is_infinite() && self.is_time_until_event() {
-            true => format!("not within the run (over {})", value(figure.low, &self.unit)),
-            false => self.describe_briefly(figure),
+        if figure.high.is_infinite() && self.is_time_until_event() {
+            format!("not within the run (over {})", value(figure.low, &self.unit))
+        } else {
+            self.describe_briefly(figure)
         }
     }
 
@@ -346,18 +369,20 @@ impl ComparedMetric {
     /// has no value if the measured event never occurred.
     pub(crate) fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {
         let all = sweep.rows_of(combination).len();
-        let with_it = self.values(combination).len();
-        (0 < with_it && with_it < all)
-            .then(|| format!("{} of {}", grouped(with_it as u64), pluralize(all as u64, "run")))
+        let measured = self.values(combination).len();
+        (0 < measured && measured < all)
+            .then(|| format!("{} of {}", grouped(measured as u64), pluralize(all as u64, "run")))
     }
 
     /// Returns how much the value under `combination` exceeds the value under the first
     /// combination, for each seed that has a value under both.
     pub(super) fn differences(&self, combination: usize) -> Vec<Bounds> {
         let (first, own) = (&self.settings[0], &self.settings[combination]);
-        let (mut differences, mut place) = (Vec::with_capacity(own.seeds.len()), 0);
+        let mut differences = Vec::with_capacity(own.seeds.len());
+        // Both lists of seeds ascend, so one pass finds the pairs.
+        let mut place = 0;
         for (seed, value) in own.seeds.iter().zip(&own.values) {
-            while first.seeds.get(place).is_some_and(|it| it < seed) {
+            while first.seeds.get(place).is_some_and(|other| other < seed) {
                 place += 1;
             }
             if first.seeds.get(place) == Some(seed) {
@@ -370,7 +395,10 @@ impl ComparedMetric {
     /// Summarizes [`ComparedMetric::differences`]. Returns `None` if there are none, or if
     /// `combination` is the first.
     pub(super) fn difference(&self, combination: usize) -> Option<Difference> {
-        let own = self.settings.get(combination).filter(|_| combination > 0)?;
+        if combination == 0 {
+            return None;
+        }
+        let own = self.settings.get(combination)?;
         *own.difference.get_or_init(|| {
             let sample = Sample::new(self.differences(combination))?;
             let are_identical = self.settings[0].has_identical_runs && own.has_identical_runs;
@@ -382,13 +410,13 @@ impl ComparedMetric {
     /// Returns whether all runs have the same value. A value that some run lacks is a difference,
     /// unless that run panicked.
     pub(crate) fn is_constant(&self) -> bool {
-        self.settings.iter().all(|it| it.values.is_empty())
-            || !self.settings.iter().any(|it| it.has_gaps) && !self.has_different_values()
+        self.settings.iter().all(|setting| setting.values.is_empty())
+            || !self.settings.iter().any(|setting| setting.has_gaps) && !self.has_different_values()
     }
 
     /// Returns whether any two runs that recorded the metric have different values.
     pub(super) fn has_different_values(&self) -> bool {
-        let mut all = self.settings.iter().flat_map(|it| &it.values);
+        let mut all = self.settings.iter().flat_map(|setting| &setting.values);
         let first = all.next();
         all.any(|figure| Some(figure) != first)
     }
@@ -449,13 +477,19 @@ pub(super) fn rate(sweep: &Sweep, combination: usize, count: u64, of: u64) -> Op
 /// Returns the share of a combination's conclusive runs that failed. Returns `None` if there are no
 /// such runs, or if the scenario has no expectation that could fail.
 pub(super) fn failure_rate(sweep: &Sweep, combination: usize) -> Option<Rate> {
+    if sweep.expectations.is_empty() {
+        return None;
+    }
     let [passed, failed, _] = tally(sweep, combination);
-    rate(sweep, combination, failed, passed + failed).filter(|_| !sweep.expectations.is_empty())
+    rate(sweep, combination, failed, passed + failed)
 }
 
 /// Returns how much the failure rate of a later combination exceeds that of the first.
 pub(super) fn failure_rate_difference(sweep: &Sweep, combination: usize) -> Option<Rate> {
-    let first = failure_rate(sweep, 0).filter(|_| combination > 0)?;
+    if combination == 0 {
+        return None;
+    }
+    let first = failure_rate(sweep, 0)?;
     Some(failure_rate(sweep, combination)?.minus(first))
 }
 

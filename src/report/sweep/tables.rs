@@ -44,12 +44,17 @@ fn metric_columns(sweep: &Sweep) -> Vec<MetricColumns> {
 fn metric_headings(sweep: &Sweep, columns: &[MetricColumns]) -> Vec<String> {
     let mut headings = Vec::new();
     for ((name, _), columns) in sweep.metrics.iter().zip(columns) {
-        match columns.is_single {
-            true => headings.push(name.clone()),
-            false => headings.extend(FIGURES.map(|figure| format!("{name}.{figure}"))),
+        if columns.is_single {
+            headings.push(name.clone());
+        } else {
+            headings.extend(FIGURES.map(|figure| format!("{name}.{figure}")));
         }
-        headings.extend(columns.has_lower_bound.then(|| format!("{name}.is_lower_bound")));
-        headings.extend(columns.has_caveat.then(|| format!("{name}.caveat")));
+        if columns.has_lower_bound {
+            headings.push(format!("{name}.is_lower_bound"));
+        }
+        if columns.has_caveat {
+            headings.push(format!("{name}.caveat"));
+        }
     }
     headings
 }
@@ -172,6 +177,8 @@ pub(crate) fn failures_csv(sweep: &Sweep) -> String {
 pub(crate) fn impact_csv(sweep: &Sweep) -> Option<String> {
     let all = Some(sweep.impacts()).filter(|all| !all.is_empty())?;
     let mut out = String::new();
-    crate::sections::impact::cells(&all).into_iter().for_each(|cells| csv_row(&mut out, cells));
+    for cells in crate::sections::impact::cells(&all) {
+        csv_row(&mut out, cells);
+    }
     Some(out)
 }

@@ -78,7 +78,8 @@ impl<'a> SweepReport<'a> {
 
     fn document(&self, charts: &[RenderedChart<'_>], limits: Limits) -> Document {
         let SweepReport { sweep, key, .. } = self;
-        let (mut out, impacts) = (self.opening(charts, limits), sweep.impacts());
+        let mut out = self.opening(charts, limits);
+        let impacts = sweep.impacts();
         impact::health(&mut out, &impacts);
         let ranks = setting_ranks(sweep, key.first());
         let is_compared = sweep.combinations.len() > 1 && !are_settings_alike(sweep, key);
@@ -123,7 +124,7 @@ impl<'a> SweepReport<'a> {
 
     fn opening(&self, charts: &[RenderedChart<'_>], limits: Limits) -> Document {
         let SweepReport { sweep, extras, .. } = self;
-        let verdict = Some(sweep.outcome()).filter(|_| !sweep.is_impact_only());
+        let verdict = if sweep.is_impact_only() { None } else { Some(sweep.outcome()) };
         let mut out = Document::new(verdict, &sweep.title, Vec::new());
         if let Some(line) = headline(sweep, &self.key, &extras.metrics) {
             out.headline(line);
@@ -176,27 +177,31 @@ impl<'a> SweepReport<'a> {
 
 /// Describes in one line what was run.
 pub(super) fn facts(sweep: &Sweep) -> String {
-    let scenarios = unique_in_order(sweep.combinations.iter().map(|c| c.scenario.as_str()));
+    let scenarios =
+        unique_in_order(sweep.combinations.iter().map(|setting| setting.scenario.as_str()));
     let runs = sweep.rows.len() as u64;
     let runs = match sweep.missing() {
         0 => pluralize(runs, "run"),
         _ => format!("{} of {}", grouped(runs), pluralize(sweep.planned(), "run")),
     };
     let each = if sweep.rows.len() == 1 { "" } else { " each" };
-    let seeds = match (sweep.seeds.start(), sweep.seeds.end(), sweep.seeds_run().0) {
-        (one, last, _) if one == last => format!("seed {one}"),
+    let (first, last) = (sweep.seeds.start(), sweep.seeds.end());
+    let (seed_count, _) = sweep.seeds_run();
+    let seeds = if first == last {
+        format!("seed {first}")
+    } else if sweep.compared.is_some() && last - first >= seed_count {
         // Sweeps that are compared may have any seeds.
-        (first, last, seeds) if sweep.compared.is_some() && last - first >= seeds => {
-            format!("{} from {first} to {last}", pluralize(seeds, "seed"))
-        }
-        (first, last, _) => format!("seeds {first} to {last}"),
+        format!("{} from {first} to {last}", pluralize(seed_count, "seed"))
+    } else {
+        format!("seeds {first} to {last}")
     };
     let shard = sweep.shard.map_or(String::new(), |(i, n)| format!(" · part {i} of {n}"));
     let settings = match sweep.combinations.len() {
         1 => String::new(),
         n => format!(" · {n} settings"),
     };
-    let (scenarios, length) = (scenarios.join(", "), run_length(sweep));
+    let scenarios = scenarios.join(", ");
+    let length = run_length(sweep);
     format!("{scenarios} · {seeds}{settings} · {runs} of {length}{each}{shard}")
 }
 
@@ -220,20 +225,43 @@ fn verdict_counts(out: &mut Document, sweep: &Sweep) {
     }
 }
 
-/// Returns the median of `metric` under the setting `c`, negated if necessary so that higher is
+/// Returns the median of `metric` under `setting`, negated if necessary so that higher is
 /// worse. A median that has no upper bound is the worst.
-fn badness(metric: Option<&ComparedMetric>, c: usize) -> Option<f64> {
-    let median = metric?.spread(c)?.median;
+fn badness(metric: Option<&ComparedMetric>, setting: usize) -> Option<f64> {
+    let median = metric?.spread(setting)?.median;
     Some(if metric?.better == Better::More { -median.low } else { median.high })
 }
 
 /// Returns the rank of each setting. Settings with more failed or inconclusive runs come first, and
 /// then those with a worse median of `metric`.
 fn setting_ranks(sweep: &Sweep, metric: Option<&ComparedMetric>) -> Vec<usize> {
-    let key = |c| (c, tally(sweep, c), badness(metric, c).unwrap_or(f64::INFINITY));
-    let mut all = Vec::from_iter((0..sweep.combinations.len()).map(key));
-    all.sort_by(|a, b| b.1[1..].cmp(&a.1[1..]).then(b.2.total_cmp(&a.2)));
-    sorted_by_key(0..all.len(), |&rank| all[rank].0)
+    struct Score {
+        setting: usize,
+        failed: u64,
+        inconclusive: u64,
+        badness: f64,
+    }
+
+    let mut scores = Vec::new();
+    for setting in 0..sweep.combinations.len() {
+        let [_, failed, inconclusive] = tally(sweep, setting);
+        let badness = badness(metric, setting).unwrap_or(f64::INFINITY);
+        scores.push(Score { setting, failed, inconclusive, badness });
+    }
+    scores.sort_by(|a, b| {
+        let by_verdicts = (b.failed, b.inconclusive).cmp(&(a.failed, a.inconclusive));
+        by_verdicts.then(b.badness.total_cmp(&a.badness))
+    });
+    sorted_by_key(0..scores.len(), |&rank| scores[rank].setting)
+}
+
+/// Returns the best and the worst setting by `metric`, or the first setting if none has a median.
+fn extreme_settings(sweep: &Sweep, metric: Option<&ComparedMetric>) -> [usize; 2] {
+    let settings = 0..sweep.combinations.len();
+    let mut medians =
+        Vec::from_iter(settings.filter_map(|setting| Some((setting, badness(metric, setting)?))));
+    medians.sort_by(|(_, a), (_, b)| a.total_cmp(b));
+    [medians.first(), medians.last()].map(|extreme| extreme.map_or(0, |&(setting, _)| setting))
 }
 
 /// Appends the table that compares settings by their verdicts and by the medians of the first few of the
@@ -251,43 +279,46 @@ fn comparison(
     metrics.truncate(COMPARED_MAX.min(limits.metrics / 2));
     same.truncate(limits.metrics / 2);
     let all = Vec::from_iter(0..sweep.combinations.len());
-    let mut medians = Vec::from_iter(
-        all.iter().filter_map(|&c| Some((c, badness(metrics.first().copied(), c)?))),
-    );
-    medians.sort_by(|(_, a), (_, b)| a.total_cmp(b));
-    let extremes = [medians.first(), medians.last()].map(|extreme| extreme.map_or(0, |&(c, _)| c));
-    let shown = select(&all, limits.settings, |c| (c > 0 && !extremes.contains(&c), ranks[c]));
+    let extremes = extreme_settings(sweep, metrics.first().copied());
+    let shown = select(&all, limits.settings, |setting| {
+        (setting > 0 && !extremes.contains(&setting), ranks[setting])
+    });
 
-    let has_inconclusive = all.iter().any(|&c| tally(sweep, c)[2] > 0);
+    let has_run =
+        |setting, verdict| sweep.rows_of(setting).iter().any(|row| row.verdict == verdict);
+    let has_inconclusive = all.iter().any(|&setting| has_run(setting, Verdict::Inconclusive));
     let has_interval_table = all.len() <= PAIRED_SETTINGS_MAX && !limits.verbose;
     let has_rates = has_rate_intervals(sweep)
-        && (has_interval_table || all.iter().any(|&c| tally(sweep, c)[1] > 0));
+        && (has_interval_table || all.iter().any(|&setting| has_run(setting, Verdict::Fail)));
+
     let mut columns =
         Column::all(&["setting"], &["passed", "failed", "failure rate", "inconclusive"]);
     if let [first, others @ ..] = &metrics[..] {
         columns.extend([Column::number(&first.name), Column::optional("95 % interval", u8::MAX)]);
-        columns.extend(
-            (1..)
-                .zip(others)
-                .map(|(place, metric)| Column::optional(&metric.name, u8::MAX - place)),
-        );
+        for (place, metric) in (1..).zip(others) {
+            columns.push(Column::optional(&metric.name, u8::MAX - place));
+        }
     }
-    let row = |&c: &usize| {
-        let [passed, failed, inconclusive] = tally(sweep, c).map(grouped);
-        let rate = if has_rates { describe_rate(failure_rate(sweep, c)) } else { String::new() };
+
+    let row = |&setting: &usize| {
+        let [passed, failed, inconclusive] = tally(sweep, setting).map(grouped);
+        let rate =
+            if has_rates { describe_rate(failure_rate(sweep, setting)) } else { String::new() };
         let inconclusive = if has_inconclusive { inconclusive } else { String::new() };
         let mut medians =
-            Vec::from_iter(metrics.iter().map(|metric| describe_median(sweep, metric, c)));
+            Vec::from_iter(metrics.iter().map(|metric| describe_median(sweep, metric, setting)));
         if let Some(first) = metrics.first() {
-            let spread =
-                first.spread(c).filter(|spread| spread.interval.is_ok() && !has_interval_table);
+            let spread = first
+                .spread(setting)
+                .filter(|spread| spread.interval.is_ok() && !has_interval_table);
             medians.insert(
                 1,
                 spread.map(|spread| first.describe_interval(&spread)).unwrap_or_default(),
             );
         }
-        row![setting_label(sweep, c, limits), passed, failed, rate, inconclusive].and(medians)
+        row![setting_label(sweep, setting, limits), passed, failed, rate, inconclusive].and(medians)
     };
+
     let title =
         if metrics.is_empty() { "runs by setting" } else { "runs and median metrics by setting" };
     out.section_with(
@@ -295,20 +326,24 @@ fn comparison(
         if has_rates { "the failure rate is given as its 95 % confidence interval" } else { "" },
     );
     out.table(columns, shown.iter().map(row).collect());
-    let failing = all.iter().filter(|&c| tally(sweep, *c)[1] > 0 && !shown.contains(c)).count();
+    let omitted = all.iter().filter(|setting| !shown.contains(setting));
+    let failing = omitted.filter(|&&setting| has_run(setting, Verdict::Fail)).count();
     out.more(all.len(), shown.len(), &format!(", of which {failing} had failures"));
     same_everywhere(out, sweep, "The same with every setting", &same);
 
-    let settings = select(&shown, limits.settings / 3, |c| (c > 0, ranks[c]));
+    let settings = select(&shown, limits.settings / 3, |setting| (setting > 0, ranks[setting]));
     // The first setting alone would compare nothing.
-    if let Some(metric) = metrics.first().filter(|_| settings.len() > 1 && has_interval_table) {
+    if settings.len() > 1
+        && has_interval_table
+        && let Some(metric) = metrics.first()
+    {
         intervals(out, sweep, metric, &settings, limits);
     }
 }
 
-/// Formats the median of `metric` under the setting `c`, with what that median hides.
-pub(super) fn describe_median(sweep: &Sweep, metric: &ComparedMetric, c: usize) -> String {
-    let Some(spread) = metric.spread(c) else { return "not measured".to_string() };
+/// Formats the median of `metric` under `setting`, with what that median hides.
+pub(super) fn describe_median(sweep: &Sweep, metric: &ComparedMetric, setting: usize) -> String {
+    let Some(spread) = metric.spread(setting) else { return "not measured".to_string() };
     let mut notes = Vec::new();
     // A flawless median would hide a loss in fewer than half of the runs.
     if let Some(worst) = spread.worst
@@ -317,7 +352,7 @@ pub(super) fn describe_median(sweep: &Sweep, metric: &ComparedMetric, c: usize) 
     {
         notes.push(format!("worst {}", metric.describe_briefly(worst)));
     }
-    notes.extend(metric.partial_coverage(sweep, c));
+    notes.extend(metric.partial_coverage(sweep, setting));
     if spread.unfinished > 0 && spread.median.high.is_finite() {
         notes.push(format!("{} unfinished", grouped(spread.unfinished)));
     }
@@ -327,7 +362,8 @@ pub(super) fn describe_median(sweep: &Sweep, metric: &ComparedMetric, c: usize) 
 
 /// Returns whether the failure rate of any setting has a confidence interval.
 fn has_rate_intervals(sweep: &Sweep) -> bool {
-    let mut rates = (0..sweep.combinations.len()).filter_map(|c| failure_rate(sweep, c));
+    let mut rates =
+        (0..sweep.combinations.len()).filter_map(|setting| failure_rate(sweep, setting));
     rates.any(|rate| rate.interval.is_ok())
 }
 
@@ -340,9 +376,11 @@ fn failure_rates(out: &mut Document, sweep: &Sweep, limits: Limits) {
         return;
     }
     out.section_with("failure rates", "95 % confidence intervals (CI)");
-    let row = |c| {
-        row![setting_label(sweep, c, limits)]
-            .and([failure_rate(sweep, c), failure_rate_difference(sweep, c)].map(describe_rate))
+    let row = |setting| {
+        row![setting_label(sweep, setting, limits)].and(
+            [failure_rate(sweep, setting), failure_rate_difference(sweep, setting)]
+                .map(describe_rate),
+        )
     };
     let rows = (0..sweep.combinations.len().min(limits.settings)).map(row).collect();
     out.table(Column::all(&["setting"], &["failure rate", "difference from the first"]), rows);
@@ -359,7 +397,8 @@ fn failures(out: &mut Document, sweep: &Sweep, ranks: &[usize], limits: Limits) 
         return;
     }
     // A kind of failure has one group for each setting under which it occurs, lowest rank first.
-    let (mut kinds, mut places) = (Vec::<Vec<&FailureGroup>>::new(), SortedMap::new());
+    let mut kinds: Vec<Vec<&FailureGroup>> = Vec::new();
+    let mut places = SortedMap::new();
     for group in &groups {
         let place = *places.entry((&group.expectation, &group.signature)).or_insert(kinds.len());
         if place == kinds.len() {
@@ -370,6 +409,7 @@ fn failures(out: &mut Document, sweep: &Sweep, ranks: &[usize], limits: Limits) 
     for kind in &mut kinds {
         winstorm_base::sort_by_key(kind, |group| rank(group));
     }
+
     out.section("failures");
     let most = most_failures(limits);
     let shown =
@@ -439,7 +479,8 @@ fn failure_heading(
 
 /// Lists the expectations that were inconclusive in every run of a setting, with the reasons.
 fn always_inconclusive(out: &mut Document, sweep: &Sweep, limits: Limits) {
-    let (open, most) = (sweep.always_inconclusive(), most_failures(limits));
+    let open = sweep.always_inconclusive();
+    let most = most_failures(limits);
     out.section("inconclusive in every run");
     for (id, setting, why) in open.iter().take(most) {
         let setting = setting.as_ref().map(|label| format!("{label}: ")).unwrap_or_default();
@@ -453,7 +494,8 @@ fn always_inconclusive(out: &mut Document, sweep: &Sweep, limits: Limits) {
 
 /// Lists the expectations that only some run has to reach.
 fn some_run(out: &mut Document, sweep: &Sweep, limits: Limits) {
-    let (lines, most) = (some_run_lines(sweep), most_failures(limits));
+    let lines = some_run_lines(sweep);
+    let most = most_failures(limits);
     out.section("expected in some run");
     for line in lines.iter().take(most) {
         out.item(row![line.verdict, &line.title].with_notes(vec![line.detail.clone()]));
