@@ -287,3 +287,14 @@ fn exports_of_a_zone_that_differ_are_a_contradiction() {
         assert!(!text.contains("DNS records in") && !text.contains("which export"), "{text}");
     }
 }
+
+#[test]
+fn another_known_setting_does_not_order_the_captured_dns_servers() {
+    let mut net = winstorm_import_fixtures::synthetic::SyntheticCapture::default();
+    net.dns_message((10, 999), (2, 53), "www.example.org", None);
+    // The first query goes to 8.8.8.8.
+    net.frames[0].1[30..34].fill(8);
+    let capture = net.dns(10, "erp.corp.example", &[5]).register(10, "PC#00").pcap();
+    let text = scenario(&winstorm_import_fixtures::scenarios::captured(&capture));
+    assert_contains(&text, &["public DNS resolvers are left out", "address = \"10.0.0.2\""]);
+}
