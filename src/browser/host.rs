@@ -148,7 +148,8 @@ impl BrowserHost {
         let Some(own) = self.endpoints.get_mut(usize::from(adapter)) else { return };
         let config = Arc::clone(&self.computer.config);
         let clock = own.nmbd.as_mut().map_or(now.time, |nmbd| nmbd.catch_up(now.time));
-        let (host, profile) = (&mut self.computer, &config.profile);
+        let host = &mut self.computer;
+        let profile = &config.profile;
         let mut cx = BrowserContext { own, host, profile, now, clock, out };
         act(&mut cx);
         cx.update_subscriptions();
@@ -235,7 +236,7 @@ impl Machine for BrowserHost {
                 self.with_endpoint(adapter, now, out, |cx| cx.nmbd_woken())
             }
             BrowserInput::Stream(stream, event) => {
-                let lists = OwnLists(&self.computer, &self.endpoints);
+                let lists = OwnLists { computer: &self.computer, endpoints: &self.endpoints };
                 done =
                     out.nested(|done| self.sessions.stream(stream, event, &lists, now.time, done));
             }
@@ -313,7 +314,10 @@ impl Machine for BrowserHost {
 
 /// Supplies the browse lists that a host returns for NetServerEnum2 requests. A request is answered
 /// from the lists of the adapter on which it arrived (MS-BRWS 3.3.5.6, Q133241).
-struct OwnLists<'a>(&'a Computer, &'a [Endpoint]);
+struct OwnLists<'a> {
+    computer: &'a Computer,
+    endpoints: &'a [Endpoint],
+}
 
 impl ListSource for OwnLists<'_> {
     fn list(
@@ -325,24 +329,28 @@ impl ListSource for OwnLists<'_> {
     ) -> Result<(), u16> {
         // Samba answers in any role, listing itself and its master (measured).
         let answers = |own: &&Endpoint| own.role >= BrowserRole::Backup || own.nmbd.is_some();
-        let own = self.1.get(usize::from(adapter)).filter(answers).ok_or(NOT_ACCEPTED)?;
+        let own = self.endpoints.get(usize::from(adapter)).filter(answers).ok_or(NOT_ACCEPTED)?;
         let types = if types == ServerType::ALL { ServerType::NONE } else { types };
         let wanted = types.without(ServerType::DOMAIN_ENUM | ServerType::LOCAL_LIST_ONLY);
-        let kind = match types.contains(ServerType::DOMAIN_ENUM) {
-            true if wanted != ServerType::NONE => return Err(INVALID_FUNCTION),
-            true => ListKind::Domains,
-            false if domain.is_some_and(|domain| domain != self.0.domain) => {
+        let kind = if types.contains(ServerType::DOMAIN_ENUM) {
+            if wanted != ServerType::NONE {
+                return Err(INVALID_FUNCTION);
+            }
+            ListKind::Domains
+        } else {
+            if domain.is_some_and(|domain| domain != self.computer.domain) {
                 return Err(NO_BROWSERS);
             }
-            false => ListKind::Servers,
+            ListKind::Servers
         };
+
         let fits = |entry: &&BrowseEntry| {
             wanted == ServerType::NONE || entry.server_type.intersects(wanted)
         };
         let only_local = types.contains(ServerType::LOCAL_LIST_ONLY);
         let all = own.served_list(kind).beginning_at(first, only_local);
         let entries = all.clone().filter(fits);
-        if let Some(limit) = self.0.config.profile.listed_name_max
+        if let Some(limit) = self.computer.config.profile.listed_name_max
             && kind == ListKind::Servers
             && entries.clone().any(|entry| entry.name.base().len() > limit.into())
         {

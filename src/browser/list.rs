@@ -62,7 +62,9 @@ impl BrowseEntry {
     #[inline]
     fn update(&mut self, entry: ServerEntry<'_>, from: EntrySource, expires: SimTime) {
         self.server_type = entry.server_type.without(ServerType::LOCAL_LIST_ONLY);
-        (self.from, self.expires, self.os_version) = (from, expires, entry.os_version);
+        self.from = from;
+        self.expires = expires;
+        self.os_version = entry.os_version;
         let may_differ = self.comment.is_some() || !entry.comment.is_empty();
         if may_differ && self.as_server_entry().comment != entry.comment {
             *self = BrowseEntry::new(entry, from, expires);
@@ -241,7 +243,9 @@ impl BrowseList {
     /// entries.
     pub(super) fn put(&mut self, entry: BrowseEntry, limit: u32) -> ListChanges {
         debug_assert!(entry.is_local());
-        let (name, expires, mut changes) = (entry.name, entry.expires, Vec::new());
+        let name = entry.name;
+        let expires = entry.expires;
+        let mut changes = Vec::new();
         let is_promotable = entry.is_promotable();
         match search(&self.local, name) {
             Ok(index) => {
@@ -280,7 +284,9 @@ impl BrowseList {
     /// Marks every entry as fetched from upstream, so that the next fetch replaces it.
     pub(super) fn mark_as_upstream(&mut self) {
         insert_sorted(&mut self.fetched, std::mem::take(&mut self.local));
-        self.fetched.iter_mut().for_each(|entry| entry.from = EntrySource::Upstream);
+        for entry in &mut self.fetched {
+            entry.from = EntrySource::Upstream;
+        }
         self.fetched_expiry = None;
         self.recount();
     }
@@ -315,7 +321,9 @@ impl BrowseList {
         limit: u32,
     ) -> ListChanges {
         let mut is_listed = vec![false; self.fetched.len()];
-        let (mut next, mut renewed, mut new) = (0, 0, Vec::new());
+        let mut next = 0;
+        let mut renewed = 0;
+        let mut new = Vec::new();
         // Iterator adapters would not be inlined, and this loop is the hottest of a large domain.
         for part in &list.parts {
             for position in 0..part.len() {
@@ -331,7 +339,9 @@ impl BrowseList {
                     Ok(index) if is_listed[index] => {}
                     Ok(index) => {
                         self.fetched[index].update(entry, from, expires);
-                        (is_listed[index], next, renewed) = (true, index + 1, renewed + 1);
+                        is_listed[index] = true;
+                        next = index + 1;
+                        renewed += 1;
                     }
                     Err(index) => {
                         new.push(BrowseEntry::new(entry, from, expires));
@@ -346,9 +356,10 @@ impl BrowseList {
             let mut is_listed = is_listed.into_iter();
             self.fetched.retain(|own| {
                 let is_replaced = is_listed.next() == Some(false) && replaces && own.from == from;
-                match is_replaced {
-                    true => changes.push((own.name, false)),
-                    false => first_expiry = first_expiry.min(own.expires),
+                if is_replaced {
+                    changes.push((own.name, false));
+                } else {
+                    first_expiry = first_expiry.min(own.expires);
                 }
                 !is_replaced
             });
@@ -402,7 +413,8 @@ impl BrowseList {
 fn search(entries: &[BrowseEntry], name: NetbiosName) -> Result<usize, usize> {
     let name = name.with_suffix(Suffix::WORKSTATION);
     // A list has rarely stayed in the cache, so both candidates for the next probe are prefetched.
-    let (mut first, mut len) = (0, entries.len());
+    let mut first = 0;
+    let mut len = entries.len();
     while len > 1 {
         let half = len / 2;
         len -= half;

@@ -61,7 +61,8 @@ impl DatagramService {
 
     /// Sets the header flags and the scope of future datagrams.
     pub(crate) fn set_sender(&mut self, flags: DatagramFlags, scope: ScopeId) {
-        (self.profile.flags, self.scope) = (flags, scope);
+        self.profile.flags = flags;
+        self.scope = scope;
     }
 
     /// Sets the adapter's address. Queued datagrams are sent from the new address.

@@ -97,7 +97,9 @@ impl DatagramService {
         // A host that answered a broadcast query also receives the broadcast datagram, unless a
         // proxy answered for it.
         if !holders.by_broadcast || (is_domain && !self.profile.trusts_broadcast_answers) {
-            hosts.for_each(|member| self.transmit(section, DatagramKind::Group, Some(member), out));
+            for member in hosts {
+                self.transmit(section, DatagramKind::Group, Some(member), out);
+            }
         }
     }
 
@@ -112,7 +114,8 @@ impl DatagramService {
         to: Option<SocketAddrV4>,
         out: &mut Out,
     ) {
-        let (id, length) = (self.next_id, section.len() as u16);
+        let id = self.next_id;
+        let length = section.len() as u16;
         self.next_id = id.wrapping_add(1);
         // A first fragment with no successor is encoded exactly like an unfragmented datagram.
         for (part, offset) in section.chunks(PART_MAX).zip((0..length).step_by(PART_MAX)) {

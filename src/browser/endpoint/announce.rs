@@ -44,13 +44,13 @@ impl BrowserContext<'_> {
     }
 
     fn server_type(&self) -> ServerType {
-        let (role, nmbd) = (self.own.role, self.profile.nmbd);
+        let role = self.own.role;
+        let nmbd = self.profile.nmbd;
         let is_controller = self.host.role >= DomainRole::BackupController && !nmbd;
-        let is_potential = match nmbd {
-            true => role == BrowserRole::Potential,
-            false => {
-                self.is_browser() && self.profile.maintain_server_list == MaintainServerList::Auto
-            }
+        let is_potential = if nmbd {
+            role == BrowserRole::Potential
+        } else {
+            self.is_browser() && self.profile.maintain_server_list == MaintainServerList::Auto
         };
         let bits = [
             (is_potential, ServerType::POTENTIAL_BROWSER),
@@ -61,7 +61,13 @@ impl BrowserContext<'_> {
         ];
         let plain = self.profile.server_type;
         let plain = if is_controller { plain.without(ServerType::NT_SERVER) } else { plain };
-        bits.iter().filter(|bit| bit.0).fold(plain, |all, bit| all | bit.1)
+        let mut server_type = plain;
+        for (is_set, bit) in bits {
+            if is_set {
+                server_type = server_type | bit;
+            }
+        }
+        server_type
     }
 
     fn announcement<'c>(&self, period: SimDuration, comment: &'c [u8]) -> ServerAnnouncement<'c> {
@@ -142,9 +148,10 @@ impl BrowserContext<'_> {
         if self.profile.hidden {
             return;
         }
-        let (period, server_type) = match is_online {
-            true => (self.own_period(), self.profile.server_type),
-            false => (SimDuration::ZERO, ServerType::NONE),
+        let (period, server_type) = if is_online {
+            (self.own_period(), self.profile.server_type)
+        } else {
+            (SimDuration::ZERO, ServerType::NONE)
         };
         let name = PaddedName::of(name);
         let body = ServerAnnouncement { name, server_type, ..self.announcement(period, b"") };
@@ -189,8 +196,8 @@ impl BrowserContext<'_> {
     }
 
     fn announce_domain_again(&mut self) {
-        let (master, os_bits) =
-            (self.host.name, ServerType::NT | ServerType::WFW | ServerType::WINDOWS_95);
+        let master = self.host.name;
+        let os_bits = ServerType::NT | ServerType::WFW | ServerType::WINDOWS_95;
         let mut body = self.announcement(self.domain_period(), master.base());
         body.name = PaddedName::of(self.host.domain);
         body.server_type =
@@ -199,15 +206,18 @@ impl BrowserContext<'_> {
             body.os_version = DOMAIN_VERSION;
         }
         if !self.profile.nmbd {
-            (body.browser_version, body.signature) = ([0; 2], 0);
+            body.browser_version = [0; 2];
+            body.signature = 0;
         }
         self.broadcast(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(body));
         self.record_announcement(ListKind::Domains, &body);
     }
 
     pub(crate) fn ask_for_announcements(&mut self, of: NetbiosName) {
-        let (own, nul_first) = (self.host.name, self.profile.nmbd);
-        let (unused, name) = (nul_first.into(), own.base());
+        let own = self.host.name;
+        let nul_first = self.profile.nmbd;
+        let unused = nul_first.into();
+        let name = own.base();
         self.broadcast(of, BrowseFrame::AnnouncementRequest { unused, name, nul_first });
     }
 

@@ -5,7 +5,7 @@
 //! client only looks up the `<1D>` name (measured).
 
 use super::context::BrowserContext;
-use super::state::{Fetch, FetchPurpose, OpenBrowse, Pending};
+use super::state::{Fetch, FetchPurpose, KnownBrowser, OpenBrowse, Pending};
 use crate::datagram::DatagramRoute;
 use crate::fetch::{FetchFailure, FetchResult, FetchedList};
 use crate::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause, ListKind};
@@ -59,9 +59,12 @@ impl BrowserContext<'_> {
             let list = own.entries().map(BrowseEntry::as_server_entry).collect();
             return self.finish_browse(&browse, Ok(list));
         }
-        let known = Vec::from_iter(self.own.browsers.iter().copied().filter(|it| it.0 == domain));
+        let known = Vec::from_iter(
+            self.own.browsers.iter().copied().filter(|known| known.domain == domain),
+        );
         if !known.is_empty() {
-            let (_, server) = known[self.draw(|rng| rng.below(known.len() as u64)) as usize];
+            let KnownBrowser { server, .. } =
+                known[self.draw(|rng| rng.below(known.len() as u64)) as usize];
             self.fetch_by_name(Fetch { purpose, server });
         } else if browse.tries > 0 {
             return self.finish_browse(&browse, Err(browse.failure));
@@ -106,11 +109,12 @@ impl BrowserContext<'_> {
 
     pub(crate) fn browses_due(&mut self) {
         let now = self.now.time;
-        while let Some(browse) = self.take_browse(|it| it.until.is_some_and(|at| at <= now)) {
+        while let Some(browse) = self.take_browse(|browse| browse.until.is_some_and(|at| at <= now))
+        {
             if browse.tries < TRIES {
                 self.ask_for_backups(browse);
             } else {
-                self.own.browsers.retain(|known| known.0 != browse.domain);
+                self.own.browsers.retain(|known| known.domain != browse.domain);
                 self.force_election(browse.domain, ElectionCause::ClientUnanswered);
                 self.finish_browse(&browse, Err(BrowseFailure::NoMaster));
             }
@@ -118,7 +122,8 @@ impl BrowserContext<'_> {
     }
 
     pub(crate) fn on_backup_list(&mut self, token: u32, names: BackupNames<'_>) {
-        let (is_domain_master, token) = (token & TO_DOMAIN_MASTER != 0, token & !TO_DOMAIN_MASTER);
+        let is_domain_master = token & TO_DOMAIN_MASTER != 0;
+        let token = token & !TO_DOMAIN_MASTER;
         let is_waiting = |open: &OpenBrowse| {
             open.until.is_some() && open.token == token && !(is_domain_master && open.is_served)
         };
@@ -131,9 +136,11 @@ impl BrowserContext<'_> {
             Vec::from_iter(names.iter().map(|name| to_netbios_name(name, Suffix::WORKSTATION)));
         names.retain(|&name| name != self.host.name);
         self.draw(|rng| rng.shuffle(&mut names));
-        self.own.browsers.retain(|known| known.0 != browse.domain);
+        self.own.browsers.retain(|known| known.domain != browse.domain);
         names.truncate(BROWSERS_KEPT);
-        self.own.browsers.extend(names.into_iter().map(|name| (browse.domain, name)));
+        self.own
+            .browsers
+            .extend(names.into_iter().map(|server| KnownBrowser { domain: browse.domain, server }));
         if !browse.is_served {
             self.advance_browse(browse);
         }
@@ -151,7 +158,9 @@ impl BrowserContext<'_> {
             Ok(mut lists) => self.finish_browse(&browse, Ok(lists.pop().unwrap_or_default())),
             Err(FetchFailure::NameNotFound) if server == ANY_SERVER => self.advance_browse(browse),
             Err(why) => {
-                self.own.browsers.retain(|&known| known != (browse.domain, server));
+                self.own
+                    .browsers
+                    .retain(|known| known.domain != browse.domain || known.server != server);
                 let failure = BrowseFailure::Browser(server, why);
                 self.advance_browse(OpenBrowse { failure, ..browse });
             }

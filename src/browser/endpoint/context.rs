@@ -86,7 +86,8 @@ impl BrowserContext<'_> {
     }
 
     pub(crate) fn draw<T>(&mut self, draw: impl FnOnce(&mut RngStream) -> T) -> T {
-        self.host.rng.0.draw(&mut self.host.rng.1, draw)
+        let (factory, stream) = &mut self.host.rng;
+        factory.draw(stream, draw)
     }
 
     pub(crate) fn random_duration(&mut self, range: DurationRange) -> SimDuration {
@@ -142,8 +143,9 @@ impl BrowserContext<'_> {
     }
 
     pub(crate) fn take_request(&mut self, request: u32) -> Option<Pending> {
-        let index = self.own.pending.iter().position(|pending| pending.0 == request)?;
-        Some(self.own.pending.remove(index).1)
+        let index = self.own.pending.iter().position(|&(id, _)| id == request)?;
+        let (_, pending) = self.own.pending.remove(index);
+        Some(pending)
     }
 
     pub(crate) fn resolve(&mut self, name: NetbiosName, pending: Pending) {
@@ -186,7 +188,8 @@ impl BrowserContext<'_> {
         &mut self,
         input: DatagramInput<'_>,
     ) -> Outbox<DatagramOutput> {
-        let (adapter, mut done) = (self.own.adapter, Outbox::default());
+        let adapter = self.own.adapter;
+        let mut done = Outbox::default();
         self.own.datagrams.handle(input, self.now, &mut done);
         for &item in &done.items {
             let (to, packet) = match item {

@@ -30,7 +30,8 @@ const ROUND_GAP: SimDuration = SimDuration::from_secs(6);
 
 impl BrowserContext<'_> {
     pub(crate) fn criteria(&self) -> Criteria {
-        let (profile, nmbd) = (self.profile, self.own.nmbd.as_deref());
+        let profile = self.profile;
+        let nmbd = self.own.nmbd.as_deref();
         let keeps_list = profile.maintain_server_list == MaintainServerList::Yes;
         let role = self.own.role;
         let bits = [
@@ -40,9 +41,17 @@ impl BrowserContext<'_> {
             (self.is_master() || self.own.election.claims.is_some(), Criteria::RUNNING_MASTER),
             // A PDC that is starting sets neither of the last two bits (Q234870).
             (nmbd.is_some() || keeps_list && role >= BrowserRole::Backup, Criteria::MAINTAINS_LIST),
-            (nmbd.map_or(role == BrowserRole::Backup, |it| it.has_won), Criteria::RUNNING_BACKUP),
+            (
+                nmbd.map_or(role == BrowserRole::Backup, |nmbd| nmbd.has_won),
+                Criteria::RUNNING_BACKUP,
+            ),
         ];
-        let roles = bits.iter().filter(|bit| bit.0).fold(0, |all, bit| all | bit.1);
+        let mut roles = 0;
+        for (is_set, bit) in bits {
+            if is_set {
+                roles |= bit;
+            }
+        }
         Criteria::new(profile.os_level, profile.browser_version, roles)
     }
 
@@ -111,9 +120,10 @@ impl BrowserContext<'_> {
 
     /// Forces an election in `domain` by broadcasting a frame that cannot win.
     pub(crate) fn force_election(&mut self, domain: NetbiosName, cause: ElectionCause) {
-        self.observe(match domain == self.host.domain {
-            true => BrowserObservation::Election(cause),
-            false => BrowserObservation::ForeignElection(domain),
+        self.observe(if domain == self.host.domain {
+            BrowserObservation::Election(cause)
+        } else {
+            BrowserObservation::ForeignElection(domain)
         });
         let own = self.host.name;
         let name = if self.profile.nmbd { &[] } else { own.base() };
@@ -173,7 +183,8 @@ impl BrowserContext<'_> {
     }
 
     fn lose(&mut self) {
-        (self.own.election.candidacy, self.own.election.won_last) = (Candidacy::Resting, false);
+        self.own.election.candidacy = Candidacy::Resting;
+        self.own.election.won_last = false;
         self.set(Timer::Election, REST);
         self.end_search();
         self.step_down();

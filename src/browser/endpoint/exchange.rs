@@ -120,7 +120,8 @@ impl BrowserContext<'_> {
 
     /// Announces this local master to the domain master, and schedules a fetch of its lists.
     pub(crate) fn found_domain_master(&mut self, master: NetbiosName, at: Ipv4Addr) {
-        let (own, route) = (self.host.name, DatagramRoute::Direct(SocketAddrV4::new(at, PORT)));
+        let own = self.host.name;
+        let route = DatagramRoute::Direct(SocketAddrV4::new(at, PORT));
         self.own.domain_master = Some((master, at));
         self.send(master, route, BrowseFrame::MasterAnnouncement { name: own.base() });
         let after = if self.profile.nmbd { SimDuration::ZERO } else { HEAD_START };
@@ -140,7 +141,7 @@ impl BrowserContext<'_> {
     fn schedule_fetch(&mut self, after: SimDuration, fetch: Fetch, address: Ipv4Addr) {
         let scheduled = &mut self.own.scheduled_fetches;
         if scheduled.len() + self.own.pending.len() < SCHEDULED_FETCHES_MAX
-            && scheduled.iter().all(|it| it.fetch.purpose != fetch.purpose)
+            && scheduled.iter().all(|other| other.fetch.purpose != fetch.purpose)
         {
             let due = if after.is_zero() { self.clock } else { self.now.time + after };
             scheduled.push(ScheduledFetch { due, fetch, address });
@@ -149,7 +150,8 @@ impl BrowserContext<'_> {
     }
 
     pub(crate) fn run_due_fetches(&mut self) {
-        let due = self.own.scheduled_fetches.extract_if(.., |it| it.due <= self.clock);
+        let due =
+            self.own.scheduled_fetches.extract_if(.., |scheduled| scheduled.due <= self.clock);
         for ScheduledFetch { fetch, address, .. } in Vec::from_iter(due) {
             if self.profile.nmbd && fetch.purpose != FetchPurpose::Master {
                 // After the first fetch, nmbd repeats it on its own period (measured) until one
@@ -160,7 +162,7 @@ impl BrowserContext<'_> {
             self.start_fetch(fetch, address);
         }
         self.own.timers[Timer::ScheduledFetch as usize] =
-            self.own.scheduled_fetches.iter().map(|it| it.due).min();
+            self.own.scheduled_fetches.iter().map(|scheduled| scheduled.due).min();
     }
 
     /// Returns the order in which this browser requests the two lists in one session.
@@ -198,7 +200,9 @@ impl BrowserContext<'_> {
 
     pub(crate) fn start_fetch(&mut self, fetch: Fetch, address: Ipv4Addr) {
         let request = self.begin_request(Pending::Lists(fetch));
-        let (adapter, server, questions) = (self.own.adapter, fetch.server, self.questions(fetch));
+        let adapter = self.own.adapter;
+        let server = fetch.server;
+        let questions = self.questions(fetch);
         self.host.queued_fetches.push(FetchRequest {
             request,
             adapter,
@@ -233,7 +237,9 @@ impl BrowserContext<'_> {
                 self.own.domain_master = None;
                 self.log(BrowserEvent::FetchFailed, Some(server));
             }
-            Err(_) => self.own.scheduled_fetches.retain(|it| it.fetch.purpose != purpose),
+            Err(_) => {
+                self.own.scheduled_fetches.retain(|scheduled| scheduled.fetch.purpose != purpose)
+            }
         }
     }
 

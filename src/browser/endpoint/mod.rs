@@ -109,7 +109,8 @@ impl BrowserContext<'_> {
 
     fn on_frame(&mut self, frame: &BrowseFrame<'_>, message: &MailslotMessage) {
         use BrowseFrame::*;
-        let (to, topic) = (message.to, topic_of(message.to, frame));
+        let to = message.to;
+        let topic = topic_of(message.to, frame);
         if to.base() != self.host.name.base() && !self.own.topics(self.host).any(|own| own == topic)
         {
             return;
@@ -212,7 +213,9 @@ impl BrowserContext<'_> {
             (Pending::DomainMaster, NodeStatus { address, names, .. }) => {
                 let is_domain_master =
                     names.iter().any(|own| own.name == self.group(Suffix::DOMAIN_MASTER));
-                if let Some(master) = computer_name_in(names).filter(|_| is_domain_master) {
+                if let Some(master) = computer_name_in(names)
+                    && is_domain_master
+                {
                     self.found_domain_master(master, *address);
                 }
             }

@@ -91,7 +91,8 @@ impl BrowserContext<'_> {
             let Some(nmbd) = &mut self.own.nmbd else { return };
             nmbd.waits_since = self.now.time;
             if nmbd.needs_election && has_names && self.own.election.candidacy == Candidacy::Idle {
-                (nmbd.needs_election, self.own.election.candidacy) = (false, Candidacy::Running(0));
+                nmbd.needs_election = false;
+                self.own.election.candidacy = Candidacy::Running(0);
             }
             if !std::mem::take(&mut nmbd.has_broadcast) {
                 return;
@@ -102,7 +103,10 @@ impl BrowserContext<'_> {
     /// Runs nmbd's main loop in response to a name service broadcast. The broadcast may be one that
     /// nmbd itself sent.
     pub(crate) fn nmbd_woken(&mut self) {
-        (0..1 + u8::from(self.profile.hears_twice)).for_each(|_| self.nmbd_iterate());
+        self.nmbd_iterate();
+        if self.profile.hears_twice {
+            self.nmbd_iterate();
+        }
     }
 
     /// Ends an iteration of nmbd's main loop by writing `browse.dat` if a write is due, and then
@@ -116,7 +120,9 @@ impl BrowserContext<'_> {
             nmbd.file_at = self.clock;
             self.nmbd_write_file();
         }
-        fetched.into_iter().for_each(|(from, lists)| self.merge_fetched_lists(from, &lists));
+        for (from, lists) in fetched {
+            self.merge_fetched_lists(from, &lists);
+        }
     }
 
     pub(crate) fn nmbd_write_file(&mut self) {
@@ -124,7 +130,9 @@ impl BrowserContext<'_> {
         nmbd.is_file_stale = false;
         let changes = [ListKind::Servers, ListKind::Domains]
             .map(|kind| (kind, nmbd.file[kind as usize].copy_from(&self.own.lists[kind as usize])));
-        changes.into_iter().for_each(|(kind, changes)| self.report_changes(kind, changes));
+        for (kind, changes) in changes {
+            self.report_changes(kind, changes);
+        }
     }
 
     pub(crate) fn nmbd_stay_busy(&mut self) {
@@ -137,10 +145,11 @@ impl BrowserContext<'_> {
     /// other hosts' packets wake nmbd's main loop.
     pub(crate) fn nmbd_update_sniffing(&mut self) {
         let is_due = self.own.due().is_some_and(|due| due <= self.now.time);
-        let has_work =
-            |it: &NmbdLoop| it.is_file_stale || !it.fetched.is_empty() || it.is_busy(self.own);
-        let on =
-            self.own.is_started && self.own.nmbd.as_ref().is_some_and(|it| is_due || has_work(it));
+        let has_work = |nmbd: &NmbdLoop| {
+            nmbd.is_file_stale || !nmbd.fetched.is_empty() || nmbd.is_busy(self.own)
+        };
+        let on = self.own.is_started
+            && self.own.nmbd.as_ref().is_some_and(|nmbd| is_due || has_work(nmbd));
         if let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.has_work != on) {
             nmbd.has_work = on;
             self.out.push(BrowserOutput::Sniff { adapter: self.own.adapter, on });
@@ -162,8 +171,11 @@ impl BrowserContext<'_> {
         let uptime_ms = self.uptime_ms(if is_crowded { self.now.time } else { clock });
         self.send_candidacy(self.criteria(), uptime_ms);
         self.own.election.candidacy = Candidacy::Running(sent + 1);
-        if let Some(nmbd) = self.own.nmbd.as_mut().filter(|_| sent + 1 == FRAMES_TO_WIN) {
-            (nmbd.has_won, self.own.election.candidacy) = (true, Candidacy::Idle);
+        if let Some(nmbd) = &mut self.own.nmbd
+            && sent + 1 == FRAMES_TO_WIN
+        {
+            nmbd.has_won = true;
+            self.own.election.candidacy = Candidacy::Idle;
             self.win();
         }
     }
@@ -197,7 +209,9 @@ impl BrowserContext<'_> {
     /// Looks up the `<1D>` name. This periodic check is nmbd's only way to notice that the master
     /// is gone.
     pub(crate) fn nmbd_search(&mut self) {
-        self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.rivals.clear());
+        if let Some(nmbd) = &mut self.own.nmbd {
+            nmbd.rivals.clear();
+        }
         self.set(Timer::Search, self.profile.master_check);
         if self.is_primary() {
             self.nmbd_update_domain_claim();
@@ -222,9 +236,10 @@ impl BrowserContext<'_> {
     }
 
     pub(crate) fn nmbd_found_no_master(&mut self) {
-        match self.is_browser() {
-            true => self.call_election(ElectionCause::NoMaster),
-            false => self.force_election(self.host.domain, ElectionCause::NoMaster),
+        if self.is_browser() {
+            self.call_election(ElectionCause::NoMaster)
+        } else {
+            self.force_election(self.host.domain, ElectionCause::NoMaster)
         }
     }
 }

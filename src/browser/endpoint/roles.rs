@@ -57,11 +57,14 @@ impl BrowserContext<'_> {
 
     fn start_browser(&mut self) {
         let runs = self.host.runs && self.profile.maintain_server_list != MaintainServerList::No;
-        self.take_role(match runs {
-            false => BrowserRole::NonBrowser,
-            true if self.keeps_list() && !self.is_primary() => BrowserRole::Backup,
-            true => BrowserRole::Potential,
-        });
+        let role = if !runs {
+            BrowserRole::NonBrowser
+        } else if self.keeps_list() && !self.is_primary() {
+            BrowserRole::Backup
+        } else {
+            BrowserRole::Potential
+        };
+        self.take_role(role);
         self.announce();
         if runs && (self.is_preferred() || self.keeps_list()) {
             self.log(BrowserEvent::ElectionAtStart, None);
@@ -78,7 +81,9 @@ impl BrowserContext<'_> {
         let was_master = self.is_master();
         self.release_names();
         self.own.election = Default::default();
-        self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.needs_election = false);
+        if let Some(nmbd) = &mut self.own.nmbd {
+            nmbd.needs_election = false;
+        }
         self.cancel(Timer::Search);
         self.take_role(BrowserRole::NonBrowser);
         if was_master && forces_election {
@@ -138,7 +143,9 @@ impl BrowserContext<'_> {
             Pending::DomainMaster | Pending::Domains => false,
             Pending::MasterCheck | Pending::Refuser | Pending::Datagram => true,
         });
-        (self.own.role, self.own.master, self.own.failures) = (role, None, 0);
+        self.own.role = role;
+        self.own.master = None;
+        self.own.failures = 0;
         (self.own.backups, self.own.scheduled_fetches) = Default::default();
         self.observe(BrowserObservation::Role(role));
         match role {
@@ -169,7 +176,8 @@ impl BrowserContext<'_> {
     /// Returns the two names that a master browser registers, `<1D>` and `__MSBROWSE__`, in the
     /// order of registration. Windows and nmbd were observed to use opposite orders.
     fn master_names(&self) -> [NetbiosName; 2] {
-        let (own, all) = (self.group(Suffix::LOCAL_MASTER), NetbiosName::MSBROWSE);
+        let own = self.group(Suffix::LOCAL_MASTER);
+        let all = NetbiosName::MSBROWSE;
         if self.profile.nmbd { [all, own] } else { [own, all] }
     }
 
@@ -239,7 +247,8 @@ impl BrowserContext<'_> {
     fn become_master(&mut self) {
         let known = self.servers().len();
         self.take_role(BrowserRole::Master);
-        (self.own.election.refusals, self.own.domain_announcements) = (0, 0);
+        self.own.election.refusals = 0;
+        self.own.domain_announcements = 0;
         self.list_itself();
         self.set(Timer::Exchange, SimDuration::ZERO);
         let is_nt = self.profile.nt_family;

@@ -209,6 +209,14 @@ pub(crate) struct OpenBrowse {
     pub is_served: bool,
 }
 
+/// A browser from which a client can fetch the list of a domain.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct KnownBrowser {
+    pub domain: NetbiosName,
+    /// The browser's computer name.
+    pub server: NetbiosName,
+}
+
 /// The browser of one adapter (Q133241).
 #[derive(Debug, Default)]
 pub(crate) struct Endpoint {
@@ -246,8 +254,8 @@ pub(crate) struct Endpoint {
     /// The outstanding requests, each with its ID.
     pub pending: Vec<(u32, Pending)>,
     pub browses: Vec<OpenBrowse>,
-    /// The browsers that this client knows, as pairs of domain and computer name.
-    pub browsers: Vec<(NetbiosName, NetbiosName)>,
+    /// The browsers that this client knows.
+    pub browsers: Vec<KnownBrowser>,
     /// The token of this client's latest backup list request.
     pub token: u32,
 }

@@ -78,7 +78,8 @@ impl ListSessions {
                 && (client.fetch.adapter, client.fetch.address) == (fetch.adapter, fetch.address)
         };
         let idle = self.open.range(FIRST_OWN_STREAM..).find(|(_, session)| is_reusable(session));
-        if let Some((&stream, _)) = idle.filter(|_| !fetch.questions.is_empty())
+        if let Some((&stream, _)) = idle
+            && !fetch.questions.is_empty()
             && let Some(ListSession { side: SessionSide::Client(mut client), unread, .. }) =
                 self.take(stream)
         {
@@ -88,8 +89,8 @@ impl ListSessions {
             return self.keep(stream, SessionSide::Client(client), unread, now);
         }
         self.opened = self.opened.wrapping_add(1);
-        let (stream, to) =
-            (FIRST_OWN_STREAM | self.opened, SocketAddrV4::new(fetch.address, SESSION_PORT));
+        let stream = FIRST_OWN_STREAM | self.opened;
+        let to = SocketAddrV4::new(fetch.address, SESSION_PORT);
         out.push(SessionOutput::Connect { stream, adapter: fetch.adapter, to });
         self.keep(stream, SessionSide::Client(Box::new(ListClient::new(fetch))), Vec::new(), now);
     }
@@ -116,7 +117,8 @@ impl ListSessions {
                 _ => {}
             };
         };
-        let (mut done, mut fetched) = (Ok(()), None);
+        let mut done = Ok(());
+        let mut fetched = None;
         let bytes = out.write(|reply| match (event, &session.side) {
             (SessionEvent::Data(bytes), _) => {
                 done = session.read(bytes, &self.profile, lists, reply, &mut fetched)

@@ -182,21 +182,26 @@ fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostId, keys: &BrowserK
 /// This is an error if both run a browser from the start. Otherwise it is a warning, because a name
 /// resolution scenario may be about exactly this conflict.
 fn two_primaries(builder: &mut PlanBuilder<'_>) {
-    let (plan, mut first, mut reported) = (&builder.plan, SortedMap::new(), SortedSet::new());
-    let is_master =
-        |host| plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController);
+    let plan = &builder.plan;
+    let mut first = SortedMap::new();
+    let mut reported = SortedSet::new();
+    let is_master = |host| {
+        plan.browser_of(host).is_some_and(|browser| browser.role == DomainRole::PrimaryController)
+    };
     for host in plan.host_refs().filter(|host| plan.hosts[host.index()].boot != Boot::Off) {
         let Some(nbt) = plan.nbt_of(host).filter(|nbt| nbt.domain.is_some()) else { continue };
         if nbt.role != Role::PrimaryController && !is_master(host) {
             continue;
         }
-        let (other, span) =
-            (*first.entry((nbt.domain, &nbt.scope)).or_insert(host), builder.span_of(host));
+        let other = *first.entry((nbt.domain, &nbt.scope)).or_insert(host);
+        let span = builder.span_of(host);
         if other == host || !reported.insert(span) {
             continue;
         }
-        let ([one, two], of) =
-            ([other, host].map(|it| plan.name_of(it)), plan.domain_name(nbt.domain));
+
+        let one = plan.name_of(other);
+        let two = plan.name_of(host);
+        let of = plan.domain_name(nbt.domain);
         let what =
             if nbt.role == Role::PrimaryController { "PDC" } else { "domain master browser" };
         let diagnostic =
@@ -206,9 +211,10 @@ fn two_primaries(builder: &mut PlanBuilder<'_>) {
                     "to simulate this conflict, set `boot = \"off\"` on one host and switch it on \
                      in a step",
                 );
-        match is_master(other) && is_master(host) {
-            true => builder.out.add(diagnostic),
-            false => builder.out.warn(diagnostic),
+        if is_master(other) && is_master(host) {
+            builder.out.add(diagnostic);
+        } else {
+            builder.out.warn(diagnostic);
         }
     }
 }

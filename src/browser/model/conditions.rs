@@ -140,33 +140,38 @@ fn electorate_condition(
         filter: ElectorateFilter,
         view: &View<'a>,
     ) -> impl Iterator<Item = &'a ElectorateState> {
-        let all =
-            view.history::<BrowserHistory>().into_iter().flat_map(|it| &it.census.electorates);
-        all.filter(move |it| filter.matches(&it.electorate) && it.mastership.members > 0)
+        let all = view
+            .history::<BrowserHistory>()
+            .into_iter()
+            .flat_map(|history| &history.census.electorates);
+        all.filter(move |state| filter.matches(&state.electorate) && state.mastership.members > 0)
     }
-    let is_leased = |it: &HostId| !allows_stranded && plan.hosts[it.index()].obtains_address;
+
+    let is_leased = |host: &HostId| !allows_stranded && plan.hosts[host.index()].obtains_address;
     let leased = Arc::new(LeasedBrowsers::new(plan, plan.browsers().filter(is_leased), filter));
     let stranded = move |view: &View<'_>| {
         leased.first_stranded(&view.history::<BrowserHistory>()?.census, view.world)
     };
-    let same = stranded.clone();
+    let first_stranded = stranded.clone();
     let now = move |view: &View<'_>| {
         Some(
             selected(filter, view).next().is_some()
                 && selected(filter, view).all(fits)
-                && same(view).is_none(),
+                && first_stranded(view).is_none(),
         )
     };
     let concerns = move |what: &HostEventKind<'_>| {
         matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved)
             || concerns(what)
     };
+
     Condition::level(description, Vec::new(), concerns, now, move |view| {
         if let Some(host) = stranded(view) {
             let name = view.plan.name_of(host);
             return Some(format!("{name} has no IP address, and its subnet has no browser"));
         }
-        let Some(mismatch) = selected(filter, view).min_by_key(|it| fits(it)) else {
+        // `false` sorts first, so this is the first electorate that does not fit, if there is one.
+        let Some(mismatch) = selected(filter, view).min_by_key(|state| fits(state)) else {
             return Some("no matching host with the browser service is running".into());
         };
         Some(format!(
@@ -274,13 +279,14 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let has = move |status: &BrowserStatus| {
         role.map_or(status.is_domain_master, |role| status.role == role)
     };
-    let (all, check) = (hosts.clone(), BrowserCheck::Role(hosts.clone(), role));
+    let all = hosts.clone();
+    let check = BrowserCheck::Role(hosts.clone(), role);
     let mismatch = move |view: &View<'_>| {
-        all.iter().copied().find(|&h| {
+        all.iter().copied().find(|&host| {
             let serves =
-                |status: &BrowserStatus| !(status.keeps_list() && is_isolated(h, view.world));
-            !view.world.host(h).is_running()
-                || !browser_statuses(h, view.world).filter(|status| serves(status)).any(has)
+                |status: &BrowserStatus| !(status.keeps_list() && is_isolated(host, view.world));
+            !view.world.host(host).is_running()
+                || !browser_statuses(host, view.world).filter(|status| serves(status)).any(has)
         })
     };
     let condition = unless(description, hosts, affects_roles, mismatch, |host, view| {
@@ -326,33 +332,38 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
         Some(node) => Some(browsers_in(builder, node)?),
         None => None,
     };
+
     let whose = at.as_ref().map_or("the browsers".into(), |at| builder.describer().target(at));
     let are = if entries.len() == 1 { "is" } else { "are" };
     let not = if wanted { "" } else { " not" };
     let noun = if at.as_ref().is_some_and(|at| at.hosts.len() == 1) { "list" } else { "lists" };
     let description = format!("{what} {are}{not} in the browse {noun} of {whose}");
+
     let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
     let objects = Vec::from_iter(entries.iter().map(|(_, name)| name.text()));
     let check = BrowserCheck::Listed { entries: entries.clone(), at: at.clone(), is_in: wanted };
+
     let keepers = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
         let census = view.history::<BrowserHistory>().map(|history| &history.census);
         hosts.retain(|&host| census.is_some_and(|census| census.serves_list(host)));
         hosts
     };
-    let same = keepers.clone();
+    let current_keepers = keepers.clone();
     let mismatch = move |view: &View<'_>| {
         let hosts = keepers(view);
-        let mut each =
-            hosts.iter().flat_map(|&host| entries.iter().map(move |&entry| (host, entry)));
-        let wrong = each.find(|&(host, (kind, name))| {
-            lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted)
-        });
-        match wrong {
-            Some((host, (_, name))) => Some(ListMismatch::Entry(host, name)),
-            None => (wanted && hosts.is_empty()).then_some(ListMismatch::NoList),
+        if wanted && hosts.is_empty() {
+            return Some(ListMismatch::NoList);
         }
+        for host in hosts {
+            for &(kind, name) in &entries {
+                if lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted) {
+                    return Some(ListMismatch::Entry(host, name));
+                }
+            }
+        }
+        None
     };
     let condition = unless(description, about, affects_lists, mismatch, move |mismatch, view| {
         let ListMismatch::Entry(host, name) = mismatch else {
@@ -362,7 +373,11 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
     });
     let condition = condition.with_objects(objects);
-    Some(condition.only_while(move |view| wanted || !same(view).is_empty()).with_fact(check))
+    Some(
+        condition
+            .only_while(move |view| wanted || !current_keepers(view).is_empty())
+            .with_fact(check),
+    )
 }
 
 /// Reads the servers (`hosts`) and domains (`domains`) named in `keys`. Returns each name with the
@@ -422,11 +437,14 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
             Diagnostic::new(keys.hosts?.span, "none of these hosts ever requests a browse list");
         builder.out.add(diagnostic.hint(hint).based_on(Basis::Scenario));
     }
+
     let (names, what) = shows.unwrap_or((Vec::new(), "a list".into()));
-    let (who, does) =
-        (builder.describer().hosts(&hosts), if wanted { "shows" } else { "does not show" });
+    let who = builder.describer().hosts(&hosts);
+    let does = if wanted { "shows" } else { "does not show" };
     let description = format!("browsing from {who} {does} {what}");
-    let (all, looked_for) = (hosts.clone(), ExpectedServers(names.clone()));
+
+    let all = hosts.clone();
+    let looked_for = ExpectedServers(names.clone());
     let check =
         BrowserCheck::Browsed { hosts: hosts.clone(), shows: names.clone(), succeeds: wanted };
     let mismatch = move |view: &View<'_>| {
@@ -435,16 +453,21 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
         if asked.peek().is_none() {
             return Some("no host has requested a browse list yet".to_string());
         }
-        asked.find_map(|(&host, result)| {
+        for (&host, result) in asked {
             let lacks =
                 result.shown.as_ref().map(|shown| names.iter().find(|name| !shown.contains(name)));
+            let shows_all = lacks == Ok(None);
+            if shows_all == wanted {
+                continue;
+            }
             let who = view.plan.name_of(host);
-            (wanted != (lacks == Ok(None))).then(|| match lacks {
+            return Some(match lacks {
                 Ok(None) => format!("the result on {who} showed {what}"),
                 Ok(Some(name)) => format!("the result on {who} did not show {}", name.text()),
                 Err(why) => format!("{who} received no browse list: {why}"),
-            })
-        })
+            });
+        }
+        None
     };
     let concerns = |what: &HostEventKind<'_>| {
         matches!(what.protocol_event(), Some(BrowseRequestEvent::Finished(..)))
@@ -478,7 +501,8 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     let keys = FramesKeys::read(table);
     let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
     let hosts = named_browsers(builder, keys.hosts?)?;
-    let (who, many) = (builder.describer().hosts(&hosts), range.describe(|n| n.to_string()));
+    let who = builder.describer().hosts(&hosts);
+    let many = range.describe(|n| n.to_string());
     let frame = keys.frame?;
     let description = format!("the number of {} frames sent by {who} is {many}", keyword_of(frame));
     let which = CountedFrames(frame, hosts.clone());

@@ -8,11 +8,15 @@ use winstorm_sim::LogEntry;
 
 /// Describes an electorate (the hosts that elect one master browser) by its workgroup and subnet,
 /// for example `CORP on east`.
-pub(super) fn describe_electorate(plan: &WorldPlan, it: &Electorate) -> String {
-    let scope = String::from_utf8_lossy(it.scope.as_bytes());
+pub(super) fn describe_electorate(plan: &WorldPlan, electorate: &Electorate) -> String {
+    let scope = String::from_utf8_lossy(electorate.scope.as_bytes());
     let dot = if scope.is_empty() { "" } else { "." };
-    let network = it.unrouted.map_or(String::new(), |network| format!(" ({network})"));
-    format!("{}{dot}{scope} on {}{network}", it.group.text(), plan.subnets[it.subnet.index()].name)
+    let network = electorate.unrouted.map_or(String::new(), |network| format!(" ({network})"));
+    format!(
+        "{}{dot}{scope} on {}{network}",
+        electorate.group.text(),
+        plan.subnets[electorate.subnet.index()].name
+    )
 }
 
 pub(super) fn describe_role(status: &BrowserStatus) -> &'static str {

@@ -6,6 +6,19 @@ use winstorm_base::SortedMap;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::{MemoryUse, WorldPlan};
 
+/// The estimated size of a host's browser service, without its lists.
+const SERVICE_BYTES: u64 = 2500;
+/// The estimated size of an entry in a browse list.
+const ENTRY_BYTES: u64 = 100;
+
+/// A domain or workgroup.
+#[derive(Default)]
+struct Domain {
+    hosts: u64,
+    /// Whether a domain master browser merges the lists of the subnets.
+    is_merged: bool,
+}
+
 /// The hosts of one domain or workgroup on one subnet.
 #[derive(Copy, Clone, Default)]
 struct Segment {
@@ -19,16 +32,17 @@ struct Segment {
 /// Lists what the browsers hold once their lists are complete.
 pub(super) fn browser_memory(plan: &WorldPlan) -> Vec<MemoryUse> {
     let mut segments = SortedMap::new();
-    // The number of hosts in each domain, and whether a domain master browser merges their lists.
     let mut domains = SortedMap::new();
     for (first, hosts) in plan.by_group() {
         let Some(browser) = plan.browser_of(first) else { continue };
-        let (profile, count) = (&browser.config.profile, hosts.len() as u64);
-        let domain = plan.nbt_of(first).and_then(|nbt| nbt.domain).map_or(u32::MAX, |it| it.0);
-        let (members, is_merged): &mut (u64, bool) = domains.entry(domain).or_default();
-        *members += count;
-        *is_merged |= browser.role == DomainRole::PrimaryController;
-        let segment: &mut Segment = segments.entry((domain, hosts[0].subnet)).or_default();
+        let profile = &browser.config.profile;
+        let count = hosts.len() as u64;
+        let id = plan.nbt_of(first).and_then(|nbt| nbt.domain);
+        let domain: &mut Domain = domains.entry(id).or_default();
+        domain.hosts += count;
+        domain.is_merged |= browser.role == DomainRole::PrimaryController;
+
+        let segment: &mut Segment = segments.entry((id, hosts[0].subnet)).or_default();
         segment.hosts += count;
         let backups = 1 + segment.hosts / u64::from(profile.servers_per_backup.max(1));
         match profile.maintain_server_list {
@@ -39,13 +53,18 @@ pub(super) fn browser_memory(plan: &WorldPlan) -> Vec<MemoryUse> {
             MaintainServerList::No => {}
         }
     }
-    let entries = segments.iter().map(|((domain, _), segment)| {
-        let (members, is_merged) = domains[domain];
+
+    let entries = segments.iter().map(|((id, _), segment)| {
+        let domain = &domains[id];
         let lists = segment.hosts.min(segment.permanent + segment.elected);
-        lists * if is_merged { members } else { segment.hosts }
+        lists * if domain.is_merged { domain.hosts } else { segment.hosts }
     });
     vec![
-        MemoryUse::new("browser services", domains.values().map(|it| it.0).sum(), 2500),
-        MemoryUse::new("entries in all browse lists", entries.sum(), 100),
+        MemoryUse::new(
+            "browser services",
+            domains.values().map(|domain| domain.hosts).sum(),
+            SERVICE_BYTES,
+        ),
+        MemoryUse::new("entries in all browse lists", entries.sum(), ENTRY_BYTES),
     ]
 }

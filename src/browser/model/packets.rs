@@ -78,36 +78,42 @@ fn describe_frame(
     frame: BrowseFrame<'_>,
 ) -> PacketDescription {
     let text = |name: &[u8]| to_netbios_name(name, Suffix::WORKSTATION).text();
-    let (domain, ms) = (to.text(), |ms: u32| SimDuration::from_millis(ms.into()));
-    let (mut about, mut transaction) = (domain.clone(), None);
+    let domain = to.text();
+    let ms = |ms: u32| SimDuration::from_millis(ms.into());
+    let mut about = domain.clone();
+    let mut transaction = None;
     let transaction_of = |client: std::net::SocketAddrV4, token| {
         Some(u64::from(client.ip().to_bits()) << 32 | u64::from(token))
     };
     let description = match frame {
-        BrowseFrame::HostAnnouncement(it) => {
-            about = text(it.name.text());
-            let period = ms(it.period_ms);
-            match it.server_type {
+        BrowseFrame::HostAnnouncement(announcement) => {
+            about = text(announcement.name.text());
+            let period = ms(announcement.period_ms);
+            match announcement.server_type {
                 ServerType::NONE => format!("a shutdown announcement for {about} in {domain}"),
                 _ => format!("a host announcement for {about} in {domain} (next in {period})"),
             }
         }
-        BrowseFrame::LocalMasterAnnouncement(it) => {
-            format!("a local master announcement for {} in {domain}", text(it.name.text()))
+        BrowseFrame::LocalMasterAnnouncement(announcement) => {
+            format!(
+                "a local master announcement for {} in {domain}",
+                text(announcement.name.text())
+            )
         }
-        BrowseFrame::DomainAnnouncement(it) => {
-            about = text(it.name.text());
+        BrowseFrame::DomainAnnouncement(announcement) => {
+            about = text(announcement.name.text());
             format!("a domain announcement for {about}")
         }
         BrowseFrame::LanManAnnouncement { name, .. } => {
             format!("a LAN Manager announcement for {}", text(name))
         }
         BrowseFrame::AnnouncementRequest { .. } => format!("an announcement request for {to}"),
-        BrowseFrame::RequestElection(it) if it.criteria.0 == 0 => {
+        BrowseFrame::RequestElection(election) if election.criteria.0 == 0 => {
             format!("an election request for {domain}")
         }
-        BrowseFrame::RequestElection(it) => {
-            let (criteria, uptime) = (it.criteria.0, ms(it.uptime_ms));
+        BrowseFrame::RequestElection(election) => {
+            let criteria = election.criteria.0;
+            let uptime = ms(election.uptime_ms);
             format!("an election frame for {domain}: criteria {criteria:#010x}, uptime {uptime}")
         }
         BrowseFrame::GetBackupListRequest { token, .. } => {
@@ -130,13 +136,16 @@ fn describe_frame(
                 (RESET_CLEAR_ALL, "discard its lists"),
                 (RESET_STOP, "stop its service"),
             ];
-            let asked =
-                Vec::from_iter(actions.iter().filter(|it| options & it.0 != 0).map(|it| it.1));
-            match asked.is_empty() {
-                true => format!("a browser reset request with no known option ({options:#04x})"),
-                false => {
-                    format!("a reset request that tells the browser to {}", asked.join(" and "))
+            let mut asked = Vec::new();
+            for (flag, action) in actions {
+                if options & flag != 0 {
+                    asked.push(action);
                 }
+            }
+            if asked.is_empty() {
+                format!("a browser reset request with no known option ({options:#04x})")
+            } else {
+                format!("a reset request that tells the browser to {}", asked.join(" and "))
             }
         }
     };
@@ -278,22 +287,25 @@ fn frame_fields<'a>(frame: BrowseFrame<'_>, out: &'a mut PacketFields) -> &'a mu
     out.heading(0, "Computer Browser Protocol");
     out.field("Command", format!("{kind:?} ({})", kind.opcode()));
     match frame {
-        Frame::HostAnnouncement(it) | Frame::LocalMasterAnnouncement(it) => out
-            .field("Periodicity", format!("{} ms", it.period_ms))
-            .field("Server name", name_text(it.name.text()))
-            .field("OS version", format!("{}.{}", it.os_version[0], it.os_version[1]))
-            .flags("Server type", it.server_type.0, SERVER_TYPES)
-            .field("Comment", printable(it.comment)),
-        Frame::DomainAnnouncement(it) => out
-            .field("Periodicity", format!("{} ms", it.period_ms))
-            .field("Machine group", name_text(it.name.text()))
-            .flags("Server type", it.server_type.0, SERVER_TYPES)
-            .field("Local master browser", name_text(it.comment)),
+        Frame::HostAnnouncement(announcement) | Frame::LocalMasterAnnouncement(announcement) => out
+            .field("Periodicity", format!("{} ms", announcement.period_ms))
+            .field("Server name", name_text(announcement.name.text()))
+            .field(
+                "OS version",
+                format!("{}.{}", announcement.os_version[0], announcement.os_version[1]),
+            )
+            .flags("Server type", announcement.server_type.0, SERVER_TYPES)
+            .field("Comment", printable(announcement.comment)),
+        Frame::DomainAnnouncement(announcement) => out
+            .field("Periodicity", format!("{} ms", announcement.period_ms))
+            .field("Machine group", name_text(announcement.name.text()))
+            .flags("Server type", announcement.server_type.0, SERVER_TYPES)
+            .field("Local master browser", name_text(announcement.comment)),
         Frame::LanManAnnouncement { server_type, period_s, name, .. } => out
             .flags("Server type", server_type.0, SERVER_TYPES)
             .field("Periodicity", format!("{period_s} s"))
             .field("Server name", name_text(name)),
-        Frame::RequestElection(it) => {
+        Frame::RequestElection(election) => {
             let roles = [
                 (Criteria::PDC, "primary domain controller"),
                 (Criteria::WINS_CLIENT, "WINS client"),
@@ -302,11 +314,15 @@ fn frame_fields<'a>(frame: BrowseFrame<'_>, out: &'a mut PacketFields) -> &'a mu
                 (Criteria::MAINTAINS_LIST, "maintains server list"),
                 (Criteria::RUNNING_BACKUP, "running backup"),
             ];
-            out.field("Version", it.version)
-                .flags("Criteria", it.criteria.0, &roles.map(|(bit, role)| (bit.into(), role)))
-                .field("OS level", it.criteria.0 >> 24)
-                .field("Uptime", format!("{} ms", it.uptime_ms))
-                .field("Server name", name_text(it.name))
+            out.field("Version", election.version)
+                .flags(
+                    "Criteria",
+                    election.criteria.0,
+                    &roles.map(|(bit, role)| (bit.into(), role)),
+                )
+                .field("OS level", election.criteria.0 >> 24)
+                .field("Uptime", format!("{} ms", election.uptime_ms))
+                .field("Server name", name_text(election.name))
         }
         Frame::AnnouncementRequest { name, .. } => out.field("Response name", name_text(name)),
         Frame::GetBackupListRequest { count, token } => {
@@ -398,8 +414,8 @@ fn list_call_fields(message: &SmbMessage<'_>, out: &mut PacketFields) -> Option<
             (rap::NO_BROWSERS, "no browser servers found"),
         ];
         out.heading(0, TITLE).code("Status", status, &statuses);
-        out.field("Entries returned", entries.len()).list(entries.iter(), |out, it| {
-            out.flags(&name_text(it.name.text()), it.server_type.0, SERVER_TYPES)
+        out.field("Entries returned", entries.len()).list(entries.iter(), |out, server| {
+            out.flags(&name_text(server.name.text()), server.server_type.0, SERVER_TYPES)
         });
     } else {
         let call = rap::ServerEnum::decode(message.transaction().ok()?.parameters).ok()?;

@@ -40,8 +40,9 @@ pub(super) struct ExternalBrowser(pub SubnetId);
 impl ElectorateFilter {
     pub(super) const ALL: ElectorateFilter = ElectorateFilter { group: None, subnet: None };
 
-    pub(super) fn matches(self, it: &Electorate) -> bool {
-        self.group.is_none_or(|own| own == it.group) && self.subnet.is_none_or(|on| on == it.subnet)
+    pub(super) fn matches(self, electorate: &Electorate) -> bool {
+        self.group.is_none_or(|own| own == electorate.group)
+            && self.subnet.is_none_or(|on| on == electorate.subnet)
     }
 
     /// Describes the filter as a suffix such as ` of CORP on east`, omitting the parts that are not
@@ -84,7 +85,7 @@ impl BrowserPlanExt for WorldPlan {
     }
 
     fn may_be_domain_master(&self, host: HostId) -> bool {
-        self.browser_of(host).is_some_and(|it| it.role >= DomainRole::BackupController)
+        self.browser_of(host).is_some_and(|browser| browser.role >= DomainRole::BackupController)
     }
 
     fn listed_as(&self, host: HostId) -> NetbiosName {

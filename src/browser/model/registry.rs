@@ -20,11 +20,11 @@ struct IgnoredValue {
 
 /// Returns the configuration that the service starts with, after applying `registry`.
 pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc<BrowserConfig> {
-    match registry.filter(|_| !plan.config.profile.nmbd) {
-        Some(registry) => {
+    match registry {
+        Some(registry) if !plan.config.profile.nmbd => {
             Arc::new(BrowserConfig { profile: read(plan, registry).profile, ..*plan.config })
         }
-        None => plan.config.clone(),
+        _ => plan.config.clone(),
     }
 }
 
@@ -35,7 +35,9 @@ pub(super) fn check_values(
     text: &RegistryValues<'_>,
 ) {
     builder.warn_unusable_values(text.origin, &browser::read(&text.registry).diagnostics);
-    READS.iter().for_each(|service| builder.warn_unread_values(text, service));
+    for service in &READS {
+        builder.warn_unread_values(text, service);
+    }
     for IgnoredValue { key, name, why } in read(plan, &text.registry).ignored {
         let message = format!("`{name}` has no effect");
         let warning = builder.registry_diagnostic(text.origin, &known_key(key), name, message);

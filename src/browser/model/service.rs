@@ -19,17 +19,17 @@ use crate::{
     BrowserOutput, BrowserRole, DomainRole, ElectionCause, ListKind,
 };
 use std::any::Any;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{
     Machine, Now, Outbox, SimTime, SortedSet, SpareOutbox, SuspendedRngStream, prefetch_all,
 };
 use winstorm_registry::KeyPath;
 use winstorm_sim::cpu::CpuWork;
-use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpStreamId};
+use winstorm_sim::net::{InterfaceId, PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    Adapter, HostContext, HostEventKind, HostId, HostNotice, HostState, LogEntry, Received,
-    Service, ServiceProcess, StopKind, Subscription, World,
+    HostContext, HostEventKind, HostId, HostNotice, HostState, LogEntry, Received, Service,
+    ServiceProcess, StopKind, Subscription, World,
 };
 use winstorm_wire::name_notices::{
     NetbiosSwitched, PrimaryController, VirtualNameChange, VirtualNameStatus,
@@ -73,7 +73,9 @@ struct VirtualAddress {
 /// An adapter that the state machine is bound to.
 #[derive(Debug)]
 struct BoundAdapter {
-    at: Adapter,
+    interface: InterfaceId,
+    subnet: SubnetId,
+    address: Ipv4Addr,
     sniffing: Sniffing,
     /// The status last reported, or `None` before the adapter's browser has started.
     status: Option<BrowserStatus>,
@@ -85,7 +87,10 @@ pub(super) fn browser_statuses(
     world: &World,
 ) -> impl Iterator<Item = &BrowserStatus> {
     let service = world.host(host).service::<BrowserService>();
-    service.into_iter().flat_map(|it| &it.adapters).filter_map(|adapter| adapter.status.as_ref())
+    service
+        .into_iter()
+        .flat_map(|service| &service.adapters)
+        .filter_map(|adapter| adapter.status.as_ref())
 }
 
 /// Returns the current status of one browser.
@@ -101,8 +106,11 @@ pub(super) fn machine_of(host: HostId, world: &World) -> Option<&BrowserHost> {
 
 /// Returns a browser's server list, or `None` if the browser is not a master.
 pub(super) fn list_as_master(id: BrowserId, world: &World) -> Option<&BrowseList> {
-    browser_status(id, world).filter(|status| status.is_master())?;
-    world.host(id.0).service::<BrowserService>()?.machine.as_ref()?.list(id.1, ListKind::Servers)
+    if !browser_status(id, world)?.is_master() {
+        return None;
+    }
+    let (host, adapter) = id;
+    machine_of(host, world)?.list(adapter, ListKind::Servers)
 }
 
 /// Returns the lists of one kind that `host` keeps: one for each adapter on which it is a master or
@@ -113,8 +121,9 @@ pub(super) fn lists(
     world: &World,
 ) -> impl Iterator<Item = &BrowseList> {
     world.host(host).service::<BrowserService>().into_iter().flat_map(move |service| {
-        let keeps = |it: &BoundAdapter| it.status.as_ref().is_some_and(BrowserStatus::keeps_list);
-        let keeping = (0..).zip(&service.adapters).filter(move |(_, it)| keeps(it));
+        let keeps =
+            |bound: &BoundAdapter| bound.status.as_ref().is_some_and(BrowserStatus::keeps_list);
+        let keeping = (0..).zip(&service.adapters).filter(move |(_, bound)| keeps(bound));
         keeping.filter_map(move |(adapter, _)| service.machine.as_ref()?.list(adapter, kind))
     })
 }
@@ -159,7 +168,8 @@ impl BrowserService {
         let config = configured(&self.plan, cx.registry());
         self.has_crashed = false;
         if let Some(settings) = &mut self.suspended {
-            (settings.config, settings.runs) = (config.clone(), true);
+            settings.config = config.clone();
+            settings.runs = true;
         }
         self.handle_input(BrowserInput::Configure(config), cx);
         self.handle_input(BrowserInput::Runs(true), cx);
@@ -172,14 +182,17 @@ impl BrowserService {
     /// Passes the network names that are online on this host to the browser of each adapter.
     fn announce_virtual_names(&mut self, is_graceful: bool, cx: &mut HostContext<'_>) {
         for adapter in 0..self.adapters.len() as u8 {
-            let subnet = self.adapters[usize::from(adapter)].at.1;
-            let addresses = self.virtual_addresses.iter().filter(|it| it.subnet == subnet);
-            let names = SortedSet::from_iter(addresses.flat_map(|it| it.names.iter().copied()));
+            let subnet = self.adapters[usize::from(adapter)].subnet;
+            let addresses =
+                self.virtual_addresses.iter().filter(|address| address.subnet == subnet);
+            let names =
+                SortedSet::from_iter(addresses.flat_map(|address| address.names.iter().copied()));
             let names = &Vec::from_iter(names);
             self.handle_input(BrowserInput::VirtualNames { adapter, names, is_graceful }, cx);
         }
     }
 
+    /// Calls `act` on the state machine, carries out its outputs and reports any change of status.
     fn drive(
         &mut self,
         cx: &mut HostContext<'_>,
@@ -189,10 +202,14 @@ impl BrowserService {
         let Some(machine) = &mut self.machine else { return };
         let mut out = cx.take_outbox();
         act(machine, cx.now(), &mut out);
+
         let mut items = std::mem::take(&mut out.items);
-        items.drain(..).for_each(|output| self.apply(output, &out, cx));
+        for output in items.drain(..) {
+            self.apply(output, &out, cx);
+        }
         out.items = items;
         cx.shared::<SpareOutbox<_>>().put_back(out);
+
         for adapter in 0..self.adapters.len() {
             if self.adapters[adapter].status.is_some() {
                 self.emit_status(adapter as u8, cx);
@@ -209,16 +226,16 @@ impl BrowserService {
         out: &Outbox<BrowserOutput>,
         cx: &mut HostContext<'_>,
     ) {
-        let at = |adapter: u8| self.adapters[usize::from(adapter)].at;
+        let bound = |adapter: u8| &self.adapters[usize::from(adapter)];
         match output {
             BrowserOutput::Send { adapter, to, bytes } => {
-                let (interface, on, address) = at(adapter);
-                let to = to.unwrap_or_else(|| SocketAddrV4::new(cx.broadcast_of(on), PORT));
+                let BoundAdapter { interface, subnet, address, .. } = *bound(adapter);
+                let to = to.unwrap_or_else(|| SocketAddrV4::new(cx.broadcast_of(subnet), PORT));
                 let header = PacketHeader::udp(SocketAddrV4::new(address, PORT), to);
                 cx.send(interface, &header, out.bytes(bytes));
             }
             BrowserOutput::Connect { stream, adapter, to } => {
-                self.streams.connect(stream, at(adapter).2, to, cx);
+                self.streams.connect(stream, bound(adapter).address, to, cx);
             }
             BrowserOutput::StreamSend { stream, bytes } => {
                 self.streams.send(stream, out.bytes(bytes), cx)
@@ -228,7 +245,7 @@ impl BrowserService {
             // Two adapters on one subnet share one subscription, so restore the topics that the
             // other still needs.
             BrowserOutput::Listen { adapter, topic, on } => {
-                listen(at(adapter).1, topic, on, cx);
+                listen(bound(adapter).subnet, topic, on, cx);
                 if !on && self.adapters.len() > 1 {
                     self.set_subscriptions(true, cx);
                 }
@@ -236,7 +253,7 @@ impl BrowserService {
             BrowserOutput::Sniff { adapter, on } => {
                 let bound = &mut self.adapters[usize::from(adapter)];
                 bound.sniffing.is_wanted = on;
-                bound.sniffing.count(0, bound.at.1, cx);
+                bound.sniffing.count(0, bound.subnet, cx);
             }
             BrowserOutput::Browsed { request, servers } => {
                 cx.emit_event(BrowseRequestEvent::Finished(request, servers));
@@ -269,9 +286,10 @@ impl BrowserService {
     /// list.
     fn emit_status(&mut self, adapter: u8, cx: &mut HostContext<'_>) {
         let machine = self.machine.as_ref().expect("only a running browser has a status");
-        let BoundAdapter { at: (interface, subnet, _), status: reported, .. } =
+        let BoundAdapter { interface, subnet, status: reported, .. } =
             &mut self.adapters[usize::from(adapter)];
-        let (config, scope) = (machine.config(), machine.scope().clone());
+        let config = machine.config();
+        let scope = machine.scope().clone();
         let status = BrowserStatus {
             electorate: Electorate {
                 subnet: *subnet,
@@ -288,13 +306,15 @@ impl BrowserService {
         if reported.as_ref() == Some(&status) {
             return;
         }
+
         let mut emit = |event| cx.emit_event(AdapterEvent(adapter, event));
+        // The census requires a browser to leave one electorate before it joins another.
         if reported.replace(status.clone()).is_some_and(|old| old.electorate != status.electorate) {
             emit(EventKind::Status(None));
         }
-        let list = machine.list(adapter, ListKind::Servers).filter(|_| status.keeps_list());
+        let keeps_list = status.keeps_list();
         emit(EventKind::Status(Some(status)));
-        if let Some(list) = list {
+        if keeps_list && let Some(list) = machine.list(adapter, ListKind::Servers) {
             let all = list.entries().map(|entry| (entry.name, true));
             emit(EventKind::Listed(ListKind::Servers, all.collect()));
         }
@@ -320,8 +340,10 @@ impl BrowserService {
     fn set_subscriptions(&self, open: bool, cx: &mut HostContext<'_>) {
         let Some(machine) = &self.machine else { return };
         for (adapter, bound) in (0..).zip(&self.adapters) {
-            machine.topics(adapter).for_each(|topic| listen(bound.at.1, topic, open, cx));
-            bound.sniffing.apply(open, bound.at.1, cx);
+            for topic in machine.topics(adapter) {
+                listen(bound.subnet, topic, open, cx);
+            }
+            bound.sniffing.apply(open, bound.subnet, cx);
         }
     }
 }
@@ -337,7 +359,8 @@ impl Service for BrowserService {
     }
 
     fn process(&self) -> Option<ServiceProcess> {
-        let runs = self.machine.as_ref().is_some_and(|it| it.role(0) != BrowserRole::NonBrowser);
+        let runs =
+            self.machine.as_ref().is_some_and(|machine| machine.role(0) != BrowserRole::NonBrowser);
         Some(ServiceProcess { name: SERVICE, runs })
     }
 
@@ -359,7 +382,7 @@ impl Service for BrowserService {
     ) -> Option<CpuWork> {
         let Received { broadcast, bytes, to, .. } = *received;
         for adapter in 0..self.adapters.len() as u8 {
-            let (interface, _, address) = self.adapters[usize::from(adapter)].at;
+            let BoundAdapter { interface, address, .. } = self.adapters[usize::from(adapter)];
             let arrives =
                 if broadcast { cx.reaches(received, interface) } else { address == *to.ip() };
             if arrives {
@@ -373,8 +396,8 @@ impl Service for BrowserService {
     fn on_sniffed(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
         for adapter in 0..self.adapters.len() {
             let bound = &mut self.adapters[adapter];
-            if cx.reaches(received, bound.at.0) {
-                bound.sniffing.count(1, bound.at.1, cx);
+            if cx.reaches(received, bound.interface) {
+                bound.sniffing.count(1, bound.subnet, cx);
                 self.handle_input(BrowserInput::Woken(adapter as u8), cx);
             }
         }
@@ -387,17 +410,19 @@ impl Service for BrowserService {
 
     fn prefetch(&self) {
         prefetch_all(&self.adapters[..]);
-        self.machine.iter().for_each(BrowserHost::prefetch);
+        if let Some(machine) = &self.machine {
+            machine.prefetch();
+        }
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let suppressed = self.adapters.iter().filter_map(|it| it.sniffing.suppressed_until());
+        let suppressed = self.adapters.iter().filter_map(|bound| bound.sniffing.suppressed_until());
         suppressed.chain(self.machine.as_ref()?.next_deadline()).min()
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
-        for bound in self.adapters.iter_mut().filter(|it| it.sniffing.is_wanted) {
-            bound.sniffing.count(0, bound.at.1, cx);
+        for bound in self.adapters.iter_mut().filter(|bound| bound.sniffing.is_wanted) {
+            bound.sniffing.count(0, bound.subnet, cx);
         }
         self.drive(cx, BrowserHost::on_deadline);
     }
@@ -405,12 +430,19 @@ impl Service for BrowserService {
     fn boot(&mut self, cx: &mut HostContext<'_>) {
         self.starts += 1;
         let rng = SuspendedRngStream::new(&format!("host/{}/browser/{}", self.name, self.starts));
-        let bind = |at| BoundAdapter { at, sniffing: Sniffing::default(), status: None };
+        let bind = |(interface, subnet, address)| BoundAdapter {
+            interface,
+            subnet,
+            address,
+            sniffing: Sniffing::default(),
+            status: None,
+        };
         self.adapters = cx.adapters().map(bind).take(u8::MAX.into()).collect();
         self.adapters.shrink_to_fit();
-        let addresses = Vec::from_iter(self.adapters.iter().map(|adapter| adapter.at.2));
-        let (config, rng) =
-            (configured(&self.plan, cx.registry()), (cx.rng_factory().clone(), rng));
+
+        let addresses = Vec::from_iter(self.adapters.iter().map(|adapter| adapter.address));
+        let config = configured(&self.plan, cx.registry());
+        let rng = (cx.rng_factory().clone(), rng);
         let mut machine = BrowserHost::new(config, self.computer, self.role, &addresses, rng);
         if let Some(settings) = self.suspended.take() {
             machine.restore(*settings);
@@ -427,16 +459,21 @@ impl Service for BrowserService {
 
     fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
         self.set_subscriptions(false, cx);
-        for (adapter, _) in (0..).zip(self.adapters.drain(..)).filter(|(_, it)| it.status.is_some())
-        {
-            cx.emit_event(AdapterEvent(adapter, EventKind::Status(None)));
+        for (adapter, bound) in (0..).zip(self.adapters.drain(..)) {
+            if bound.status.is_some() {
+                cx.emit_event(AdapterEvent(adapter, EventKind::Status(None)));
+            }
         }
+
         if cx.host_state() == HostState::Off {
-            (self.suspended, self.has_crashed) = (None, false);
+            self.suspended = None;
+            self.has_crashed = false;
         } else if let Some(machine) = &self.machine {
             self.suspended = Some(Box::new(machine.running_settings()));
         }
-        (self.machine, self.streams, self.virtual_addresses) = Default::default();
+        self.machine = None;
+        self.streams = SessionStreams::default();
+        self.virtual_addresses = Vec::new();
         cx.end_work();
     }
 
@@ -448,12 +485,16 @@ impl Service for BrowserService {
 
     /// Rebinds the first adapter if the host was moved while it was paused.
     fn resumed(&mut self, cx: &mut HostContext<'_>) {
-        if self.adapters.first().is_some_and(|first| first.at != cx.adapter()) {
-            self.set_subscriptions(false, cx);
-            self.adapters[0].at = cx.adapter();
-            self.set_subscriptions(true, cx);
-            self.handle_input(BrowserInput::Moved(cx.adapter().2), cx);
+        let Some(first) = self.adapters.first() else { return };
+        if (first.interface, first.subnet, first.address) == cx.adapter() {
+            return;
         }
+
+        self.set_subscriptions(false, cx);
+        let first = &mut self.adapters[0];
+        (first.interface, first.subnet, first.address) = cx.adapter();
+        self.set_subscriptions(true, cx);
+        self.handle_input(BrowserInput::Moved(self.adapters[0].address), cx);
     }
 
     /// Applies MasterPeriodicity, the only value that takes effect without a restart (Q134985).
@@ -474,23 +515,28 @@ impl Service for BrowserService {
             if is_on { self.boot(cx) } else { self.on_host_down(StopKind::ShutDown, cx) }
         } else if let Some(&PrimaryController(is_primary)) = notice.downcast_ref() {
             self.role = DomainRole::controller(is_primary);
-            self.suspended.iter_mut().for_each(|settings| settings.was_promoted = is_primary);
+            if let Some(settings) = &mut self.suspended {
+                settings.was_promoted = is_primary;
+            }
             self.handle_input(BrowserInput::PrimaryController(is_primary), cx);
         } else if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref()
             && name.suffix() == Suffix::SERVER
-            && let Some(address) = self.virtual_addresses.iter_mut().find(|it| it.number == number)
+            && let Some(address) =
+                self.virtual_addresses.iter_mut().find(|address| address.number == number)
         {
             let name = name.with_suffix(Suffix::WORKSTATION);
             address.names.retain(|&own| own != name);
-            address.names.extend((state == VirtualNameStatus::Held).then_some(name));
+            if state == VirtualNameStatus::Held {
+                address.names.push(name);
+            }
             self.announce_virtual_names(state == VirtualNameStatus::Released, cx);
         } else if let Some(&HostNotice::AddressUp { number, interface, .. }) = notice.downcast_ref()
         {
-            let subnet = cx.adapter_of(interface).1;
+            let (_, subnet, _) = cx.adapter_of(interface);
             self.virtual_addresses.push(VirtualAddress { number, subnet, names: Vec::new() });
         } else if let Some(&HostNotice::AddressDown { number, .. }) = notice.downcast_ref() {
             // Another node may already announce the names, so they are dropped silently.
-            self.virtual_addresses.retain(|it| it.number != number);
+            self.virtual_addresses.retain(|address| address.number != number);
             self.announce_virtual_names(false, cx);
         }
     }

@@ -10,11 +10,18 @@ use winstorm_sim::net::{StreamEvent, TcpStreamId};
 
 #[derive(Default, Debug)]
 pub(super) struct SessionStreams {
-    /// The streams that the browser opened to fetch lists, one per remote browser. Each pair maps
-    /// the browser's stream ID to the TCP stream ID.
-    own: Vec<(u32, TcpStreamId)>,
+    /// The streams that the browser opened to fetch lists, one per remote browser.
+    own: Vec<OwnStream>,
     /// Streams that failed immediately and have not yet been reported to the state machine.
     pub broken: Vec<u32>,
+}
+
+/// The two IDs of a stream that the browser opened.
+#[derive(Debug)]
+struct OwnStream {
+    /// The ID that the state machine chose.
+    stream: u32,
+    tcp: TcpStreamId,
 }
 
 impl SessionStreams {
@@ -26,7 +33,7 @@ impl SessionStreams {
         cx: &mut HostContext<'_>,
     ) {
         match cx.connect(from, to) {
-            Some(id) => self.own.push((stream, id)),
+            Some(tcp) => self.own.push(OwnStream { stream, tcp }),
             None => self.broken.push(stream),
         }
     }
@@ -40,7 +47,9 @@ impl SessionStreams {
     }
 
     pub(super) fn close(&mut self, stream: u32, cx: &mut HostContext<'_>) {
-        self.id_of(stream).into_iter().for_each(|id| cx.stream_close(id));
+        if let Some(id) = self.id_of(stream) {
+            cx.stream_close(id);
+        }
         self.forget(stream);
     }
 
@@ -51,11 +60,13 @@ impl SessionStreams {
         event: &'a StreamEvent,
         cx: &HostContext<'_>,
     ) -> (u32, SessionEvent<'a>) {
-        let stream = self.own.iter().find(|own| own.1 == id).map_or(id.0, |own| own.0);
+        let stream = self.own.iter().find(|own| own.tcp == id).map_or(id.0, |own| own.stream);
         let event = match event {
             StreamEvent::Opened(..) => {
                 // A stream to an additional address, such as a cluster's, counts for adapter 0.
-                let adapter = cx.adapters().position(|it| Some(it.2) == cx.stream_address(id));
+                let adapter = cx
+                    .adapters()
+                    .position(|(_, _, address)| Some(address) == cx.stream_address(id));
                 SessionEvent::Accepted { adapter: adapter.unwrap_or(0) as u8 }
             }
             StreamEvent::Connected => SessionEvent::Connected,
@@ -73,11 +84,13 @@ impl SessionStreams {
     }
 
     fn id_of(&self, stream: u32) -> Option<TcpStreamId> {
-        let own = || self.own.iter().find(|own| own.0 == stream).map(|own| own.1);
-        if stream < FIRST_OWN_STREAM { Some(TcpStreamId(stream)) } else { own() }
+        if stream < FIRST_OWN_STREAM {
+            return Some(TcpStreamId(stream));
+        }
+        self.own.iter().find(|own| own.stream == stream).map(|own| own.tcp)
     }
 
     fn forget(&mut self, stream: u32) {
-        self.own.retain(|own| own.0 != stream);
+        self.own.retain(|own| own.stream != stream);
     }
 }

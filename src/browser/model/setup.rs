@@ -53,7 +53,7 @@ impl Setup for BrowserSetup {
 
     fn host_selectors(&self, plan: &WorldPlan) -> &'static [&'static str] {
         const NAMES: &[&str] =
-            &[ALL, targets::ROLES[0].0, targets::ROLES[1].0, targets::ROLES[2].0];
+            &[ALL, targets::ROLES[0].keyword, targets::ROLES[1].keyword, targets::ROLES[2].keyword];
         if plan.browsers().next().is_some() { NAMES } else { &[] }
     }
 
@@ -87,7 +87,7 @@ impl Setup for BrowserSetup {
 
     fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
         sort == EntityKind::Host
-            && (text == ALL || targets::ROLES.iter().any(|it| text.starts_with(it.0)))
+            && (text == ALL || targets::ROLES.iter().any(|role| text.starts_with(role.keyword)))
     }
 
     fn idle_services(&self, plan: &WorldPlan, host: HostId) -> Vec<IdleService> {
@@ -121,7 +121,9 @@ impl Setup for BrowserSetup {
         let words = match word {
             "CAUSE" => ElectionCause::NAMES,
             "FRAME" => FrameKind::NAMES,
-            "SUBNET" => return Some(plan.subnets.iter().map(|it| it.name.clone()).collect()),
+            "SUBNET" => {
+                return Some(plan.subnets.iter().map(|subnet| subnet.name.clone()).collect());
+            }
             _ => return None,
         };
         Some(words.iter().map(ToString::to_string).collect())
@@ -200,7 +202,8 @@ fn read(plan: &WorldPlan, host: HostId, keys: &BrowserHostKeys<'_>) -> BrowserPl
     let changed = settings.parameters.apply(&mut profile);
     if in_domain == Role::Minimal {
         // A host without a server service has nothing to announce and cannot serve lists (Q134304).
-        (profile.hidden, profile.maintain_server_list) = (true, MaintainServerList::No);
+        profile.hidden = true;
+        profile.maintain_server_list = MaintainServerList::No;
     }
     let config = Arc::new(BrowserConfig { profile, domain: plan.workgroup_of(host) });
     let keys = keys.table().entries.iter().map(|entry| entry.key.clone()).collect();
@@ -215,7 +218,11 @@ fn plan_names(plan: &mut WorldPlan, host: HostId) {
     plan.parts.of_mut().extend(names.map(|(name, group)| NameAssignment { name, group, holder }));
     // A Samba domain master need not be a domain controller. A PDC already has the `<1B>` name.
     let is_pdc = plan.nbt_of(host).is_some_and(|nbt| nbt.role == Role::PrimaryController);
-    if !is_pdc && plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController) {
+    if !is_pdc
+        && plan
+            .browser_of(host)
+            .is_some_and(|browser| browser.role == DomainRole::PrimaryController)
+    {
         let more = &mut plan.parts.of_mut::<AdditionalNames>()[host.index()];
         more.extra.push((domain.with_suffix(Suffix::DOMAIN_MASTER), NameUse::Unique));
     }
@@ -293,9 +300,10 @@ fn describe(plan: &Plan, host: HostId, own: &BrowserPlan) -> String {
         MaintainServerList::Yes if !profile.nmbd => with_level("backup or master"),
         MaintainServerList::Yes | MaintainServerList::Auto => with_level("potential browser"),
     };
-    let line = match profile.hidden {
-        true => format!("{part}, hidden"),
-        false => format!("{part}, announces itself every {}", amounts::time(profile.announce)),
+    let line = if profile.hidden {
+        format!("{part}, hidden")
+    } else {
+        format!("{part}, announces itself every {}", amounts::time(profile.announce))
     };
     changes("", &own.changed).into_iter().fold(line, |line, more| format!("{line}\n{more}"))
 }

@@ -42,7 +42,8 @@ impl Sniffing {
     pub(super) fn count(&mut self, wakeups: u8, on: SubnetId, cx: &mut HostContext<'_>) {
         let now = cx.time();
         if now >= self.until {
-            (self.until, self.wakeups) = (SimTime(now.0 - now.0 % SECOND.0) + SECOND, 0);
+            self.until = SimTime(now.0 - now.0 % SECOND.0) + SECOND;
+            self.wakeups = 0;
         }
         self.wakeups = self.wakeups.saturating_add(wakeups);
         self.apply(true, on, cx);

@@ -270,8 +270,8 @@ fn at_browsers(
     act: impl Fn(&mut BrowserService, &mut HostContext<'_>) + Send + Sync + 'static,
 ) -> Option<Step> {
     let target = browsers_in(builder, node)?;
-    let (description, by) =
-        (format!("{}: {what}", builder.describer().target(&target)), target.hosts.clone());
+    let description = format!("{}: {what}", builder.describer().target(&target));
+    let by = target.hosts.clone();
     let why_not = move |host, world: &World| {
         let status = browser_statuses(host, world).next();
         unavailable_reason(host, world)

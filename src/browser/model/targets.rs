@@ -16,15 +16,30 @@ use winstorm_scenario::{
 use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The selectors with which a scenario picks browsers by their current role. Each tuple holds the
-/// selector's keyword, its description in reports, and a function that tests whether a browser has
-/// the role.
-pub(super) const ROLES: [(&str, &str, fn(&BrowserStatus) -> bool); 3] = [
-    ("master-browser", "the current master browser", BrowserStatus::is_master),
-    ("backup-browsers", "every current backup browser", |status| {
-        status.role == BrowserRole::Backup
-    }),
-    ("domain-master", "the current domain master browser", |status| status.is_domain_master),
+/// A selector with which a scenario picks browsers by their current role.
+pub(super) struct RoleSelector {
+    pub keyword: &'static str,
+    /// The description of the selected browsers in reports.
+    description: &'static str,
+    has_role: fn(&BrowserStatus) -> bool,
+}
+
+pub(super) const ROLES: [RoleSelector; 3] = [
+    RoleSelector {
+        keyword: "master-browser",
+        description: "the current master browser",
+        has_role: BrowserStatus::is_master,
+    },
+    RoleSelector {
+        keyword: "backup-browsers",
+        description: "every current backup browser",
+        has_role: |status| status.role == BrowserRole::Backup,
+    },
+    RoleSelector {
+        keyword: "domain-master",
+        description: "the current domain master browser",
+        has_role: |status| status.is_domain_master,
+    },
 ];
 
 const INSTALL: &str = "add `browser = true`";
@@ -36,9 +51,13 @@ pub(super) fn by_role(
     span: Span,
 ) -> KeywordMatch<HostTarget> {
     let (word, of) = text.trim().split_once(" of ").unwrap_or((text.trim(), ""));
-    let is_host = builder.hosts_by_name.contains_key(text);
-    let (_, who, has_role) = ROLES.into_iter().find(|role| role.0 == word && !is_host)?;
+    if builder.hosts_by_name.contains_key(text) {
+        return None;
+    }
+    let RoleSelector { description, has_role, .. } =
+        ROLES.into_iter().find(|role| role.keyword == word)?;
     let Some(filter) = parse_filter(builder, of, span) else { return Some(Err(Reported)) };
+
     let hosts = Vec::from_iter(builder.plan.browsers());
     let matches = move |host: HostId, world: &World| {
         browser_statuses(host, world)
@@ -46,7 +65,7 @@ pub(super) fn by_role(
     };
     let all = hosts.clone();
     let target = DynamicTarget {
-        description: format!("{who}{}", filter.describe(&builder.plan)),
+        description: format!("{description}{}", filter.describe(&builder.plan)),
         matches: Box::new(matches),
         is_settled: Box::new(move |world| all.iter().any(|&host| matches(host, world))),
     };
@@ -60,7 +79,8 @@ fn parse_filter(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Option
     let (domain, subnet) =
         text.split_once(" on ").unwrap_or(if is_domain { (text, "") } else { ("", text) });
     let node = |name: &str| (!name.is_empty()).then(|| text_node(name, span));
-    let (domain, subnet) = (node(domain), node(subnet));
+    let domain = node(domain);
+    let subnet = node(subnet);
     read_filter(builder, &FilterKeys { subnet: subnet.as_ref(), domain: domain.as_ref() }, span)
 }
 
@@ -127,7 +147,8 @@ pub(super) fn listed_servers(
     builder: &mut PlanBuilder<'_>,
     node: &Item,
 ) -> Option<(Vec<NetbiosName>, String)> {
-    let (mut names, mut others) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut others = Vec::new();
     for item in node.items() {
         let text = item.text().filter(|text| !builder.hosts_by_name.contains_key(text));
         let page = builder.plan.code_page;
@@ -136,14 +157,17 @@ pub(super) fn listed_servers(
             Some(server) => {
                 let address = builder.plan.virtual_servers()[server.index()].address;
                 let clusters = builder.plan.failover_sets().iter();
-                let nodes = clusters.filter(|it| it.addresses.contains(&address));
-                let nodes = Vec::from_iter(nodes.flat_map(|it| it.hosts.iter().copied()));
-                have_service(builder, &nodes, item.span).then_some(())?;
+                let nodes = clusters.filter(|cluster| cluster.addresses.contains(&address));
+                let nodes = Vec::from_iter(nodes.flat_map(|cluster| cluster.hosts.iter().copied()));
+                if !have_service(builder, &nodes, item.span) {
+                    return None;
+                }
                 names.extend(name);
             }
             None => others.push(item.clone()),
         }
     }
+
     let mut phrases = Vec::from_iter(names.iter().map(|name| name.text()));
     if names.is_empty() || !others.is_empty() {
         let rest = Item { span: node.span, value: Toml::List(others) };

@@ -9,6 +9,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
 use winstorm_scenario::{Annotation, View, host_name_at};
 use winstorm_sim::HostEvent;
+use winstorm_wire::NetbiosName;
 
 pub(super) fn describe(host_event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
     if let Some(BrowseRequestEvent::Finished(_, outcome)) = host_event.kind.protocol_event() {
@@ -23,8 +24,8 @@ pub(super) fn describe(host_event: &HostEvent<'_>, view: &View<'_>) -> Option<An
         }
         &EventKind::Received(FrameKind::LocalMasterAnnouncement, from) => {
             let status = browser_statuses(host_event.host, view.world).next()?;
-            let (domain, other) =
-                (status.electorate.group.text(), host_name_at(view.plan, view.world, from));
+            let domain = status.electorate.group.text();
+            let other = host_name_at(view.plan, view.world, from);
             let text = format!(
                 "is master browser of {domain} and receives a master announcement from {other}"
             );
@@ -35,16 +36,7 @@ pub(super) fn describe(host_event: &HostEvent<'_>, view: &View<'_>) -> Option<An
             let text = format!("receives an announcement from {name} with a period of {period}");
             Annotation::new(Routine, text, vec![name])
         }
-        EventKind::Listed(_, changes) if !changes.is_empty() => {
-            let names = |new| changes.iter().filter(move |it| it.1 == new).map(|it| it.0.text());
-            let parts = [("adds", true, "to"), ("removes", false, "from")].into_iter();
-            let parts = parts.filter(|part| names(part.1).next().is_some());
-            let parts = parts.map(|(does, new, way)| {
-                format!("{does} {} {way} its browse list", abbreviate_list(names(new)))
-            });
-            let text = Vec::from_iter(parts).join(", and ");
-            Annotation::new(Change, text, names(true).chain(names(false)).collect())
-        }
+        EventKind::Listed(_, changes) if !changes.is_empty() => describe_list_changes(changes),
         EventKind::Fetched(from, Ok(())) => Annotation::new(
             Routine,
             format!("fetches the browse list from {}", from.text()),
@@ -59,6 +51,29 @@ pub(super) fn describe(host_event: &HostEvent<'_>, view: &View<'_>) -> Option<An
         | EventKind::NoDomainMaster
         | EventKind::Fetched(_, Err(_)) => return None,
     })
+}
+
+fn describe_list_changes(changes: &[(NetbiosName, bool)]) -> Annotation {
+    let mut added = Vec::new();
+    let mut removed = Vec::new();
+    for &(name, is_new) in changes {
+        if is_new {
+            added.push(name.text());
+        } else {
+            removed.push(name.text());
+        }
+    }
+
+    let mut parts = Vec::new();
+    if !added.is_empty() {
+        parts.push(format!("adds {} to its browse list", abbreviate_list(&added)));
+    }
+    if !removed.is_empty() {
+        parts.push(format!("removes {} from its browse list", abbreviate_list(&removed)));
+    }
+    let mut names = added;
+    names.extend(removed);
+    Annotation::new(Change, parts.join(", and "), names)
 }
 
 /// Describes an event on the host named `host` as the reason why a condition changed its value.

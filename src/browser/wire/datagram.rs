@@ -194,7 +194,9 @@ impl<'a> DatagramPacket<'a> {
     /// length.
     pub fn decode(bytes: &'a [u8]) -> Result<DatagramPacket<'a>, DatagramError> {
         let mut reader = ByteReader::<DatagramError>::new(bytes);
-        let (code, flags, id) = (reader.u8()?, DatagramFlags(reader.u8()?), reader.u16()?);
+        let code = reader.u8()?;
+        let flags = DatagramFlags(reader.u8()?);
+        let id = reader.u16()?;
         let source = SocketAddrV4::new(reader.ipv4()?, reader.u16()?);
         let body = match (code, DatagramKind::from_code(code)) {
             (_, Some(kind)) => read_data(kind, flags, &mut reader)?,
@@ -231,7 +233,9 @@ impl<'a> DatagramPacket<'a> {
                 out.extend_from_slice(part);
             }
             DatagramBody::Error(code) => out.push(*code),
-            DatagramBody::Query { name, .. } => first_level::encode(&name.0, &name.1, out),
+            DatagramBody::Query { name: (name, scope), .. } => {
+                first_level::encode(name, scope, out)
+            }
         }
         out.extend_from_slice(self.trailing);
     }
@@ -258,14 +262,16 @@ impl<'a> DataSection<'a> {
     #[inline]
     pub fn decode(bytes: &'a [u8]) -> Result<DataSection<'a>, DatagramError> {
         let mut reader = ByteReader::new(bytes);
-        let (from, to) = (read_name(&mut reader)?, read_name(&mut reader)?);
+        let from = read_name(&mut reader)?;
+        let to = read_name(&mut reader)?;
         Ok(DataSection { from, to, data: reader.rest() })
     }
 
     /// Appends the encoded data section to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        first_level::encode(&self.from.0, &self.from.1, out);
-        first_level::encode(&self.to.0, &self.to.1, out);
+        for (name, scope) in [&self.from, &self.to] {
+            first_level::encode(name, scope, out);
+        }
         out.extend_from_slice(self.data);
     }
 }
@@ -282,8 +288,10 @@ fn read_data<'a>(
     flags: DatagramFlags,
     reader: &mut ByteReader<'a, DatagramError>,
 ) -> Result<DatagramBody<'a>, DatagramError> {
-    let (length, offset) = (reader.u16()?, reader.u16()?);
-    let (stated, found) = (usize::from(length), usize::from(offset) + reader.remaining());
+    let length = reader.u16()?;
+    let offset = reader.u16()?;
+    let stated = usize::from(length);
+    let found = usize::from(offset) + reader.remaining();
     let wrong_length = DatagramError::Length { said: length, found };
     if flags.has_more() || offset > 0 {
         let fragment = DatagramBody::Fragment { kind, length, offset, part: reader.rest() };

@@ -148,7 +148,8 @@ impl<'a> MailslotWrite<'a> {
         let data = reader.take(usize::from(count))?;
         envelope.byte_count_excess =
             byte_count.wrapping_sub((reader.position() - NAME_OFFSET) as u16);
-        (envelope.padding, envelope.trailing) = (&before_data[nul + 1..], reader.rest());
+        envelope.padding = &before_data[nul + 1..];
+        envelope.trailing = reader.rest();
         Ok(MailslotWrite { name: &before_data[..nul], data, envelope })
     }
 

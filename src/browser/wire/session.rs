@@ -47,9 +47,9 @@ impl<'a> SessionPacket<'a> {
             (0x00, _) => SessionPacket::Message(body),
             (0x81, _) => {
                 let name = |bytes| first_level::decode(bytes).map_err(|_| InvalidSessionPacket);
-                let called = name(body)?;
-                let calling = name(&body[called.2..])?;
-                SessionPacket::Request([called, calling].map(|(name, scope, _)| (name, scope)))
+                let (called, called_scope, length) = name(body)?;
+                let (calling, calling_scope, _) = name(&body[length..])?;
+                SessionPacket::Request([(called, called_scope), (calling, calling_scope)])
             }
             (0x82, []) => SessionPacket::Accepted,
             (0x83, &[code]) => SessionPacket::Refused(code),
@@ -73,7 +73,9 @@ impl<'a> SessionPacket<'a> {
                 write_frame(0x00, out, |out| out.extend_from_slice(bytes))
             }
             SessionPacket::Request(names) => write_frame(0x81, out, |out| {
-                names.iter().for_each(|(name, scope)| first_level::encode(name, scope, out));
+                for (name, scope) in names {
+                    first_level::encode(name, scope, out);
+                }
             }),
             SessionPacket::Accepted => write_frame(0x82, out, |_| {}),
             SessionPacket::Refused(code) => write_frame(0x83, out, |out| out.push(*code)),

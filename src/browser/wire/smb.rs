@@ -94,7 +94,9 @@ pub(crate) struct TransactionPart<'a> {
 }
 
 fn push_words(words: &[u16], out: &mut Vec<u8>) {
-    words.iter().for_each(|word| out.extend_from_slice(&word.to_le_bytes()));
+    for word in words {
+        out.extend_from_slice(&word.to_le_bytes());
+    }
 }
 
 impl SmbHeader {
@@ -112,7 +114,9 @@ impl SmbHeader {
                 out.push(words.len() as u8);
                 push_words(words, out);
                 push_words(&[bytes.iter().map(|part| part.len()).sum::<usize>() as u16], out);
-                bytes.iter().for_each(|part| out.extend_from_slice(part));
+                for part in *bytes {
+                    out.extend_from_slice(part);
+                }
             }
         });
     }
@@ -126,13 +130,18 @@ impl<'a> SmbMessage<'a> {
     /// Returns [`MalformedSmb`] if the message is truncated or is not SMB1.
     pub fn decode(whole: &'a [u8]) -> Result<SmbMessage<'a>, MalformedSmb> {
         let mut reader = SmbReader::new(whole.strip_prefix(PROTOCOL_ID).ok_or(MalformedSmb)?);
-        let (command, status, is_reply) = (reader.u8()?, reader.u32()?, reader.u8()? & REPLY != 0);
+        let command = reader.u8()?;
+        let status = reader.u32()?;
+        let is_reply = reader.u8()? & REPLY != 0;
         // Skip Flags2, the high half of the process id, the signature and two reserved bytes.
         reader.take(14)?;
-        let (tree, process, user, multiplex) =
-            (reader.u16()?, reader.u16()?, reader.u16()?, reader.u16()?);
+        let tree = reader.u16()?;
+        let process = reader.u16()?;
+        let user = reader.u16()?;
+        let multiplex = reader.u16()?;
         let count = reader.u8()?;
-        let (words, count) = (reader.take(2 * usize::from(count))?, reader.u16()?);
+        let words = reader.take(2 * usize::from(count))?;
+        let count = reader.u16()?;
         let header = SmbHeader { command, status, is_reply, tree, process, user, multiplex };
         Ok(SmbMessage { header, words, bytes: reader.take(count.into())?, whole })
     }
@@ -149,7 +158,8 @@ impl<'a> SmbMessage<'a> {
     /// Returns a byte range of the message that two parameter words describe. The word at
     /// `index` holds the length, and the next word holds the offset.
     fn counted_bytes(&self, index: usize) -> Result<&'a [u8], MalformedSmb> {
-        let (count, offset) = (usize::from(self.word(index)?), usize::from(self.word(index + 1)?));
+        let count = usize::from(self.word(index)?);
+        let offset = usize::from(self.word(index + 1)?);
         let range = if count == 0 { 0..0 } else { offset..offset + count };
         self.whole.get(range).ok_or(MalformedSmb)
     }

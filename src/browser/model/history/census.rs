@@ -53,8 +53,15 @@ pub(in crate::model) struct BrowserCensus {
 struct HostBrowsers {
     /// The server that the host announces itself as.
     server: usize,
-    /// The status of the browser on each adapter, with the index of its electorate.
-    statuses: Vec<Option<(BrowserStatus, usize)>>,
+    /// The status of the browser on each adapter.
+    statuses: Vec<Option<LocatedStatus>>,
+}
+
+#[derive(Clone, Debug)]
+struct LocatedStatus {
+    status: BrowserStatus,
+    /// The index of the browser's electorate.
+    electorate: usize,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -87,8 +94,10 @@ impl ElectorateState {
 
 impl BrowserCensus {
     pub(super) fn new(plan: &Plan) -> BrowserCensus {
-        let clustered =
-            plan.virtual_servers().iter().map(|it| it.name.with_suffix(Suffix::WORKSTATION));
+        let clustered = plan
+            .virtual_servers()
+            .iter()
+            .map(|server| server.name.with_suffix(Suffix::WORKSTATION));
         let names = plan.browsers().map(|host| plan.listed_as(host)).chain(clustered);
         let names = Vec::from_iter(SortedSet::from_iter(names));
         let mut hosts = Vec::from_iter(plan.host_refs().map(|_| HostBrowsers::default()));
@@ -114,18 +123,20 @@ impl BrowserCensus {
     }
 
     pub(in crate::model) fn status_of(&self, id: BrowserId) -> Option<&BrowserStatus> {
-        self.located(id).map(|(status, _)| status)
+        self.located(id).map(|located| &located.status)
     }
 
     /// Returns the status of a browser, with the index of its electorate.
-    fn located(&self, (host, adapter): BrowserId) -> Option<&(BrowserStatus, usize)> {
-        self.hosts[host.0 as usize].statuses.get(usize::from(adapter))?.as_ref()
+    fn located(&self, (host, adapter): BrowserId) -> Option<&LocatedStatus> {
+        self.hosts[host.index()].statuses.get(usize::from(adapter))?.as_ref()
     }
 
     /// Returns the browsers of `host`, each with the index of its electorate.
     fn browsers_of(&self, host: HostId) -> impl Iterator<Item = (BrowserId, usize)> {
-        let all = self.hosts[host.0 as usize].statuses.iter().zip(0..=u8::MAX);
-        all.filter_map(move |(status, adapter)| Some(((host, adapter), status.as_ref()?.1)))
+        let all = self.hosts[host.index()].statuses.iter().zip(0..=u8::MAX);
+        all.filter_map(move |(status, adapter)| {
+            Some(((host, adapter), status.as_ref()?.electorate))
+        })
     }
 
     /// Returns the electorate of a browser that has reported its status.
@@ -149,41 +160,49 @@ impl BrowserCensus {
         let there = new.map_or_else(|| self.electorate_of(id), |status| status.electorate.clone());
         let index = self.electorate_index(&there);
         let before = self.presence(id);
+
         let is_backup = |status: &BrowserStatus| status.role == BrowserRole::Backup;
         if !new.is_some_and(is_backup) {
             self.unfetched.remove(&id);
         } else if !self.status_of(id).is_some_and(is_backup) {
             self.unfetched.insert(id);
         }
-        let (statuses, adapter) = (&mut self.hosts[id.0.0 as usize].statuses, usize::from(id.1));
+
+        let (host, adapter) = id;
+        let adapter = usize::from(adapter);
+        let statuses = &mut self.hosts[host.index()].statuses;
         if statuses.len() <= adapter {
             statuses.reserve_exact(adapter + 1 - statuses.len());
             statuses.resize(adapter + 1, None);
         }
-        statuses[adapter] = new.map(|status| (status.clone(), index));
+        statuses[adapter] =
+            new.map(|status| LocatedStatus { status: status.clone(), electorate: index });
         self.update(at, id, index, before);
     }
 
     /// Records that a host is paused or resumed. A paused host counts as down.
     pub(super) fn set_paused(&mut self, at: SimTime, host: HostId, is_paused: bool) {
         if is_paused != self.paused.contains(&host) {
-            self.change_host(at, host, |it| {
-                _ = if is_paused { it.paused.insert(host) } else { it.paused.remove(&host) };
+            self.change_host(at, host, |census| {
+                set_membership(&mut census.paused, host, is_paused)
             });
         }
     }
 
     /// Records whether a host is isolated on its subnet, where it then serves no role or list.
     pub(super) fn set_isolated(&mut self, at: SimTime, host: HostId, is_isolated: bool) {
-        self.change_host(at, host, |it| {
-            _ = if is_isolated { it.isolated.insert(host) } else { it.isolated.remove(&host) };
+        self.change_host(at, host, |census| {
+            set_membership(&mut census.isolated, host, is_isolated)
         });
     }
 
     /// Records that a browser has finished a fetch, successfully or not.
     pub(super) fn fetched(&mut self, at: SimTime, id: BrowserId) {
         if self.unfetched.contains(&id) {
-            self.change_host(at, id.0, |it| _ = it.unfetched.remove(&id));
+            let (host, _) = id;
+            self.change_host(at, host, |census| {
+                census.unfetched.remove(&id);
+            });
         }
     }
 
@@ -221,30 +240,39 @@ impl BrowserCensus {
             self.browsers_of(host).map(|(id, index)| (id, index, self.presence(id))),
         );
         change(self);
-        all.into_iter().for_each(|(id, index, before)| self.update(at, id, index, before));
+        for (id, index, before) in all {
+            self.update(at, id, index, before);
+        }
     }
 
     /// Returns the servers that a browser announces, or `None` if it is gone or paused.
     fn presence(&self, id: BrowserId) -> Option<Vec<usize>> {
-        let status = self.status_of(id).filter(|_| !self.paused.contains(&id.0))?;
-        Some(self.announced_by(id, status))
+        let (host, _) = id;
+        let status = self.status_of(id)?;
+        if self.paused.contains(&host) {
+            return None;
+        }
+        Some(self.announced_by(host, status))
     }
 
     /// Updates electorate `index` after a change to the browser `id`. `before` is the browser's
     /// previous [presence](Self::presence).
     fn update(&mut self, at: SimTime, id: BrowserId, index: usize, before: Option<Vec<usize>>) {
+        let (host, adapter) = id;
         let after = self.presence(id);
         // Isolation is determined for the subnet of the primary adapter.
-        let is_serving = after.is_some() && !(id.1 == 0 && self.isolated.contains(&id.0));
+        let is_serving = after.is_some() && !(adapter == 0 && self.isolated.contains(&host));
         if after.is_some() != before.is_some() {
             self.count_member(index, after.is_some());
         }
+
         let status = self.status_of(id);
         let claims = after.is_some() && status.is_some_and(BrowserStatus::is_master);
         let keeps_list = status.is_some_and(BrowserStatus::keeps_list);
         let ElectorateState { mastership, lists, .. } = &mut self.electorates[index];
-        _ = if claims { mastership.claimants.insert(id) } else { mastership.claimants.remove(&id) };
+        set_membership(&mut mastership.claimants, id, claims);
         mastership.set(at, id, claims && is_serving);
+
         let gone = if !keeps_list {
             lists.close(id)
         } else if !is_serving || self.unfetched.contains(&id) {
@@ -254,26 +282,32 @@ impl BrowserCensus {
             Vec::new()
         };
         self.lingered(at, gone);
+
         let [before, after] = [before, after].map(Option::unwrap_or_default);
-        for (servers, others, begins) in [(&before, &after, false), (&after, &before, true)] {
-            for &server in servers.iter().filter(|server| !others.contains(server)) {
-                self.announced(at, server, index, begins);
-            }
+        for &server in before.iter().filter(|server| !after.contains(server)) {
+            self.announced(at, server, index, false);
+        }
+        for &server in after.iter().filter(|server| !before.contains(server)) {
+            self.announced(at, server, index, true);
         }
         self.electorates[index].sample(at);
     }
 
     /// Records that servers were added to or removed from a browser's list.
     pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
-        let Some(&(_, index)) = self.located(id) else { return };
-        let (mut known, mut previous) = (Vec::with_capacity(changes.len()), 0);
+        let Some(&LocatedStatus { electorate: index, .. }) = self.located(id) else { return };
+        let mut known = Vec::with_capacity(changes.len());
+        let mut previous = 0;
         for &(name, is_in) in changes {
             let Some(server) = search_from(&self.names, previous, name) else { continue };
             self.electorates[index].lists.prefetch(server);
             known.push((server, is_in));
             previous = server;
         }
-        known.iter().for_each(|&(server, _)| self.track(index, server));
+        // Tracking is a second pass, so that the prefetches above overlap.
+        for &(server, _) in &known {
+            self.track(index, server);
+        }
         let gone = self.electorates[index].lists.listed(id, known.into_iter());
         self.electorates[index].sample(at);
         self.lingered(at, gone);
@@ -283,22 +317,23 @@ impl BrowserCensus {
     /// are counted up to `end`.
     pub(in crate::model) fn stale_times(&self, end: SimTime) -> Distribution {
         let mut times = self.stale_times.clone();
-        let lingering = self.electorates.iter().flat_map(|it| it.lists.lingering());
-        lingering
-            .filter_map(|it| self.servers[it].left_at)
-            .for_each(|at| times.record_open(end.since(at)));
+        for server in self.electorates.iter().flat_map(|state| state.lists.lingering()) {
+            if let Some(left_at) = self.servers[server].left_at {
+                times.record_open(end.since(left_at));
+            }
+        }
         times
     }
 
     /// Returns the servers that a browser with this status announces: its host, and the network
     /// names that are online there.
-    fn announced_by(&self, id: BrowserId, status: &BrowserStatus) -> Vec<usize> {
+    fn announced_by(&self, host: HostId, status: &BrowserStatus) -> Vec<usize> {
         if !status.is_visible {
             return Vec::new();
         }
         let clustered =
-            status.virtual_names.iter().filter_map(|it| self.names.binary_search(it).ok());
-        clustered.chain([self.hosts[id.0.0 as usize].server]).collect()
+            status.virtual_names.iter().filter_map(|name| self.names.binary_search(name).ok());
+        clustered.chain([self.hosts[host.index()].server]).collect()
     }
 
     /// Records that `server` starts or stops announcing itself in the electorate `index`.
@@ -306,16 +341,21 @@ impl BrowserCensus {
         let there = self.electorates[index].electorate.clone();
         if begins {
             let others = Vec::from_iter(self.in_reach(&there));
-            others.iter().for_each(|&other| self.electorates[other].lists.prefetch(server));
+            for &other in &others {
+                self.electorates[other].lists.prefetch(server);
+            }
             let tracked_by = &mut self.servers[server].tracked_by;
             tracked_by.reserve(others.len().saturating_sub(tracked_by.len()));
-            others.into_iter().for_each(|other| self.track(other, server));
+            for other in others {
+                self.track(other, server);
+            }
         }
+
         let ServerState { left_at, announces_in, tracked_by } = &mut self.servers[server];
         if begins {
             announces_in.push(index);
         } else {
-            let place = announces_in.iter().position(|&it| it == index);
+            let place = announces_in.iter().position(|&other| other == index);
             announces_in.swap_remove(place.expect("announcements begin before they end"));
         }
         for &tracker in &*tracked_by {
@@ -325,14 +365,15 @@ impl BrowserCensus {
             }
             electorate.sample(at);
         }
-        *left_at = (!begins).then_some(at);
+        *left_at = if begins { None } else { Some(at) };
     }
 
     /// Returns the electorates whose lists should contain the servers of `there`, ignoring scopes.
     fn in_reach(&self, there: &Electorate) -> impl Iterator<Item = usize> {
-        let (first, last) = match self.domains.contains(&there.group) {
-            true => (SubnetId(0), SubnetId(u32::MAX)),
-            false => (there.subnet, there.subnet),
+        let (first, last) = if self.domains.contains(&there.group) {
+            (SubnetId(0), SubnetId(u32::MAX))
+        } else {
+            (there.subnet, there.subnet)
         };
         let all = self.indices.range((there.group, first)..=(there.group, last));
         all.flat_map(|(_, indices)| indices).copied()
@@ -352,9 +393,9 @@ impl BrowserCensus {
 
     /// Records how long `servers`, which have left, stayed in the lists until `until`.
     fn lingered(&mut self, until: SimTime, servers: Vec<usize>) {
-        servers
-            .into_iter()
-            .for_each(|it| self.stale_times.record_since(self.servers[it].left_at, until));
+        for server in servers {
+            self.stale_times.record_since(self.servers[server].left_at, until);
+        }
     }
 
     fn find_electorate(&self, electorate: &Electorate) -> Option<usize> {
@@ -369,7 +410,7 @@ impl BrowserCensus {
             return index;
         }
         // Electorates within reach of each other have the same running servers in reach.
-        let peer = self.in_reach(electorate).next().map(|it| &self.electorates[it].lists);
+        let peer = self.in_reach(electorate).next().map(|other| &self.electorates[other].lists);
         let servers = Vec::from_iter(peer.into_iter().flat_map(ListAudit::tracked));
         let index = self.electorates.len();
         self.indices.entry((electorate.group, electorate.subnet)).or_default().push(index);
@@ -379,8 +420,18 @@ impl BrowserCensus {
             mastership: Mastership::default(),
             lists: ListAudit::new(self.run),
         });
-        servers.into_iter().for_each(|server| self.track(index, server));
+        for server in servers {
+            self.track(index, server);
+        }
         index
+    }
+}
+
+fn set_membership<T: Ord>(set: &mut SortedSet<T>, item: T, is_member: bool) {
+    if is_member {
+        set.insert(item);
+    } else {
+        set.remove(&item);
     }
 }
 

@@ -16,11 +16,26 @@ pub(in crate::model) struct HostDetails {
     /// The time at which the host's list last gained each server that conditions look for.
     pub gained: SortedMap<NetbiosName, SimTime>,
     /// The outcome of the host's last election.
-    pub contest: Option<(SimTime, ElectionStep)>,
-    /// The last attempt to contact the domain master, and whether one was found.
-    pub contact: Option<(SimTime, bool)>,
+    pub contest: Option<Contest>,
+    /// The last attempt to contact the domain master.
+    pub contact: Option<Contact>,
     /// The domain of the last browse request, unless it was the host's own.
     pub foreign_domain: Option<NetbiosName>,
+}
+
+/// The step that decided an election for a host.
+#[derive(Copy, Clone)]
+pub(in crate::model) struct Contest {
+    pub at: SimTime,
+    pub step: ElectionStep,
+}
+
+/// An attempt of a master browser to contact the domain master.
+#[derive(Copy, Clone)]
+pub(in crate::model) struct Contact {
+    pub at: SimTime,
+    /// Whether a domain master was found.
+    pub found: bool,
 }
 
 impl HostDetails {
@@ -45,9 +60,11 @@ impl HostDetails {
             }
             // Outranking one rival does not decide an election.
             EventKind::Contest(_, ElectionStep::Outranks(..)) => {}
-            EventKind::Contest(_, step) => self.contest = Some((at, step)),
-            EventKind::NoDomainMaster => self.contact = Some((at, false)),
-            EventKind::Sent(FrameKind::MasterAnnouncement, _) => self.contact = Some((at, true)),
+            EventKind::Contest(_, step) => self.contest = Some(Contest { at, step }),
+            EventKind::NoDomainMaster => self.contact = Some(Contact { at, found: false }),
+            EventKind::Sent(FrameKind::MasterAnnouncement, _) => {
+                self.contact = Some(Contact { at, found: true })
+            }
             _ => {}
         }
     }

@@ -17,7 +17,7 @@ pub(in crate::model) struct SentFrames(Vec<(CountedFrames, Vec<SimTime>)>);
 impl SentFrames {
     pub(super) fn new(plan: &Plan) -> SentFrames {
         let counted = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
-        SentFrames(counted.map(|it: &CountedFrames| (it.clone(), Vec::new())).collect())
+        SentFrames(counted.map(|frames: &CountedFrames| (frames.clone(), Vec::new())).collect())
     }
 
     pub(super) fn add(&mut self, host: HostId, kind: FrameKind, at: SimTime) {
@@ -34,7 +34,9 @@ impl SentFrames {
         which: &CountedFrames,
         (from, until): (SimTime, SimTime),
     ) -> usize {
-        let moments = self.0.iter().find(|it| it.0 == *which).into_iter().flat_map(|it| &it.1);
-        moments.filter(|&at| (from..until).contains(at)).count()
+        let Some((_, moments)) = self.0.iter().find(|(counted, _)| counted == which) else {
+            return 0;
+        };
+        moments.iter().filter(|&at| (from..until).contains(at)).count()
     }
 }

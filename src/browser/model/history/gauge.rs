@@ -37,7 +37,8 @@ impl ShareGauge {
         }
         self.points.push((at.as_secs_f64(), share.unwrap_or(f64::NAN)));
         (self.integral, self.seconds) = self.sum_until(at);
-        (self.changed_at, self.share) = (at, share);
+        self.changed_at = at;
+        self.share = share;
     }
 
     /// Returns `integral` and `seconds`, extended to `end`.
@@ -53,9 +54,14 @@ impl ShareGauge {
         all: impl Iterator<Item = &'a ShareGauge>,
         end: SimTime,
     ) -> Option<f64> {
-        let sums = all.map(|gauge| gauge.sum_until(end));
-        let (sum, seconds) = sums.fold((0.0, 0.0), |a, b| (a.0 + b.0, a.1 + b.1));
-        (seconds > 0.0).then(|| sum / seconds)
+        let mut total_integral = 0.0;
+        let mut total_seconds = 0.0;
+        for gauge in all {
+            let (integral, seconds) = gauge.sum_until(end);
+            total_integral += integral;
+            total_seconds += seconds;
+        }
+        if total_seconds > 0.0 { Some(total_integral / total_seconds) } else { None }
     }
 }
 

@@ -16,6 +16,14 @@ pub(in crate::model) struct ListAudit {
     /// The lists that exist but are not served to clients. They are excluded from all counts.
     withheld: SortedMap<BrowserId, SparseArray<bool>>,
     servers: SparseArray<AuditedServer>,
+    totals: Counts,
+    pub completeness: ShareGauge,
+    pub staleness: ShareGauge,
+}
+
+/// The counts from which completeness and staleness are computed.
+#[derive(Clone, Debug, Default)]
+struct Counts {
     /// The number of servers that should currently appear in each browse list.
     wanted: u64,
     /// The total number of entries in all lists.
@@ -25,8 +33,6 @@ pub(in crate::model) struct ListAudit {
     correct: u64,
     /// The number of entries for servers that are gone.
     stale: u64,
-    pub completeness: ShareGauge,
-    pub staleness: ShareGauge,
 }
 
 #[derive(Copy, Clone, Default, Debug)]
@@ -44,15 +50,16 @@ struct AuditedServer {
 }
 
 impl AuditedServer {
-    /// Returns this server's contribution to the totals of its `ListAudit`, as
-    /// `[wanted, entries, correct, stale]`.
-    ///
-    /// `wanted` is 1 if the server belongs in the browse lists. `entries` is the number of lists
-    /// that contain the server. `correct` counts the entries that are correct, and `stale` the
-    /// entries that remain after the server stopped announcing itself.
-    fn counts(self) -> [u64; 4] {
-        let (copies, wanted) = (u64::from(self.copies), u64::from(self.in_reach > 0));
-        [wanted, copies, copies * wanted, copies * u64::from(self.anywhere == 0)]
+    /// Returns this server's contribution to the totals of its `ListAudit`.
+    fn counts(self) -> Counts {
+        let copies = u64::from(self.copies);
+        let is_wanted = self.in_reach > 0;
+        Counts {
+            wanted: u64::from(is_wanted),
+            entries: copies,
+            correct: if is_wanted { copies } else { 0 },
+            stale: if self.anywhere == 0 { copies } else { 0 },
+        }
     }
 }
 
@@ -68,12 +75,12 @@ impl ListAudit {
     /// Returns the number of entries that are missing, summed over all browse lists. If no browser
     /// keeps a list, each server that should be listed counts as one missing entry.
     pub(crate) fn missing(&self) -> u64 {
-        self.whole() - self.correct
+        self.whole() - self.totals.correct
     }
 
     /// Returns the number of correct entries that complete lists would have.
     fn whole(&self) -> u64 {
-        self.wanted * self.lists.len().max(1) as u64
+        self.totals.wanted * self.lists.len().max(1) as u64
     }
 
     /// Returns the index of a server that is missing from a browse list, together with a browser
@@ -81,14 +88,14 @@ impl ListAudit {
     pub(crate) fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
         let lists = self.lists.len().max(1) as u32;
         let (server, _) =
-            self.servers.iter().find(|(_, it)| it.in_reach > 0 && it.copies < lists)?;
+            self.servers.iter().find(|(_, state)| state.in_reach > 0 && state.copies < lists)?;
         Some((server, self.lists.iter().find(|(_, has)| !has.get(server)).map(|(id, _)| *id)))
     }
 
     /// Returns the servers that are gone but still listed.
     pub(super) fn lingering(&self) -> impl Iterator<Item = usize> {
         let all = self.servers.iter();
-        all.filter(|(_, it)| it.copies > 0 && it.anywhere == 0).map(|(server, _)| server)
+        all.filter(|(_, state)| state.copies > 0 && state.anywhere == 0).map(|(server, _)| server)
     }
 
     /// Prefetches the state of `server`. The audits of a large domain far exceed the processor's
@@ -107,7 +114,7 @@ impl ListAudit {
 
     /// Returns the servers whose announcements are reported to this audit.
     pub(super) fn tracked(&self) -> impl Iterator<Item = usize> {
-        self.servers.iter().filter(|(_, it)| it.is_tracked).map(|(server, _)| server)
+        self.servers.iter().filter(|(_, state)| state.is_tracked).map(|(server, _)| server)
     }
 
     /// Records that an adapter of `server` has started or stopped sending announcements, depending
@@ -117,9 +124,9 @@ impl ListAudit {
     /// Returns `true` if stale list entries for the server have become valid again.
     pub(super) fn announced(&mut self, server: usize, in_reach: bool, begins: bool) -> bool {
         let step = if begins { 1 } else { -1 };
-        self.change(server, |it| {
-            it.anywhere = it.anywhere.wrapping_add_signed(step);
-            it.in_reach = it.in_reach.wrapping_add_signed(step * i16::from(in_reach));
+        self.change(server, |state| {
+            state.anywhere = state.anywhere.wrapping_add_signed(step);
+            state.in_reach = state.in_reach.wrapping_add_signed(step * i16::from(in_reach));
         })
     }
 
@@ -167,15 +174,19 @@ impl ListAudit {
     ) -> Vec<usize> {
         let mut gone = Vec::new();
         if let Some(list) = self.withheld.get_mut(&id) {
-            changes.for_each(|(server, is_in)| *list.get_mut(server) = is_in);
+            for (server, is_in) in changes {
+                *list.get_mut(server) = is_in;
+            }
             return gone;
         }
         // A browser that is neither master nor backup has no audited list.
         let Some(mut list) = self.lists.remove(&id) else { return gone };
         for (server, is_in) in changes {
-            let step = i32::from(is_in) - i32::from(std::mem::replace(list.get_mut(server), is_in));
+            let was_in = std::mem::replace(list.get_mut(server), is_in);
+            let step = i32::from(is_in) - i32::from(was_in);
             if step != 0
-                && self.change(server, |it| it.copies = it.copies.wrapping_add_signed(step))
+                && self
+                    .change(server, |state| state.copies = state.copies.wrapping_add_signed(step))
             {
                 gone.push(server);
             }
@@ -191,11 +202,13 @@ impl ListAudit {
         let before = server.counts();
         change(server);
         let after = server.counts();
-        let sums = [&mut self.wanted, &mut self.entries, &mut self.correct, &mut self.stale];
-        for (index, sum) in sums.into_iter().enumerate() {
-            *sum = *sum + after[index] - before[index];
-        }
-        matches!((before, after), ([.., stale], [.., 0]) if stale > 0)
+
+        let totals = &mut self.totals;
+        totals.wanted = totals.wanted + after.wanted - before.wanted;
+        totals.entries = totals.entries + after.entries - before.entries;
+        totals.correct = totals.correct + after.correct - before.correct;
+        totals.stale = totals.stale + after.stale - before.stale;
+        before.stale > 0 && after.stale == 0
     }
 
     /// Records how complete and how stale the browse lists are at time `at`.
@@ -203,8 +216,8 @@ impl ListAudit {
     /// `has_members` says whether any host of the workgroup is running on the subnet. If none is,
     /// completeness is recorded as undefined.
     pub(super) fn sample(&mut self, at: SimTime, has_members: bool) {
-        self.completeness.set(at, self.correct, if has_members { self.whole() } else { 0 });
-        self.staleness.set(at, self.stale, self.entries);
+        self.completeness.set(at, self.totals.correct, if has_members { self.whole() } else { 0 });
+        self.staleness.set(at, self.totals.stale, self.totals.entries);
     }
 }
 
@@ -240,7 +253,7 @@ mod tests {
                 let missing = lists.values().map(lacks).reduce(|a, b| a + b);
                 prop_assert_eq!(audit.missing() as usize, missing.unwrap_or(on.range(1..).count()));
                 let stale = lists.values().flatten().filter(|server| !on.contains(server));
-                prop_assert_eq!(audit.stale as usize, stale.count());
+                prop_assert_eq!(audit.totals.stale as usize, stale.count());
             }
         }
     }

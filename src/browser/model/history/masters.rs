@@ -39,17 +39,31 @@ pub(in crate::model) struct Intervals(pub Vec<Period>);
 
 impl Intervals {
     fn set(&mut self, at: SimTime, is_open: bool) {
-        match self.0.last_mut() {
-            Some((from, None)) if !is_open && *from == at => _ = self.0.pop(),
-            Some((_, until @ None)) => *until = (!is_open).then_some(at),
-            _ => self.0.extend(is_open.then_some((at, None))),
+        if let Some((from, until @ None)) = self.0.last_mut() {
+            if is_open {
+                return;
+            }
+            // An interval of no length is not kept.
+            if *from == at {
+                self.0.pop();
+            } else {
+                *until = Some(at);
+            }
+        } else if is_open {
+            self.0.push((at, None));
         }
     }
 
     /// Returns a step series that is 1 during each interval and 0 otherwise.
     pub(in crate::model) fn points(&self) -> Vec<(f64, f64)> {
-        let ends = self.0.iter().flat_map(|&(from, until)| [(Some(from), 1.0), (until, 0.0)]);
-        ends.filter_map(|(at, value)| Some((at?.as_secs_f64(), value))).collect()
+        let mut points = Vec::new();
+        for &(from, until) in &self.0 {
+            points.push((from.as_secs_f64(), 1.0));
+            if let Some(until) = until {
+                points.push((until.as_secs_f64(), 0.0));
+            }
+        }
+        points
     }
 }
 
@@ -57,26 +71,40 @@ impl Mastership {
     /// Records that the browser `id` is or is not a master from time `at` onwards. The caller must
     /// update `self.members` first.
     pub(super) fn set(&mut self, at: SimTime, id: BrowserId, is_master: bool) {
+        let (host, _) = id;
         let has_changed =
             if is_master { self.masters.insert(id) } else { self.masters.remove(&id) };
         if has_changed {
-            let index =
-                self.terms.iter().position(|(host, _)| *host == id.0).unwrap_or_else(|| {
-                    self.terms.push((id.0, Intervals::default()));
-                    self.terms.len() - 1
-                });
-            self.terms[index].1.set(at, self.masters.iter().any(|master| master.0 == id.0));
+            // The term of a host lasts while any of its adapters is master.
+            let is_in_office = self.masters.iter().any(|&(master, _)| master == host);
+            self.terms_of(host).set(at, is_in_office);
         }
         self.vacant.set(at, self.members > 0 && self.masters.is_empty());
         self.contested.set(at, self.masters.len() > 1);
-        self.vacated_by.resize_with(self.vacant.0.len(), || vec![id.0]);
-        let rivals = || [&id].into_iter().chain(&self.masters).map(|it| it.0).collect();
+
+        // Resizing adds an element if an interval has just begun, and drops one with its interval.
+        self.vacated_by.resize_with(self.vacant.0.len(), || vec![host]);
+        let rivals = || [&id].into_iter().chain(&self.masters).map(|&(rival, _)| rival).collect();
         self.rivals.resize_with(self.contested.0.len(), rivals);
+    }
+
+    /// Returns the terms of `host`, which is added to the list if it has had none.
+    fn terms_of(&mut self, host: HostId) -> &mut Intervals {
+        let known = self.terms.iter().position(|&(master, _)| master == host);
+        let index = known.unwrap_or(self.terms.len());
+        if known.is_none() {
+            self.terms.push((host, Intervals::default()));
+        }
+        let (_, terms) = &mut self.terms[index];
+        terms
     }
 
     /// Returns the host whose term as master ended last, and the end of that term.
     pub(in crate::model) fn former_master(&self) -> Option<(HostId, SimTime)> {
-        let ends = self.terms.iter().filter_map(|(host, terms)| Some((*host, terms.0.last()?.1?)));
+        let ends = self.terms.iter().filter_map(|(host, terms)| {
+            let &(_, until) = terms.0.last()?;
+            Some((*host, until?))
+        });
         ends.max_by_key(|&(_, end)| end)
     }
 
@@ -86,6 +114,8 @@ impl Mastership {
 
     /// Records election activity. Returns `true` if it starts a new election.
     pub(super) fn record_election_activity(&mut self, at: SimTime) -> bool {
-        std::mem::replace(&mut self.electing_until, at + ELECTION_GAP) <= at
+        let is_new = self.electing_until <= at;
+        self.electing_until = at + ELECTION_GAP;
+        is_new
     }
 }

@@ -38,7 +38,8 @@ pub(in crate::model) struct BrowseResult {
 
 impl BrowseRequests {
     pub(super) fn new(plan: &Plan) -> BrowseRequests {
-        let facts = plan.expects.iter().chain(&plan.awaited).flat_map(|it| it.condition.facts.of());
+        let facts =
+            plan.expects.iter().chain(&plan.awaited).flat_map(|expect| expect.condition.facts.of());
         let looked_for = facts.flat_map(|ExpectedServers(names)| names).copied().collect();
         BrowseRequests { looked_for, ..BrowseRequests::default() }
     }

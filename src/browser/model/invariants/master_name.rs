@@ -63,14 +63,15 @@ impl PastWinners {
             (ElectionStep::Refused(by), Some(&Tenure::Won(won))) => {
                 let loser = run.world.net.interface_at(by).and_then(|on| self.stepped_down(on));
                 let Some((loser, since)) = loser.filter(|&(_, since)| since < won) else { return };
+                let (winner, _) = id;
                 let name = run.plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER);
                 let predicate = format!(
                     "refuses to release {name} to {}, the election winner, although it stopped \
                      being master browser at {since}",
-                    run.name_of(id.0),
+                    run.name_of(winner),
                 );
                 let violation = note_violation(NAME_GOES_WITH_ROLE, loser, predicate, run);
-                run.violated(violation.with_hosts([id.0]).with_object(name).since(since));
+                run.violated(violation.with_hosts([winner]).with_object(name).since(since));
             }
             _ => {}
         }
@@ -89,11 +90,13 @@ impl PastWinners {
     /// it did so. Returns `None` if there is no such browser, or if another adapter of the same
     /// host may still hold the `<1D>` name.
     fn stepped_down(&self, interface: InterfaceId) -> Option<(HostId, SimTime)> {
-        let (host, since) = self.0.iter().find_map(|(id, tenure)| match *tenure {
-            Tenure::SteppedDown(since, on) if on == interface => Some((id.0, since)),
+        let (host, since) = self.0.iter().find_map(|(&(host, _), tenure)| match *tenure {
+            Tenure::SteppedDown(since, on) if on == interface => Some((host, since)),
             _ => None,
         })?;
         let mut adapters = self.0.range((host, 0)..=(host, u8::MAX));
-        adapters.all(|it| matches!(it.1, Tenure::SteppedDown(..))).then_some((host, since))
+        adapters
+            .all(|(_, tenure)| matches!(tenure, Tenure::SteppedDown(..)))
+            .then_some((host, since))
     }
 }

@@ -7,6 +7,7 @@ use crate::model::plan::BrowserPlanExt;
 use crate::model::service::{SERVICE, browser_status, browser_statuses, machine_of};
 use crate::{BrowseEntry, BrowserProfile, ListKind, MaintainServerList};
 use std::fmt::Display;
+use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
 use winstorm_netbios::nbt::model::netbios_unavailable;
 use winstorm_scenario::metrics::{CauseKind, Origin};
@@ -29,7 +30,11 @@ pub(super) struct Browser<'a> {
 }
 
 /// A name in one of the two lists.
-pub(super) type Entry = (ListKind, NetbiosName);
+#[derive(Copy, Clone)]
+pub(super) struct Entry {
+    pub kind: ListKind,
+    pub name: NetbiosName,
+}
 
 /// An inquiry into browsers. The methods that explain something return `Some(())` if they have
 /// reported a cause.
@@ -72,16 +77,22 @@ impl<'a, 'i> Case<'a, 'i> {
         })
     }
 
-    pub(super) fn master_of(&self, electorate: &Electorate) -> Option<Browser<'a>> {
-        self.browsers().find(|it| it.status.is_master() && it.status.electorate == *electorate)
+    /// Returns the running browsers of an electorate.
+    pub(super) fn members_of(&self, electorate: &Electorate) -> impl Iterator<Item = Browser<'a>> {
+        self.browsers().filter(move |browser| browser.status.electorate == *electorate)
     }
 
-    pub(super) fn entry(
-        &self,
-        browser: Browser<'_>,
-        (kind, name): Entry,
-    ) -> Option<&'a BrowseEntry> {
-        machine_of(browser.host, self.world)?.list(browser.adapter, kind)?.get(name)
+    pub(super) fn master_of(&self, electorate: &Electorate) -> Option<Browser<'a>> {
+        self.members_of(electorate).find(|member| member.status.is_master())
+    }
+
+    pub(super) fn entry(&self, browser: Browser<'_>, entry: Entry) -> Option<&'a BrowseEntry> {
+        machine_of(browser.host, self.world)?.list(browser.adapter, entry.kind)?.get(entry.name)
+    }
+
+    pub(super) fn address_of(&self, browser: Browser<'_>) -> Ipv4Addr {
+        let (_, address, _) = self.world.net.interface(browser.status.interface);
+        address
     }
 
     /// Returns the settings with which a host's browser runs, or else those of the plan.
@@ -124,7 +135,8 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Reports that a host takes no part in browsing now, if that is so.
     pub(super) fn absent(&mut self, host: HostId) -> Option<()> {
-        let (name, reason) = (self.inquiry.name(host), netbios_unavailable(host, self.world));
+        let name = self.inquiry.name(host);
+        let reason = netbios_unavailable(host, self.world);
         if reason.is_none() && browser_statuses(host, self.world).next().is_some() {
             return self.self_assigned(host);
         }
@@ -150,8 +162,13 @@ impl<'a, 'i> Case<'a, 'i> {
     /// Reports why `host` has a self-assigned or foreign address, if that separates it from other
     /// browsers.
     pub(super) fn self_assigned(&mut self, host: HostId) -> Option<()> {
-        self.browsers().find(|it| it.host == host && it.status.electorate.unrouted.is_some())?;
-        self.browsers().find(|it| it.status.electorate.unrouted.is_none())?;
+        let is_unrouted = |browser: Browser<'_>| browser.status.electorate.unrouted.is_some();
+        let is_host_unrouted =
+            self.browsers().any(|browser| browser.host == host && is_unrouted(browser));
+        if !is_host_unrouted || self.browsers().all(is_unrouted) {
+            return None;
+        }
+
         let cause = self.inquiry.ask(&MissingAddress(host))?;
         let name = self.plan.name_of(host);
         if self.world.host(host).address().is_link_local() {
@@ -177,7 +194,7 @@ impl<'a, 'i> Case<'a, 'i> {
         (since, until): (SimTime, SimTime),
         context: &str,
     ) -> Option<()> {
-        let to = self.world.net.interface(to.status.interface).1;
+        let to = self.address_of(to);
         let cause =
             self.inquiry.ask(&Unreachable { from, to, port, since, until: until.min(self.now) })?;
         cause.summary = format!("{context} {}", cause.summary);
@@ -187,5 +204,10 @@ impl<'a, 'i> Case<'a, 'i> {
 
 /// Returns the period of the given length that ends at `until`.
 pub(super) fn before(until: SimTime, length: SimDuration) -> (SimTime, SimTime) {
-    (SimTime(until.0.saturating_sub(length.0)), until)
+    (earlier_by(until, length), until)
+}
+
+/// Returns the time `length` before `at`, or the start of the run if that is later.
+pub(super) fn earlier_by(at: SimTime, length: SimDuration) -> SimTime {
+    SimTime(at.0.saturating_sub(length.0))
 }

@@ -1,6 +1,6 @@
 //! Explains the result of a client's browse request.
 
-use super::case::{ATTEMPT, Browser, Case, before};
+use super::case::{ATTEMPT, Browser, Case, Entry, before, earlier_by};
 use crate::BrowserProfile;
 use crate::model::events::Electorate;
 use crate::model::history::requests::BrowseResult;
@@ -29,48 +29,48 @@ impl<'a> Case<'a, '_> {
         succeeds: bool,
     ) -> Option<()> {
         let BrowseResult { at, shown: outcome, .. } = self.history.requests.latest.get(&host)?;
-        let client = self.inquiry.name(host);
-        let Some(own) = self.browsers().find(|it| it.host == host) else {
-            return (outcome.is_err() && succeeds).then(|| self.absent(host))?;
+        let Some(own) = self.browsers().find(|browser| browser.host == host) else {
+            return if outcome.is_err() && succeeds { self.absent(host) } else { None };
         };
         if succeeds && self.self_assigned(host).is_some() {
             return Some(());
         }
+
         let group = self.details(host).foreign_domain.unwrap_or(own.status.electorate.group);
         let electorate = &Electorate { group, ..own.status.electorate.clone() };
         let hub = self.domain_master(electorate);
-        let serving =
-            self.master_of(electorate).or(hub).map_or(electorate, |it| &it.status.electorate);
-        let keepers = Vec::from_iter(
-            self.browsers().filter(|it| it.status.keeps_list() && it.status.electorate == *serving),
-        );
-        let too_early = |case: &mut Self, event: String| {
-            let summary = format!("{client} last browsed at {at}, before {event}.");
-            case.report(host, Timer, "browser.browsed-too-early", summary, [])
-        };
+        let serving = self
+            .master_of(electorate)
+            .or(hub)
+            .map_or(electorate, |browser| &browser.status.electorate);
+        let keepers =
+            Vec::from_iter(self.members_of(serving).filter(|member| member.status.keeps_list()));
+
         match (outcome, succeeds) {
             (Ok(shown), true) => {
-                let entry = (ListKind::Servers, *shows.iter().find(|name| !shown.contains(name))?);
-                let is_late = keepers.iter().any(|it| {
-                    let gained = self.details(it.host).gained.get(&entry.1);
-                    gained.is_some_and(|&gained| gained >= before(*at, RESPONSE_TIME).0)
+                let name = *shows.iter().find(|name| !shown.contains(name))?;
+                let entry = Entry { kind: ListKind::Servers, name };
+                let is_late = keepers.iter().any(|keeper| {
+                    let gained = self.details(keeper.host).gained.get(&name);
+                    gained.is_some_and(|&gained| gained >= earlier_by(*at, RESPONSE_TIME))
                 });
-                match keepers.iter().find(|&&it| self.entry(it, entry).is_none()) {
+                match keepers.iter().find(|&&keeper| self.entry(keeper, entry).is_none()) {
                     Some(&browser) => self.missing(browser, entry),
                     None if keepers.is_empty() => self.no_master(electorate),
                     None if !is_late => self.truncated(host, &keepers),
-                    None => too_early(
-                        self,
-                        format!("{} reached the browsers that it asks", entry.1.text()),
-                    ),
+                    None => {
+                        let event = format!("{} reached the browsers that it asks", name.text());
+                        self.too_early(host, *at, &event)
+                    }
                 }
             }
             (Ok(shown), false) => {
-                let entry = (
-                    ListKind::Servers,
-                    *shown.first().filter(|_| shows.iter().all(|it| shown.contains(it)))?,
-                );
-                let browser = keepers.into_iter().find(|&it| self.entry(it, entry).is_some())?;
+                if !shows.iter().all(|name| shown.contains(name)) {
+                    return None;
+                }
+                let entry = Entry { kind: ListKind::Servers, name: *shown.first()? };
+                let browser =
+                    keepers.into_iter().find(|&keeper| self.entry(keeper, entry).is_some())?;
                 self.stale(browser, entry)
             }
             (Err(_), false) => None,
@@ -83,10 +83,16 @@ impl<'a> Case<'a, '_> {
                 self.fetch_failure(host, server, *at, why)
             }
             (Err(BrowseFailure::NotReady), true) => {
-                too_early(self, "its own browser service had started".into())
+                self.too_early(host, *at, "its own browser service had started")
             }
             (Err(BrowseFailure::NoMaster), true) => self.unanswered(own, electorate, *at),
         }
+    }
+
+    /// Reports that `host` last browsed at `at`, before `event`.
+    fn too_early(&mut self, host: HostId, at: SimTime, event: &str) -> Option<()> {
+        let summary = format!("{} last browsed at {at}, before {event}.", self.inquiry.name(host));
+        self.report(host, Timer, "browser.browsed-too-early", summary, [])
     }
 
     /// Reports that the last list that `client` got from one of `keepers` ended at 64 KB, if that
@@ -96,8 +102,8 @@ impl<'a> Case<'a, '_> {
         if count < FULL_RESPONSE {
             return None;
         }
-        let mut hosts = [client].into_iter().chain(keepers.iter().map(|it| it.host));
-        let host = hosts.find(|&it| !self.profile(it).long_lists)?;
+        let mut hosts = [client].into_iter().chain(keepers.iter().map(|keeper| keeper.host));
+        let host = hosts.find(|&host| !self.profile(host).long_lists)?;
         let summary = format!(
             "The browse list of {} ends after {count} servers, because {} cannot transfer more \
              than 64 KB (`long_lists` is false, Q152076).",
@@ -115,33 +121,14 @@ impl<'a> Case<'a, '_> {
         electorate: &Electorate,
         at: SimTime,
     ) -> Option<()> {
-        let (host, name) = (client.host, self.inquiry.name(client.host));
+        let host = client.host;
+        let name = self.inquiry.name(client.host);
         let Some(master) = self.master_of(electorate) else {
-            let mut near = self.browsers().filter(|it| {
-                it.status.is_master() && it.status.electorate.subnet == electorate.subnet
-            });
-            let scoped = near.find(|it| it.status.electorate.group == electorate.group);
-            if let Some(other) = scoped {
-                return self.other_scope(host, &electorate.scope, other);
-            }
-            let name = electorate.group.with_suffix(Suffix::DOMAIN_MASTER);
-            let is_foreign = electorate.group != client.status.electorate.group;
-            return match self.domain_master(electorate) {
-                Some(_) if is_foreign => {
-                    self.inquiry.ask(&UnresolvedName { client: host, name }).map(drop)
-                }
-                None if is_foreign => {
-                    let member = self
-                        .plan
-                        .browsers()
-                        .find(|&it| self.plan.workgroup_of(it) == electorate.group)?;
-                    self.no_master(electorate)
-                        .or_else(|| self.no_domain_master(member, electorate.group))
-                }
-                _ => self.no_master(electorate),
-            };
+            return self.no_master_to_ask(client, electorate);
         };
-        let (other, since) = (self.inquiry.name(master.host), self.details(master.host).role_since);
+
+        let other = self.inquiry.name(master.host);
+        let since = self.details(master.host).role_since;
         if self.profile(master.host).drops_backup_list_requests {
             let summary = format!(
                 "The adapter driver of the master browser {other} drops the requests of clients \
@@ -157,16 +144,40 @@ impl<'a> Case<'a, '_> {
                 [suspect],
             );
         }
-        if since >= before(at, self.profile(host).backup_list_wait).0 {
+        if since >= earlier_by(at, self.profile(host).backup_list_wait) {
             let summary = format!(
                 "{name} browsed at {at}, when its subnet had no master browser; {other} took \
                  that role at {since}."
             );
             return self.report(host, Timer, "browser.browsed-too-early", summary, []);
         }
+
         let silent = format!("The master browser {other} did not answer {name}.");
         self.absent(master.host).or_else(|| {
             self.unreachable(host, master, Port::Udp(PORT), before(at, ATTEMPT), &silent)
         })
+    }
+
+    /// Explains why `client` found no browser to ask, given that `electorate` has no master.
+    fn no_master_to_ask(&mut self, client: Browser<'_>, electorate: &Electorate) -> Option<()> {
+        let Electorate { subnet, group, .. } = *electorate;
+        let nearby_master = self.browsers().find(|browser| {
+            let theirs = &browser.status.electorate;
+            browser.status.is_master() && theirs.subnet == subnet && theirs.group == group
+        });
+        if let Some(master) = nearby_master {
+            return self.other_scope(client.host, &electorate.scope, master);
+        }
+        if group == client.status.electorate.group {
+            return self.no_master(electorate);
+        }
+
+        // A foreign domain can also be browsed through its domain master.
+        if self.domain_master(electorate).is_some() {
+            let name = group.with_suffix(Suffix::DOMAIN_MASTER);
+            return self.inquiry.ask(&UnresolvedName { client: client.host, name }).map(drop);
+        }
+        let member = self.plan.browsers().find(|&host| self.plan.workgroup_of(host) == group)?;
+        self.no_master(electorate).or_else(|| self.no_domain_master(member, group))
     }
 }

@@ -1,13 +1,14 @@
 //! Follows an entry from its server to a browse list or a client, and explains where it stopped or
 //! why it has not gone.
 
-use super::case::{Browser, Case, Entry, before};
+use super::case::{Browser, Case, Entry, earlier_by};
 use crate::model::descriptions::describe_role;
 use crate::model::events::Electorate;
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::model::service::machine_of;
 use crate::wire::datagram::PORT;
 use crate::{BrowserProfile, EntrySource, ListKind, MaintainServerList};
+use winstorm_base::SimTime;
 use winstorm_language::document::quoted;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
@@ -19,41 +20,52 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 impl<'a> Case<'a, '_> {
     /// Explains why the list of `browser` lacks an entry.
     pub(super) fn missing(&mut self, browser: Browser<'a>, entry: Entry) -> Option<()> {
-        let (electorate, name) = (&browser.status.electorate, entry.1.text());
+        let electorate = &browser.status.electorate;
+        let name = entry.name.text();
         let Some(master) = self.master_of(electorate) else { return self.no_master(electorate) };
         if self.absent(browser.host).or_else(|| self.absent(master.host)).is_some() {
             return Some(());
         }
         if self.entry(master, entry).is_some() {
-            self.has(master, entry);
+            self.note_listed(master, entry);
             return self.backup_behind(browser, master, &format!("has no entry for {name}"));
         }
-        let is_origin = |it: &Browser<'_>| {
-            let theirs = &it.status.electorate;
-            it.status.is_master()
+
+        let is_origin = |other: &Browser<'_>| {
+            let theirs = &other.status.electorate;
+            other.status.is_master()
                 && (theirs.group, &theirs.scope) == (electorate.group, &electorate.scope)
                 && self
-                    .entry(*it, entry)
-                    .is_some_and(|it| it.is_local() || it.from == EntrySource::Wins)
+                    .entry(*other, entry)
+                    .is_some_and(|kept| kept.is_local() || kept.from == EntrySource::Wins)
         };
         let Some(origin) = self.browsers().find(is_origin) else {
-            return match entry.0 {
-                ListKind::Servers => self.unannounced(master, entry.1),
-                ListKind::Domains => self.unknown_domain(master, entry.1),
+            return match entry.kind {
+                ListKind::Servers => self.unannounced(master, entry.name),
+                ListKind::Domains => self.unknown_domain(master, entry.name),
             };
         };
-        self.has(origin, entry);
+        self.note_listed(origin, entry);
         if origin.status.electorate == *electorate {
             let filter =
                 ElectorateFilter { group: Some(electorate.group), subnet: Some(electorate.subnet) };
             return self.masters(filter, 1);
         }
+
         let subnet = &self.plan.subnets[electorate.subnet.index()].name;
         let hop = format!("{} is the master browser of {subnet}", self.inquiry.name(master.host));
         self.inquiry.passed(master.host, "browser.master-elected", hop);
-        if self.is_full(master, entry.0).is_some() {
+        if self.is_full(master, entry.kind).is_some() {
             return Some(());
         }
+        self.not_merged(origin, master, entry)
+    }
+
+    /// Explains why an entry has not passed from the master `origin` through the domain master to
+    /// `master`, which is on another subnet.
+    fn not_merged(&mut self, origin: Browser<'a>, master: Browser<'a>, entry: Entry) -> Option<()> {
+        let electorate = &master.status.electorate;
+        let name = entry.name.text();
         let Some(hub) = self.domain_master(electorate) else {
             return self.no_domain_master(origin.host, electorate.group);
         };
@@ -64,14 +76,17 @@ impl<'a> Case<'a, '_> {
             let context = "The PDC merges lists only while it is the master of its own subnet. ";
             return self.not_elected(hub.host, &hub.status.electorate, context);
         }
-        let own = Vec::from_iter(self.browsers().filter(|it| it.host == hub.host));
-        let Some(&holder) = own.iter().find(|&&it| self.entry(it, entry).is_some()) else {
+
+        let adapters = Vec::from_iter(self.browsers().filter(|adapter| adapter.host == hub.host));
+        let Some(&holder) = adapters.iter().find(|&&adapter| self.entry(adapter, entry).is_some())
+        else {
             return self
-                .is_full(hub, entry.0)
+                .is_full(hub, entry.kind)
                 .or_else(|| self.exchange(origin, hub, hub.host, &name));
         };
-        self.has(holder, entry);
-        let is_split = own.iter().any(|&it| self.entry(it, entry).is_none());
+        self.note_listed(holder, entry);
+
+        let is_split = adapters.iter().any(|&adapter| self.entry(adapter, entry).is_none());
         let fetched = self.history.fetches.latest(master.host, self.plan.listed_as(hub.host));
         if is_split
             && (master.host == hub.host || fetched.is_some_and(|fetch| fetch.outcome.is_ok()))
@@ -87,27 +102,32 @@ impl<'a> Case<'a, '_> {
         self.exchange(master, hub, master.host, &name)
     }
 
-    fn has(&mut self, browser: Browser<'_>, (_, name): Entry) {
-        let (host, role) = (self.inquiry.name(browser.host), describe_role(browser.status));
+    /// Notes in the explanation that an entry has come as far as the list of `browser`.
+    fn note_listed(&mut self, browser: Browser<'_>, entry: Entry) {
+        let host = self.inquiry.name(browser.host);
+        let role = describe_role(browser.status);
         self.inquiry.passed(
             browser.host,
             "browser.listed",
-            format!("the {role} {host} lists {}", name.text()),
+            format!("the {role} {host} lists {}", entry.name.text()),
         );
     }
 
     /// Returns the domain master browser of an electorate's domain.
     pub(super) fn domain_master(&self, electorate: &Electorate) -> Option<Browser<'a>> {
-        self.browsers()
-            .find(|it| it.status.is_domain_master && it.status.electorate.group == electorate.group)
+        self.browsers().find(|browser| {
+            browser.status.is_domain_master && browser.status.electorate.group == electorate.group
+        })
     }
 
     /// Reports that a browser's list has no room, if that is so.
     fn is_full(&mut self, browser: Browser<'_>, kind: ListKind) -> Option<()> {
-        let (host, most) = (browser.host, self.profile(browser.host).entries_max);
-        machine_of(host, self.world)?
-            .list(browser.adapter, kind)
-            .filter(|it| it.len() >= most as usize)?;
+        let host = browser.host;
+        let most = self.profile(browser.host).entries_max;
+        let list = machine_of(host, self.world)?.list(browser.adapter, kind)?;
+        if list.len() < most as usize {
+            return None;
+        }
         let summary = format!(
             "The browse list of {} is full: `entries_max` is {most}.",
             self.inquiry.name(host)
@@ -124,25 +144,33 @@ impl<'a> Case<'a, '_> {
         if self.absent(host).or_else(|| self.no_server_service(host, "")).is_some() {
             return Some(());
         }
-        let (server, profile, wanted) =
-            (self.inquiry.name(host), self.profile(host), &reader.status.electorate);
+        let server = self.inquiry.name(host);
+        let profile = self.profile(host);
+        let wanted = &reader.status.electorate;
         if profile.hidden {
             let summary = format!("{server} does not announce itself: `hidden` is true.");
             let suspect = self.key(host, BrowserProfile::HIDDEN, true, false);
             return self.report(host, Setting, "browser.hidden", summary, [suspect]);
         }
-        let adapters = self.browsers().filter(|it| it.host == host);
-        let own = &adapters
-            .max_by_key(|it| it.status.electorate.subnet == wanted.subnet)?
-            .status
-            .electorate;
+
+        let adapters = self.browsers().filter(|browser| browser.host == host);
+        let nearest =
+            adapters.max_by_key(|adapter| adapter.status.electorate.subnet == wanted.subnet)?;
+        let own = &nearest.status.electorate;
         if self.apart(host, own, reader).is_some() {
             return Some(());
         }
         self.inquiry.passed(host, "browser.announced", format!("{server} announces itself"));
         let Some(master) = self.master_of(own) else { return self.no_master(own) };
-        let (other, limit) =
-            (self.inquiry.name(master.host), self.profile(master.host).comment_max);
+        self.unheard(host, master)
+    }
+
+    /// Explains why `master` does not list `host`, which announces itself in the same electorate.
+    fn unheard(&mut self, host: HostId, master: Browser<'_>) -> Option<()> {
+        let server = self.inquiry.name(host);
+        let profile = self.profile(host);
+        let other = self.inquiry.name(master.host);
+        let limit = self.profile(master.host).comment_max;
         if profile.comment.len() > limit.into() {
             let summary = format!(
                 "{other} drops the announcements of {server}: the `comment` has {} bytes, and the \
@@ -153,8 +181,10 @@ impl<'a> Case<'a, '_> {
                 self.key(host, BrowserProfile::COMMENT, quoted(&profile.comment), quoted("server"));
             return self.report(host, Setting, "browser.comment-too-long", summary, [suspect]);
         }
-        let (every, since) = (profile.announce, self.details(master.host).role_since);
-        let period = (before(self.now, every).0.max(self.details(host).role_since), self.now);
+
+        let every = profile.announce;
+        let since = self.details(master.host).role_since;
+        let period = (earlier_by(self.now, every).max(self.details(host).role_since), self.now);
         let unheard = format!("The announcements of {server} do not reach {other}.");
         let found = self.absent(master.host).or_else(|| self.is_full(master, ListKind::Servers));
         let port = Port::Udp(PORT);
@@ -172,7 +202,8 @@ impl<'a> Case<'a, '_> {
 
     /// Reports that `host`, which belongs to `own`, has another domain or scope than `other`.
     fn apart(&mut self, host: HostId, own: &Electorate, other: Browser<'_>) -> Option<()> {
-        let (name, theirs) = (self.inquiry.name(host), &other.status.electorate);
+        let name = self.inquiry.name(host);
+        let theirs = &other.status.electorate;
         if own.group != theirs.group {
             let summary = format!(
                 "{name} is in {} (`nbt.domain`), but {} lists the servers of {}.",
@@ -182,7 +213,7 @@ impl<'a> Case<'a, '_> {
             );
             let domain = |host| {
                 let domain = self.plan.nbt_of(host).and_then(|nbt| nbt.domain);
-                domain.map_or(String::new(), |it| quoted(&self.plan.domains()[it.index()].name))
+                domain.map_or(String::new(), |id| quoted(&self.plan.domains()[id.index()].name))
             };
             let suspect = Suspect::new(
                 self.inquiry.key_of(host, "nbt.domain"),
@@ -201,18 +232,27 @@ impl<'a> Case<'a, '_> {
         own: &ScopeId,
         other: Browser<'_>,
     ) -> Option<()> {
-        let theirs = Some(&other.status.electorate.scope).filter(|&theirs| theirs != own)?;
+        let theirs = &other.status.electorate.scope;
+        if theirs == own {
+            return None;
+        }
+
         let [own, theirs] =
-            [own, theirs].map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
-        let [has, other_has] = [&own, &theirs].map(|it| match it.is_empty() {
-            true => "no NetBIOS scope".to_string(),
-            false => format!("the NetBIOS scope {it}"),
+            [own, theirs].map(|scope| String::from_utf8_lossy(scope.as_bytes()).into_owned());
+        let [has, other_has] = [&own, &theirs].map(|scope| {
+            if scope.is_empty() {
+                "no NetBIOS scope".to_string()
+            } else {
+                format!("the NetBIOS scope {scope}")
+            }
         });
-        let (name, other_name) = (self.inquiry.name(host), self.inquiry.name(other.host));
+        let name = self.inquiry.name(host);
+        let other_name = self.inquiry.name(other.host);
         let summary = format!(
             "{name} has {has} and {other_name} has {other_has}, so they ignore each other's \
              browser frames."
         );
+        // The suspect is a host that sets a scope.
         let (host, own, theirs) =
             if own.is_empty() { (other.host, theirs, own) } else { (host, own, theirs) };
         let suspect = Suspect::new(self.inquiry.key_of(host, "nbt.scope"), own, theirs);
@@ -222,10 +262,11 @@ impl<'a> Case<'a, '_> {
     /// Explains why no master in the domain of `reader` has heard of the domain `name`.
     fn unknown_domain(&mut self, reader: Browser<'a>, name: NetbiosName) -> Option<()> {
         let own = &reader.status.electorate;
-        let members = self.browsers().filter(|it| it.status.electorate.group == name);
-        let Some(nearest) = members
-            .max_by_key(|it| (it.status.electorate.subnet == own.subnet, it.status.is_master()))
-        else {
+        let members = self.browsers().filter(|browser| browser.status.electorate.group == name);
+        let nearest = members.max_by_key(|member| {
+            (member.status.electorate.subnet == own.subnet, member.status.is_master())
+        });
+        let Some(nearest) = nearest else {
             return self.masters(ElectorateFilter { group: Some(name), subnet: None }, 1);
         };
         let theirs = &nearest.status.electorate;
@@ -246,6 +287,7 @@ impl<'a> Case<'a, '_> {
                 &unheard,
             );
         }
+
         // A domain on another subnet is known only by its `<1B>` name in WINS (Q140064).
         let (Some(hub), Some(_)) = (self.domain_master(own), self.domain_master(theirs)) else {
             let lacking = if self.domain_master(own).is_none() { reader } else { nearest };
@@ -256,6 +298,9 @@ impl<'a> Case<'a, '_> {
         if self.inquiry.ask(&unresolved).is_some() {
             return Some(());
         }
+        if !self.plan.uses_wins(hub.host) {
+            return None;
+        }
         let every = self.profile(hub.host).master_periodicity;
         let summary = format!(
             "{} has not learned of {} from WINS, which it asks for the list of domains only every \
@@ -264,100 +309,116 @@ impl<'a> Case<'a, '_> {
             name.text()
         );
         let suspect = self.interval(hub.host, BrowserProfile::MASTER_PERIODICITY, every);
-        self.plan.uses_wins(hub.host).then(|| {
-            self.report(hub.host, Timer, "browser.domain-query-not-due", summary, [suspect])
-        })?
+        self.report(hub.host, Timer, "browser.domain-query-not-due", summary, [suspect])
     }
 
     /// Explains why the list of `browser` still has an entry.
     pub(super) fn stale(&mut self, browser: Browser<'a>, entry: Entry) -> Option<()> {
-        let (name, host) = (
-            entry.1.text(),
-            self.plan.host_listed_as(entry.1).filter(|_| entry.0 == ListKind::Servers),
-        );
+        let host = match entry.kind {
+            ListKind::Servers => self.plan.host_listed_as(entry.name),
+            ListKind::Domains => None,
+        };
         let group = browser.status.electorate.group;
-        let is_announced = |it: &Browser<'_>| {
-            Some(it.host) == host
-                && it.status.electorate.group == group
-                && unavailable_reason(it.host, self.world).is_none()
-                && (it.status.is_visible || it.status.is_master())
+        let is_announced = |server: &Browser<'_>| {
+            Some(server.host) == host
+                && server.status.electorate.group == group
+                && unavailable_reason(server.host, self.world).is_none()
+                && (server.status.is_visible || server.status.is_master())
         };
         if let Some(server) = self.browsers().find(is_announced) {
-            let (host, server_name) = (server.host, self.inquiry.name(server.host));
-            let (code, summary, suspect) = match server.status.is_visible {
-                true => {
-                    let summary = format!(
-                        "{server_name} is running and announces itself: `hidden` was false when \
-                         it started."
-                    );
-                    (
-                        "browser.not-hidden",
-                        summary,
-                        self.key(host, BrowserProfile::HIDDEN, false, true),
-                    )
-                }
-                false => {
-                    let summary = format!(
-                        "{server_name} is hidden, but it is a master browser, and a master \
-                         announces itself anyway."
-                    );
-                    (
-                        "browser.hidden-master",
-                        summary,
-                        self.maintain_server_list(host, MaintainServerList::No),
-                    )
-                }
-            };
-            return self.report(host, Setting, code, summary, [suspect]);
+            return self.still_announced(server);
         }
 
         // The copy that is nearest to the server keeps all later ones alive.
-        let mut holders = self
-            .browsers()
-            .filter(|it| it.status.is_master() && it.status.electorate.group == group);
-        if let Some((master, kept)) =
-            holders.find_map(|it| Some((it, self.entry(it, entry).filter(|it| it.is_local())?)))
-        {
-            let every = host.map(|host| (host, self.profile(host).announce));
-            let rule = every.map_or(String::new(), |(host, every)| {
-                format!(
-                    ", and {} announced itself every {every} at most (`announce`)",
-                    self.inquiry.name(host)
-                )
-            });
-            let summary = format!(
-                "{} keeps {name} until {}: an entry expires only after three missed \
-                 announcements{rule}.",
-                self.inquiry.name(master.host),
-                kept.expires
-            );
-            let suspect =
-                every.map(|(host, every)| self.interval(host, BrowserProfile::ANNOUNCE, every));
-            return self.report(master.host, Timer, "browser.entry-not-expired", summary, suspect);
+        for master in self.browsers() {
+            if master.status.is_master()
+                && master.status.electorate.group == group
+                && let Some(kept) = self.entry(master, entry)
+                && kept.is_local()
+            {
+                return self.not_expired(master.host, entry, kept.expires, host);
+            }
         }
+        self.stale_copy(browser, entry)
+    }
+
+    /// Explains why a running server announces itself.
+    fn still_announced(&mut self, server: Browser<'_>) -> Option<()> {
+        let host = server.host;
+        let name = self.inquiry.name(host);
+        if server.status.is_visible {
+            let summary = format!(
+                "{name} is running and announces itself: `hidden` was false when it started."
+            );
+            let suspect = self.key(host, BrowserProfile::HIDDEN, false, true);
+            self.report(host, Setting, "browser.not-hidden", summary, [suspect])
+        } else {
+            let summary = format!(
+                "{name} is hidden, but it is a master browser, and a master announces itself \
+                 anyway."
+            );
+            let suspect = self.maintain_server_list(host, MaintainServerList::No);
+            self.report(host, Setting, "browser.hidden-master", summary, [suspect])
+        }
+    }
+
+    /// Reports that `master` keeps an announced entry until it `expires`. `server` is the host that
+    /// the entry names, if any.
+    fn not_expired(
+        &mut self,
+        master: HostId,
+        entry: Entry,
+        expires: SimTime,
+        server: Option<HostId>,
+    ) -> Option<()> {
+        let mut rule = String::new();
+        let mut suspect = None;
+        if let Some(server) = server {
+            let name = self.inquiry.name(server);
+            let every = self.profile(server).announce;
+            rule = format!(", and {name} announced itself every {every} at most (`announce`)");
+            suspect = Some(self.interval(server, BrowserProfile::ANNOUNCE, every));
+        }
+        let summary = format!(
+            "{} keeps {} until {expires}: an entry expires only after three missed \
+             announcements{rule}.",
+            self.inquiry.name(master),
+            entry.name.text()
+        );
+        self.report(master, Timer, "browser.entry-not-expired", summary, suspect)
+    }
+
+    /// Explains why `browser` still has an entry of which only fetched copies remain.
+    fn stale_copy(&mut self, browser: Browser<'a>, entry: Entry) -> Option<()> {
+        let name = entry.name.text();
         let electorate = &browser.status.electorate;
         let Some(master) = self.master_of(electorate) else { return self.no_master(electorate) };
         let Some(kept) = self.entry(master, entry) else {
             return self.backup_behind(browser, master, &format!("still lists {name}"));
         };
+
         let hub = self.domain_master(electorate);
         let keeper = hub.filter(|&hub| self.entry(hub, entry).is_some()).unwrap_or(master);
-        let (profile, kept) =
-            (self.profile(keeper.host), self.entry(keeper, entry).unwrap_or(kept));
+        let profile = self.profile(keeper.host);
+        let kept = self.entry(keeper, entry).unwrap_or(kept);
         let source = match kept.from {
-            EntrySource::LocalMaster(address) => self.browsers().find(|it| {
-                it.status.is_master() && self.world.net.interface(it.status.interface).1 == address
-            }),
-            _ => Some(master).filter(|master| master.host != hub.map_or(master.host, |it| it.host)),
+            EntrySource::LocalMaster(address) => self
+                .browsers()
+                .find(|other| other.status.is_master() && self.address_of(*other) == address),
+            _ if hub.is_some_and(|hub| hub.host != master.host) => Some(master),
+            _ => None,
         };
-        if let Some((source, hub)) = source.zip(hub).filter(|_| !profile.nmbd) {
+        if !profile.nmbd
+            && let Some(source) = source
+            && let Some(hub) = hub
+        {
             return self.exchange(source, hub, keeper.host, &name);
         }
-        let (key, lifetime) = profile
-            .max_ttl
-            .map_or((BrowserProfile::BACKUP_PERIODICITY, profile.backup_periodicity), |ttl| {
-                (BrowserProfile::MAX_TTL, ttl)
-            });
+
+        let (key, lifetime) = match profile.max_ttl {
+            Some(ttl) => (BrowserProfile::MAX_TTL, ttl),
+            None => (BrowserProfile::BACKUP_PERIODICITY, profile.backup_periodicity),
+        };
         let summary = format!(
             "{} keeps {name} until {}: no later fetch removes the entry, so it expires only after \
              three times {lifetime} (`{key}`).",

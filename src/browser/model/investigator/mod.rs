@@ -16,10 +16,11 @@ use super::plan::{BrowserPlanExt, ElectorateFilter};
 use super::questions::BrowserCheck;
 use super::service::browser_statuses;
 use crate::{BrowserRole, ListKind};
-use case::Case;
+use case::{Case, Entry};
 use std::any::Any;
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::{FailedMetric, HostTarget, Inquiry, MissingName, UnexpectedEvent, View};
+use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -33,25 +34,43 @@ impl Case<'_, '_> {
         if let Some(check) = question.downcast_ref() {
             self.check(check)
         } else if let Some(&MissingName(name)) = question.downcast_ref() {
-            let filter = ElectorateFilter {
-                group: Some(name.with_suffix(Suffix::WORKSTATION)),
-                subnet: None,
-            };
-            let mut browsers = self.browsers().filter(|it| filter.matches(&it.status.electorate));
-            let is_vacant =
-                name.suffix() == Suffix::LOCAL_MASTER && !browsers.any(|it| it.status.is_master());
-            is_vacant.then(|| self.masters(filter, 1))?
+            self.missing_master_name(name)
         } else if let Some(UnexpectedEvent(_, hosts)) = question.downcast_ref() {
-            let (fetches, now) = (&self.history.fetches, self.now);
-            let mut just_finished = fetches.pairs().filter(|&(host, from)| {
-                hosts.contains(&host)
-                    && fetches.latest(host, from).is_some_and(|fetch| fetch.at == now)
-            });
-            just_finished.find_map(|(host, from)| self.failed_fetch(host, from))
+            self.fetch_just_failed(hosts)
+        } else if let Some(FailedMetric(name)) = question.downcast_ref()
+            && self.inquiry.is_wanted
+        {
+            self.metric(name)
         } else {
-            let FailedMetric(name) = question.downcast_ref()?;
-            self.inquiry.is_wanted.then(|| self.metric(name))?
+            None
         }
+    }
+
+    /// Explains why no host holds `name`, if it is the `<1D>` name of a domain without a master.
+    fn missing_master_name(&mut self, name: NetbiosName) -> Option<()> {
+        let filter =
+            ElectorateFilter { group: Some(name.with_suffix(Suffix::WORKSTATION)), subnet: None };
+        let mut members =
+            self.browsers().filter(|browser| filter.matches(&browser.status.electorate));
+        if name.suffix() != Suffix::LOCAL_MASTER || members.any(|member| member.status.is_master())
+        {
+            return None;
+        }
+        self.masters(filter, 1)
+    }
+
+    /// Explains a fetch by one of `hosts` that has failed at this very moment, if there is one.
+    fn fetch_just_failed(&mut self, hosts: &[HostId]) -> Option<()> {
+        let fetches = &self.history.fetches;
+        for (host, from) in fetches.pairs() {
+            if hosts.contains(&host)
+                && fetches.latest(host, from).is_some_and(|fetch| fetch.at == self.now)
+                && self.failed_fetch(host, from).is_some()
+            {
+                return Some(());
+            }
+        }
+        None
     }
 
     fn check(&mut self, check: &BrowserCheck) -> Option<()> {
@@ -63,14 +82,15 @@ impl Case<'_, '_> {
             BrowserCheck::Browsed { hosts, shows, succeeds } => {
                 hosts.iter().find_map(|&host| self.browsed(host, shows, *succeeds == is_wanted))
             }
-            &BrowserCheck::Complete(filter) => is_wanted.then(|| self.incomplete(filter))?,
+            &BrowserCheck::Complete(filter) if is_wanted => self.incomplete(filter),
+            BrowserCheck::Complete(_) => None,
             &BrowserCheck::Masters(filter, count) => {
                 self.masters(filter, if is_wanted { count } else { 1 })
             }
             BrowserCheck::Role(hosts, role) => hosts.iter().find_map(|&host| {
                 let mut statuses = browser_statuses(host, self.world);
-                let has =
-                    statuses.any(|it| role.map_or(it.is_domain_master, |role| it.role == role));
+                let has = statuses
+                    .any(|status| role.map_or(status.is_domain_master, |role| status.role == role));
                 match (has, is_wanted) {
                     (false, true) => self.lacks_role(host, *role),
                     (true, false) if *role == Some(BrowserRole::Master) => self.is_master(host),
@@ -80,6 +100,7 @@ impl Case<'_, '_> {
         }
     }
 
+    /// Explains the first of `entries` that a list lacks if `is_in`, or else still has.
     fn listed(
         &mut self,
         entries: &[(ListKind, NetbiosName)],
@@ -89,7 +110,8 @@ impl Case<'_, '_> {
         let hosts = at.map(|at| at.resolve(&at.hosts, self.world));
         let is_selected = |host| hosts.as_ref().is_none_or(|hosts| hosts.contains(&host));
         let keepers = Vec::from_iter(
-            self.browsers().filter(|it| it.status.keeps_list() && is_selected(it.host)),
+            self.browsers()
+                .filter(|browser| browser.status.keeps_list() && is_selected(browser.host)),
         );
         if keepers.is_empty() && is_in {
             return match hosts.iter().flatten().next() {
@@ -97,37 +119,46 @@ impl Case<'_, '_> {
                 None => self.masters(ElectorateFilter::ALL, 1),
             };
         }
-        let mut pairs =
-            keepers.iter().flat_map(|&it| entries.iter().map(move |&entry| (it, entry)));
-        let (browser, entry) =
-            pairs.find(|&(it, entry)| self.entry(it, entry).is_some() != is_in)?;
-        if is_in { self.missing(browser, entry) } else { self.stale(browser, entry) }
+
+        for keeper in keepers {
+            for &(kind, name) in entries {
+                let entry = Entry { kind, name };
+                match self.entry(keeper, entry) {
+                    None if is_in => return self.missing(keeper, entry),
+                    Some(_) if !is_in => return self.stale(keeper, entry),
+                    _ => {}
+                }
+            }
+        }
+        None
     }
 
     /// Explains the first gap in the lists of the selected electorates.
     fn incomplete(&mut self, filter: ElectorateFilter) -> Option<()> {
         let census = &self.history.census;
-        let mut selected = census.electorates.iter().filter(|it| filter.matches(&it.electorate));
-        let gap = selected.find_map(|it| {
-            Some((it, it.lists.first_missing().filter(|_| it.mastership.members > 0)?))
-        });
-        match gap? {
-            (it, (_, None)) => self.no_master(&it.electorate),
-            (_, (server, Some(id))) => {
-                let browser = self.browsers().find(|it| (it.host, it.adapter) == id)?;
-                self.missing(browser, (ListKind::Servers, census.names[server]))
+        for state in &census.electorates {
+            if !filter.matches(&state.electorate) || state.mastership.members == 0 {
+                continue;
             }
+            let Some((server, keeper)) = state.lists.first_missing() else { continue };
+            let Some(id) = keeper else { return self.no_master(&state.electorate) };
+            let browser = self.browsers().find(|browser| (browser.host, browser.adapter) == id)?;
+            let entry = Entry { kind: ListKind::Servers, name: census.names[server] };
+            return self.missing(browser, entry);
         }
+        None
     }
 
     /// Explains a metric by the state at the end of the run, or by the latest failure.
     fn metric(&mut self, name: &str) -> Option<()> {
+        // If `name` is an instance of `metric`, `on` and `all` return the electorates it covers.
         let on = |metric: &MetricDefinition| {
             let subnet = *metric.parts(name)?.first()?;
-            let index = self.plan.subnets.iter().position(|it| it.name == subnet)?;
+            let index = self.plan.subnets.iter().position(|planned| planned.name == subnet)?;
             Some(ElectorateFilter { group: None, subnet: Some(SubnetId(index as _)) })
         };
         let all = |metric: &MetricDefinition| metric.parts(name).map(|_| ElectorateFilter::ALL);
+
         if let Some(filter) = all(&metrics::COMPLETENESS).or(on(&metrics::COMPLETENESS_ON)) {
             self.incomplete(filter)
         } else if let Some(filter) =

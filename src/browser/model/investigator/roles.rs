@@ -1,9 +1,10 @@
 //! Explains the roles of browsers: why a subnet has no master or several, and why a host was or was
 //! not elected or promoted.
 
-use super::case::{ATTEMPT, Case, before};
+use super::case::{ATTEMPT, Browser, Case, earlier_by};
 use crate::model::descriptions::{describe_electorate, describe_role};
 use crate::model::events::Electorate;
+use crate::model::history::details::Contest;
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter, ExternalBrowser};
 use crate::model::service::{browser_statuses, machine_of};
 use crate::model::{BrowserHostKeys, BrowserKeys};
@@ -11,7 +12,7 @@ use crate::wire::datagram::PORT;
 use crate::{
     BrowserProfile, BrowserRole, DomainRole, ElectionGround, ElectionStep, MaintainServerList,
 };
-use winstorm_base::{SortedMap, keyword_of};
+use winstorm_base::{SimTime, SortedMap, keyword_of};
 use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::RefusedName;
@@ -24,14 +25,17 @@ impl Case<'_, '_> {
     /// Explains why a selected electorate does not have `count` masters.
     pub(super) fn masters(&mut self, filter: ElectorateFilter, count: usize) -> Option<()> {
         let mut electorates = SortedMap::<_, Vec<_>>::new();
-        for browser in self.browsers().filter(|it| filter.matches(&it.status.electorate)) {
+        for browser in self.browsers().filter(|browser| filter.matches(&browser.status.electorate))
+        {
             let is_serving = browser.status.is_master()
                 && unavailable_reason(browser.host, self.world).is_none();
-            electorates
-                .entry(&browser.status.electorate)
-                .or_default()
-                .extend(is_serving.then_some(browser));
+            // An electorate without a master needs an entry too.
+            let masters = electorates.entry(&browser.status.electorate).or_default();
+            if is_serving {
+                masters.push(browser);
+            }
         }
+
         if electorates.is_empty() {
             let plan = self.plan;
             let host = plan.browsers().find(|&host| {
@@ -42,18 +46,19 @@ impl Case<'_, '_> {
             });
             return self.absent(host?);
         }
+
         let (electorate, masters) =
             electorates.iter().find(|(_, masters)| masters.len() != count)?;
         match masters[..] {
             [] => self.no_master(electorate),
             [master] if count == 0 => self.is_master(master.host),
             [one, other, ..] if masters.len() > count => {
-                let names = [one, other].map(|it| self.inquiry.name(it.host)).join(" and ");
+                let names = [one, other].map(|master| self.inquiry.name(master.host)).join(" and ");
                 let place = describe_electorate(self.plan, electorate);
                 let both = format!("{names} are both master browser of {place}.");
                 let since =
                     self.details(one.host).role_since.max(self.details(other.host).role_since);
-                let period = (before(since, self.profile(one.host).search_wait).0, self.now);
+                let period = (earlier_by(since, self.profile(one.host).search_wait), self.now);
                 self.unreachable(one.host, other, Port::Udp(PORT), period, &both)
             }
             _ => None,
@@ -69,58 +74,86 @@ impl Case<'_, '_> {
         if self.plan.parts.of().contains(&ExternalBrowser(electorate.subnet)) {
             return None;
         }
+
         let vacant =
             format!("{} has no master browser", describe_electorate(self.plan, electorate));
-        let members =
-            Vec::from_iter(self.browsers().filter(|it| it.status.electorate == *electorate));
-        let former = self
-            .history
-            .census
-            .state_of(electorate)
-            .and_then(|state| state.mastership.former_master());
-        let is_back = |host| {
-            members.iter().any(|it| it.host == host && it.status.role != BrowserRole::NonBrowser)
+        let members = Vec::from_iter(self.members_of(electorate));
+        let candidates =
+            members.iter().filter(|member| member.status.role != BrowserRole::NonBrowser);
+        let is_back = |host| candidates.clone().any(|candidate| candidate.host == host);
+        let state = self.history.census.state_of(electorate);
+        let former = state
+            .and_then(|state| state.mastership.former_master())
+            .filter(|&(host, _)| !is_back(host));
+
+        let Some(&candidate) = candidates.clone().max_by_key(|member| member.status.role) else {
+            // Both causes are reported: why no host can take over, and why the last master left.
+            let found = self.no_candidate(&members, &vacant);
+            let Some((former, _)) = former else { return found };
+            return self.absent(former).or_else(|| self.crashed(former, "")).or(found);
         };
-        let former = former.filter(|&(host, _)| !is_back(host));
-        let candidates = members.iter().filter(|it| it.status.role != BrowserRole::NonBrowser);
-        let Some(candidate) = candidates.clone().max_by_key(|it| it.status.role) else {
-            // A host that could serve explains more than one that is only a client.
-            let can_serve =
-                |host| self.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
-            let member = members.iter().rev().max_by_key(|it| {
-                (
-                    self.profile(it.host).maintain_server_list != MaintainServerList::No,
-                    can_serve(it.host),
-                )
-            });
-            let found = member.and_then(|it| {
-                self.non_browser(it.host, &format!("{vacant}, and no host there can become one. "))
-            });
-            return former
-                .and_then(|(host, _)| self.absent(host).or_else(|| self.crashed(host, "")))
-                .or(found);
-        };
-        if candidates.clone().any(|it| self.name_refused(it.host).is_some()) {
-            return Some(());
-        }
-        let (host, name, profile) =
-            (candidate.host, self.inquiry.name(candidate.host), self.profile(candidate.host));
-        let Some((former, since)) = former else {
-            let (tries, wait) = (profile.search_tries, profile.search_wait);
-            if self.now.since(self.details(host).role_since) > wait * u64::from(tries) + ATTEMPT {
-                return None;
+        for candidate in candidates {
+            if self.name_refused(candidate.host).is_some() {
+                return Some(());
             }
-            let summary = format!(
-                "{vacant} yet: {name} started at {}, and searches for a master {tries} times, \
-                 {wait} apart (`search_wait`), before it holds an election.",
-                self.details(host).role_since
-            );
-            let suspects = [
-                self.key(host, BrowserProfile::SEARCH_WAIT, wait.to_exact_string(), "1s"),
-                self.key(host, BrowserProfile::SEARCH_TRIES, tries, 1),
-            ];
-            return self.report(host, Timer, "browser.election-pending", summary, suspects);
+        }
+
+        let Some((former, term_end)) = former else {
+            return self.election_pending(candidate.host, &vacant);
         };
+        let has_noticed = |member: &Browser<'_>| {
+            self.details(member.host).contest.is_some_and(|contest| contest.at > term_end)
+        };
+        if members.iter().any(has_noticed) {
+            return None;
+        }
+        self.master_not_missed(candidate, former, term_end, &vacant)
+    }
+
+    /// Explains why none of `members` can become master. `vacant` states that there is no master.
+    fn no_candidate(&mut self, members: &[Browser<'_>], vacant: &str) -> Option<()> {
+        // A host that could serve explains more than one that is only a client.
+        let member = members.iter().rev().max_by_key(|member| {
+            let may_keep_list =
+                self.profile(member.host).maintain_server_list != MaintainServerList::No;
+            let can_serve =
+                self.plan.nbt_of(member.host).is_some_and(|nbt| nbt.role != Role::Minimal);
+            (may_keep_list, can_serve)
+        })?;
+        self.non_browser(member.host, &format!("{vacant}, and no host there can become one. "))
+    }
+
+    /// Reports that `host` is still searching for a master, if that is so.
+    fn election_pending(&mut self, host: HostId, vacant: &str) -> Option<()> {
+        let name = self.inquiry.name(host);
+        let tries = self.profile(host).search_tries;
+        let wait = self.profile(host).search_wait;
+        if self.now.since(self.details(host).role_since) > wait * u64::from(tries) + ATTEMPT {
+            return None;
+        }
+        let summary = format!(
+            "{vacant} yet: {name} started at {}, and searches for a master {tries} times, \
+             {wait} apart (`search_wait`), before it holds an election.",
+            self.details(host).role_since
+        );
+        let suspects = [
+            self.key(host, BrowserProfile::SEARCH_WAIT, wait.to_exact_string(), "1s"),
+            self.key(host, BrowserProfile::SEARCH_TRIES, tries, 1),
+        ];
+        self.report(host, Timer, "browser.election-pending", summary, suspects)
+    }
+
+    /// Explains why `candidate` has not noticed that the term of the master `former` has ended.
+    fn master_not_missed(
+        &mut self,
+        candidate: Browser<'_>,
+        former: HostId,
+        term_end: SimTime,
+        vacant: &str,
+    ) -> Option<()> {
+        let host = candidate.host;
+        let name = self.inquiry.name(host);
+        let profile = self.profile(host);
         let (check, suspect) = match (candidate.status.role, profile.nmbd) {
             (BrowserRole::Backup, _) => {
                 let every = profile.backup_periodicity;
@@ -143,12 +176,10 @@ impl Case<'_, '_> {
                 (check, self.maintain_server_list(host, MaintainServerList::Yes))
             }
         };
-        if members.iter().any(|it| self.details(it.host).contest.is_some_and(|it| it.0 > since)) {
-            return None;
-        }
+
         // A pause or an isolation may have ended the term before the host stopped.
         let outage = self.inquiry.view.hosts.latest_stop(former);
-        let since = outage.map_or(since, |outage| outage.from.max(since));
+        let since = outage.map_or(term_end, |outage| outage.from.max(term_end));
         let stop = outage.and_then(|outage| outage.stop);
         let is_quiet = stop == Some(StopKind::ShutDown) && !self.profile(former).elects_at_shutdown;
         let quiet =
@@ -165,7 +196,9 @@ impl Case<'_, '_> {
 
     /// Reports that a host won its last election but was refused the master's name, if that is so.
     fn name_refused(&mut self, host: HostId) -> Option<()> {
-        let (at, ElectionStep::Refused(by)) = self.details(host).contest? else { return None };
+        let Contest { at, step: ElectionStep::Refused(by) } = self.details(host).contest? else {
+            return None;
+        };
         let summary = format!(
             "{} won the election, but could not register {}<1D> at {at}, because {} holds that \
              name.",
@@ -173,10 +206,14 @@ impl Case<'_, '_> {
             self.plan.workgroup_of(host).text(),
             host_name_at(self.plan, self.world, by)
         );
-        let holder = self.plan.host_refs().find(|it| self.world.host(*it).address() == by);
-        let holder = holder.filter(|&it| self.plan.nbt_of(it).is_some_and(|nbt| nbt.local_master));
-        let suspect =
-            holder.map(|it| Suspect::new(self.inquiry.key_of(it, "nbt.local_master"), true, false));
+        let holder = self.plan.host_refs().find(|&other| self.world.host(other).address() == by);
+        let mut suspect = None;
+        if let Some(holder) = holder
+            && self.plan.nbt_of(holder).is_some_and(|nbt| nbt.local_master)
+        {
+            let key = self.inquiry.key_of(holder, "nbt.local_master");
+            suspect = Some(Suspect::new(key, true, false));
+        }
         self.report(host, Event, "browser.master-name-refused", summary, suspect)
     }
 
@@ -200,7 +237,9 @@ impl Case<'_, '_> {
 
     /// Reports that a host does not run the Server service, if that is so.
     pub(super) fn no_server_service(&mut self, host: HostId, context: &str) -> Option<()> {
-        self.plan.nbt_of(host).filter(|nbt| nbt.role == Role::Minimal)?;
+        if self.plan.nbt_of(host)?.role != Role::Minimal {
+            return None;
+        }
         let summary = format!(
             "{context}{} does not run the Server service (`nbt.role` is no-sharing), so it neither \
              announces itself nor acts as a browser.",
@@ -217,7 +256,8 @@ impl Case<'_, '_> {
         if self.absent(host).is_some() {
             return Some(());
         }
-        let (status, name) = (browser_statuses(host, self.world).next()?, self.inquiry.name(host));
+        let status = browser_statuses(host, self.world).next()?;
+        let name = self.inquiry.name(host);
         match (status.role, role) {
             (NonBrowser, _) => self.non_browser(host, ""),
             (_, None) => {
@@ -232,28 +272,7 @@ impl Case<'_, '_> {
             }
             (Master, _) => self.is_master(host),
             (_, Some(Master)) => self.not_elected(host, &status.electorate, ""),
-            (Potential, Some(Backup)) => {
-                let Some(master) = self.master_of(&status.electorate) else {
-                    return self.no_master(&status.electorate);
-                };
-                if self.failed_fetch(host, self.plan.listed_as(master.host)).is_some() {
-                    return Some(());
-                }
-                let (other, profile) = (self.inquiry.name(master.host), self.profile(master.host));
-                let reason = match profile.nmbd || self.profile(host).nmbd {
-                    true => "Samba neither promotes backup browsers nor becomes one".to_string(),
-                    false => format!(
-                        "{other} promotes one for every {} servers (`servers_per_backup`) and at \
-                         most {} (`backups_max`), and has not chosen {name}",
-                        profile.servers_per_backup, profile.backups_max
-                    ),
-                };
-                let summary = format!(
-                    "{name} keeps no list unless it is promoted to backup browser: {reason}."
-                );
-                let suspect = self.maintain_server_list(host, MaintainServerList::Yes);
-                self.report(host, Setting, "browser.not-promoted", summary, [suspect])
-            }
+            (Potential, Some(Backup)) => self.not_promoted(host, &status.electorate),
             (_, Some(role)) => {
                 let value = keyword_of(self.profile(host).maintain_server_list);
                 let summary = format!(
@@ -271,6 +290,32 @@ impl Case<'_, '_> {
         }
     }
 
+    /// Explains why the potential browser `host` has not been promoted to backup browser.
+    fn not_promoted(&mut self, host: HostId, electorate: &Electorate) -> Option<()> {
+        let name = self.inquiry.name(host);
+        let Some(master) = self.master_of(electorate) else {
+            return self.no_master(electorate);
+        };
+        if self.failed_fetch(host, self.plan.listed_as(master.host)).is_some() {
+            return Some(());
+        }
+        let other = self.inquiry.name(master.host);
+        let profile = self.profile(master.host);
+        let reason = if profile.nmbd || self.profile(host).nmbd {
+            "Samba neither promotes backup browsers nor becomes one".to_string()
+        } else {
+            format!(
+                "{other} promotes one for every {} servers (`servers_per_backup`) and at \
+                 most {} (`backups_max`), and has not chosen {name}",
+                profile.servers_per_backup, profile.backups_max
+            )
+        };
+        let summary =
+            format!("{name} keeps no list unless it is promoted to backup browser: {reason}.");
+        let suspect = self.maintain_server_list(host, MaintainServerList::Yes);
+        self.report(host, Setting, "browser.not-promoted", summary, [suspect])
+    }
+
     /// Explains why `host` is not the master of its electorate. `context` precedes the reason.
     pub(super) fn not_elected(
         &mut self,
@@ -278,18 +323,20 @@ impl Case<'_, '_> {
         electorate: &Electorate,
         context: &str,
     ) -> Option<()> {
-        let Some(master) = self.master_of(electorate).map(|it| it.host) else {
+        let Some(master) = self.master_of(electorate).map(|master| master.host) else {
             return self.no_master(electorate);
         };
-        let (name, other, since) =
-            (self.inquiry.name(host), self.inquiry.name(master), self.details(master).role_since);
-        let (own, rival) = (self.profile(host), self.profile(master));
+        let name = self.inquiry.name(host);
+        let other = self.inquiry.name(master);
+        let since = self.details(master).role_since;
+        let own = self.profile(host);
+        let rival = self.profile(master);
         let is_preferred = |profile: &BrowserProfile| profile.preferred_master == Some(true);
         let started = self.details(host).started?;
         let lost = self
             .details(host)
             .contest
-            .filter(|it| it.0 >= started || own.os_level < rival.os_level);
+            .filter(|contest| contest.at >= started || own.os_level < rival.os_level);
         let prefer = self.key(host, BrowserProfile::PREFERRED_MASTER, is_preferred(own), true);
         let level = self.key(
             host,
@@ -297,6 +344,7 @@ impl Case<'_, '_> {
             own.os_level,
             rival.os_level.saturating_add(1),
         );
+
         let (code, reason, suspects) = if own.os_level < rival.os_level {
             let reason = format!(
                 "its `os_level` is {}, and that of {other} is {}",
@@ -313,7 +361,7 @@ impl Case<'_, '_> {
                  not a preferred master"
             );
             ("browser.no-election", reason, vec![prefer, level])
-        } else if browser_statuses(master, self.world).any(|it| it.is_domain_master) {
+        } else if browser_statuses(master, self.world).any(|status| status.is_domain_master) {
             (
                 "browser.outranked-by-pdc",
                 format!("{other} is the PDC, which wins at the same OS level"),
@@ -327,7 +375,7 @@ impl Case<'_, '_> {
                 vec![demote, level],
             )
         } else {
-            let ground = match lost.map(|it| it.1) {
+            let ground = match lost.map(|contest| contest.step) {
                 Some(ElectionStep::Outranked(_, ElectionGround::Uptime(..))) => {
                     "it has been running for longer"
                 }
@@ -342,6 +390,7 @@ impl Case<'_, '_> {
                 vec![prefer, level],
             )
         };
+
         let summary = format!(
             "{context}{other} has been master browser since {since} instead of {name}: {reason}."
         );
@@ -350,17 +399,20 @@ impl Case<'_, '_> {
 
     /// Explains why a host that should not be master is one.
     pub(super) fn is_master(&mut self, host: HostId) -> Option<()> {
-        let status = browser_statuses(host, self.world).find(|it| it.is_master())?;
+        let status = browser_statuses(host, self.world).find(|status| status.is_master())?;
         let rivals = self
-            .browsers()
-            .filter(|it| it.host != host && it.status.electorate == status.electorate);
-        let rivals = rivals.filter(|it| it.status.role != BrowserRole::NonBrowser);
-        let (name, profile, since) =
-            (self.inquiry.name(host), self.profile(host), self.details(host).role_since);
-        let best = rivals.max_by_key(|it| self.profile(it.host).os_level);
-        if let Some(rival) = best.filter(|it| self.profile(it.host).os_level < profile.os_level) {
+            .members_of(&status.electorate)
+            .filter(|rival| rival.host != host && rival.status.role != BrowserRole::NonBrowser);
+        let name = self.inquiry.name(host);
+        let profile = self.profile(host);
+        let since = self.details(host).role_since;
+        let best = rivals.max_by_key(|rival| self.profile(rival.host).os_level);
+        if let Some(rival) = best
+            && self.profile(rival.host).os_level < profile.os_level
+        {
             return self.not_elected(rival.host, &status.electorate, "");
         }
+
         let reason = match (best, profile.preferred_master) {
             (None, _) => "no other running host on the subnet can be a browser",
             (_, Some(true)) => "it is a preferred master (`preferred_master`)",
@@ -371,12 +423,11 @@ impl Case<'_, '_> {
             "{name} became master browser at {since}: its `maintain_server_list` is {value}, and \
              {reason}."
         );
-        let demote = profile
-            .preferred_master
-            .filter(|&it| it)
-            .map(|_| self.key(host, BrowserProfile::PREFERRED_MASTER, true, false));
-        let suspects =
-            demote.into_iter().chain([self.maintain_server_list(host, MaintainServerList::No)]);
+        let mut suspects = Vec::new();
+        if profile.preferred_master == Some(true) {
+            suspects.push(self.key(host, BrowserProfile::PREFERRED_MASTER, true, false));
+        }
+        suspects.push(self.maintain_server_list(host, MaintainServerList::No));
         self.report(host, Setting, "browser.won-election", summary, suspects)
     }
 
@@ -384,25 +435,32 @@ impl Case<'_, '_> {
     pub(super) fn no_domain_master(&mut self, host: HostId, domain: NetbiosName) -> Option<()> {
         let plan = self.plan;
         let members = || {
-            plan.host_refs()
-                .filter(|&it| plan.nbt_of(it).is_some() && plan.workgroup_of(it) == domain)
+            plan.host_refs().filter(|&member| {
+                plan.nbt_of(member).is_some() && plan.workgroup_of(member) == domain
+            })
         };
-        let is_primary = |&it: &HostId| {
-            plan.browser_of(it).is_some_and(|own| own.role == DomainRole::PrimaryController)
+        let is_primary = |&member: &HostId| {
+            plan.browser_of(member).is_some_and(|own| own.role == DomainRole::PrimaryController)
         };
         let vacant = format!(
             "{} has no domain master browser, so lists do not cross subnets",
             domain.text()
         );
+
         if let Some(primary) = members().find(is_primary) {
-            let is_stopped =
-                browser_statuses(primary, self.world).any(|it| it.role == BrowserRole::NonBrowser);
-            return self.absent(primary).or_else(|| self.domain_name_refused(primary)).or_else(
-                || is_stopped.then(|| self.non_browser(primary, &format!("{vacant}. ")))?,
-            );
+            let is_stopped = browser_statuses(primary, self.world)
+                .any(|status| status.role == BrowserRole::NonBrowser);
+            let found = self.absent(primary).or_else(|| self.domain_name_refused(primary));
+            if found.is_none() && is_stopped {
+                return self.non_browser(primary, &format!("{vacant}. "));
+            }
+            return found;
         }
-        let role = |it| plan.nbt_of(it).map(|nbt| nbt.role);
-        if let Some(primary) = members().find(|&it| role(it) == Some(Role::PrimaryController)) {
+
+        let role = |member| plan.nbt_of(member).map(|nbt| nbt.role);
+        if let Some(primary) =
+            members().find(|&member| role(member) == Some(Role::PrimaryController))
+        {
             let summary = format!(
                 "{vacant}: its PDC, {}, does not run the browser service.",
                 self.inquiry.name(primary)
@@ -417,7 +475,8 @@ impl Case<'_, '_> {
                 [suspect],
             );
         }
-        let best = members().find(|&it| plan.may_be_domain_master(it)).unwrap_or(host);
+
+        let best = members().find(|&member| plan.may_be_domain_master(member)).unwrap_or(host);
         let summary =
             format!("{vacant}: none of its hosts is a PDC (`nbt.role`) or sets `domain_master`.");
         let suspect = self.as_domain_master(best);
@@ -427,7 +486,9 @@ impl Case<'_, '_> {
     /// Reports that nmbd on `host` was refused the `<1B>` name. Returns `None` if it was not.
     fn domain_name_refused(&mut self, host: HostId) -> Option<()> {
         let name = self.plan.workgroup_of(host).with_suffix(Suffix::DOMAIN_MASTER);
-        machine_of(host, self.world).filter(|browser| browser.is_refused_domain_name())?;
+        if !machine_of(host, self.world)?.is_refused_domain_name() {
+            return None;
+        }
         self.inquiry.ask(&RefusedName { host, name }).map(drop)
     }
 
@@ -436,7 +497,8 @@ impl Case<'_, '_> {
         if self.profile(host).nmbd {
             return Some(self.key(host, BrowserKeys::DOMAIN_MASTER, false, true));
         }
-        let (path, role) = (self.inquiry.key_of(host, "nbt.role"), self.plan.nbt_of(host)?.role);
+        let path = self.inquiry.key_of(host, "nbt.role");
+        let role = self.plan.nbt_of(host)?.role;
         Some(Suspect::new(path, keyword_of(role), "pdc"))
     }
 }

@@ -25,11 +25,14 @@ impl<'a> Case<'a, '_> {
         fetcher: HostId,
         name: &str,
     ) -> Option<()> {
-        let (host, details, profile) =
-            (master.host, self.details(master.host), self.profile(master.host));
-        let (local, central, every) =
-            (self.inquiry.name(host), self.inquiry.name(hub.host), profile.master_periodicity);
+        let host = master.host;
+        let details = self.details(host);
+        let profile = self.profile(host);
+        let local = self.inquiry.name(host);
+        let central = self.inquiry.name(hub.host);
+        let every = profile.master_periodicity;
         let source = if fetcher == host { hub.host } else { host };
+
         if self
             .absent(host)
             .or_else(|| self.other_scope(host, &master.status.electorate.scope, hub))
@@ -45,38 +48,28 @@ impl<'a> Case<'a, '_> {
             let suspect = self.key(host, BrowserProfile::KNOWS_DOMAIN_MASTER, false, true);
             return self.report(host, Setting, "browser.ignores-domain-master", summary, [suspect]);
         }
-        let contact = details.contact.filter(|it| it.0 >= details.role_since);
-        let last = contact.map_or(details.role_since, |it| it.0);
-        let was_absent = last < self.details(hub.host).role_since;
-        if contact.is_some_and(|it| !it.1) {
+
+        let contact = details.contact.filter(|contact| contact.at >= details.role_since);
+        let last = contact.map_or(details.role_since, |contact| contact.at);
+        let was_hub_absent = last < self.details(hub.host).role_since;
+        if contact.is_some_and(|contact| !contact.found) {
             let name = master.status.electorate.group.with_suffix(Suffix::DOMAIN_MASTER);
             let lost = format!("{local} cannot find the domain master browser {central}");
             // Samba does not even try without WINS.
             let has_tried = self.plan.uses_wins(host) || !profile.nmbd;
             if has_tried
-                && !was_absent
+                && !was_hub_absent
                 && let Some(cause) = self.inquiry.ask(&UnresolvedName { client: host, name })
             {
                 cause.summary = format!("{lost}. {}", cause.summary);
                 return Some(());
             }
-            if let Some(without) = [host, hub.host].into_iter().find(|&it| !self.plan.uses_wins(it))
-            {
-                let summary = format!(
-                    "{lost}: {} has no WINS server, and a broadcast for {name} does not leave \
-                     the subnet.",
-                    self.inquiry.name(without)
-                );
-                let servers = self
-                    .plan
-                    .host_refs()
-                    .find_map(|it| self.plan.nbt_of(it)?.server_addresses.first());
-                let path = self.inquiry.key_of(without, "nbt.servers");
-                let suspect =
-                    servers.map(|server| Suspect::new(path, "[]", format!("[\"{server}\"]")));
-                return self.report(without, Setting, "browser.no-wins", summary, suspect);
+            for host in [host, hub.host] {
+                if !self.plan.uses_wins(host) {
+                    return self.no_wins(host, name, &lost);
+                }
             }
-            if !was_absent {
+            if !was_hub_absent {
                 let summary = format!("{lost}: its lookup of {name} failed at {last}.");
                 return self.report(host, Event, "browser.domain-master-not-found", summary, []);
             }
@@ -94,37 +87,13 @@ impl<'a> Case<'a, '_> {
             if self.now.since(last) > every {
                 return None;
             }
-        } else if fetcher == hub.host && !was_absent && self.now.since(last) > ATTEMPT {
+        } else if fetcher == hub.host && !was_hub_absent && self.now.since(last) > ATTEMPT {
             let fetched = self.history.fetches.latest(fetcher, self.plan.listed_as(source));
             if fetched.is_none_or(|fetch| fetch.at < last) && !self.profile(fetcher).nmbd {
-                if self.profile(fetcher).deaf_after_promotion && !self.was_primary_at_start(fetcher)
-                {
-                    let summary = format!(
-                        "{central} has ignored master browsers since its promotion to PDC, and \
-                         does so \
-                         until it restarts (`deaf_after_promotion`, Q130401)."
-                    );
-                    let suspect =
-                        self.key(fetcher, BrowserProfile::DEAF_AFTER_PROMOTION, true, false);
-                    return self.report(
-                        fetcher,
-                        Setting,
-                        "browser.deaf-after-promotion",
-                        summary,
-                        [suspect],
-                    );
-                }
-                let unheard =
-                    format!("The master announcement of {local} did not reach {central}.");
-                return self.unreachable(
-                    host,
-                    hub,
-                    Port::Udp(PORT),
-                    (last, last + ATTEMPT),
-                    &unheard,
-                );
+                return self.master_announcement_unheard(host, hub, last);
             }
         }
+
         let summary = format!(
             "{local} exchanges lists with {central} only every {every} (`master_periodicity`). It \
              last tried at {last}, so the list of {} is out of date about {name}.",
@@ -134,8 +103,49 @@ impl<'a> Case<'a, '_> {
         self.report(host, Timer, "browser.exchange-not-due", summary, [suspect])
     }
 
+    /// Reports that the domain master's `name` cannot be resolved because `host` has no WINS
+    /// server. `lost` states the consequence.
+    fn no_wins(&mut self, host: HostId, name: NetbiosName, lost: &str) -> Option<()> {
+        let summary = format!(
+            "{lost}: {} has no WINS server, and a broadcast for {name} does not leave the subnet.",
+            self.inquiry.name(host)
+        );
+        let plan = self.plan;
+        let server =
+            plan.host_refs().find_map(|other| plan.nbt_of(other)?.server_addresses.first());
+        let path = self.inquiry.key_of(host, "nbt.servers");
+        let suspect = server.map(|server| Suspect::new(path, "[]", format!("[\"{server}\"]")));
+        self.report(host, Setting, "browser.no-wins", summary, suspect)
+    }
+
+    /// Explains why the domain master `hub` fetched no list after the master announcement that
+    /// `master` sent at `sent`.
+    fn master_announcement_unheard(
+        &mut self,
+        master: HostId,
+        hub: Browser<'_>,
+        sent: SimTime,
+    ) -> Option<()> {
+        let central = self.inquiry.name(hub.host);
+        if self.profile(hub.host).deaf_after_promotion && !self.was_primary_at_start(hub.host) {
+            let summary = format!(
+                "{central} has ignored master browsers since its promotion to PDC, and does so \
+                 until it restarts (`deaf_after_promotion`, Q130401)."
+            );
+            let suspect = self.key(hub.host, BrowserProfile::DEAF_AFTER_PROMOTION, true, false);
+            let code = "browser.deaf-after-promotion";
+            return self.report(hub.host, Setting, code, summary, [suspect]);
+        }
+
+        let local = self.inquiry.name(master);
+        let unheard = format!("The master announcement of {local} did not reach {central}.");
+        self.unreachable(master, hub, Port::Udp(PORT), (sent, sent + ATTEMPT), &unheard)
+    }
+
     fn was_primary_at_start(&self, host: HostId) -> bool {
-        self.plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController)
+        self.plan
+            .browser_of(host)
+            .is_some_and(|browser| browser.role == DomainRole::PrimaryController)
     }
 
     /// Explains why the list of `backup` differs from that of its master. `differs` is a predicate
@@ -146,7 +156,8 @@ impl<'a> Case<'a, '_> {
         master: Browser<'_>,
         differs: &str,
     ) -> Option<()> {
-        let (host, from) = (backup.host, self.plan.listed_as(master.host));
+        let host = backup.host;
+        let from = self.plan.listed_as(master.host);
         if self.failed_fetch(host, from).is_some() {
             return Some(());
         }
@@ -170,6 +181,7 @@ impl<'a> Case<'a, '_> {
         self.fetch_failure(host, self.plan.host_listed_as(from)?, fetch.at, fetch.outcome.err()?)
     }
 
+    /// Explains why a fetch of `host` from `server` failed at `at`.
     pub(super) fn fetch_failure(
         &mut self,
         host: HostId,
@@ -213,28 +225,40 @@ impl<'a> Case<'a, '_> {
                 )
             }
             _ => {
-                let running = self.browsers().find(|it| it.host == server);
-                let found = match (why, running) {
-                    (_, None) => self.absent(server),
-                    (FetchFailure::Code(_), _) => None,
-                    (FetchFailure::NameNotFound, _) => {
-                        let name = self.plan.listed_as(server).with_suffix(Suffix::SERVER);
-                        let cause = self.inquiry.ask(&UnresolvedName { client: host, name });
-                        cause.map(|cause| cause.summary = format!("{failed}. {}", cause.summary))
-                    }
-                    (_, Some(to)) => self.unreachable(
-                        host,
-                        to,
-                        Port::Tcp(SESSION_PORT),
-                        before(at, ATTEMPT),
-                        &format!("{failed}."),
-                    ),
-                };
+                let found = self.no_session(host, server, at, why, &failed);
                 let summary = format!("{failed} at {at}: {why}.");
                 return found
                     .or_else(|| self.report(server, Event, "browser.fetch-failed", summary, []));
             }
         };
         self.report(server, Setting, code, format!("{failed}: {reason}."), [suspect])
+    }
+
+    /// Reports what kept `host` from reaching the browser on `server`, if anything did. `failed`
+    /// states the consequence.
+    fn no_session(
+        &mut self,
+        host: HostId,
+        server: HostId,
+        at: SimTime,
+        why: FetchFailure,
+        failed: &str,
+    ) -> Option<()> {
+        let Some(browser) = self.browsers().find(|browser| browser.host == server) else {
+            return self.absent(server);
+        };
+        match why {
+            FetchFailure::Code(_) => None,
+            FetchFailure::NameNotFound => {
+                let name = self.plan.listed_as(server).with_suffix(Suffix::SERVER);
+                let cause = self.inquiry.ask(&UnresolvedName { client: host, name })?;
+                cause.summary = format!("{failed}. {}", cause.summary);
+                Some(())
+            }
+            _ => {
+                let port = Port::Tcp(SESSION_PORT);
+                self.unreachable(host, browser, port, before(at, ATTEMPT), &format!("{failed}."))
+            }
+        }
     }
 }

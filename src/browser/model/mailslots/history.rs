@@ -34,7 +34,8 @@ impl DatagramEvent {
     pub(super) fn description(self) -> String {
         match self {
             DatagramEvent::Received { from, to, bytes } => {
-                let (from, to) = (from.text(), describe_destination(to));
+                let from = from.text();
+                let to = describe_destination(to);
                 format!("receives {bytes} bytes that {from} sent to {to}")
             }
             DatagramEvent::NotSent(to, why) => {
@@ -93,7 +94,9 @@ impl History for DatagramHistory {
     }
 
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        if let Some(check) = question.downcast_ref().filter(|_| inquiry.is_wanted) {
+        if let Some(check) = question.downcast_ref()
+            && inquiry.is_wanted
+        {
             self.explain_missing(check, inquiry);
         }
     }

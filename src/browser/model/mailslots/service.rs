@@ -8,14 +8,12 @@ use crate::datagram::{
 use crate::wire::datagram::{DatagramFlags, PORT, peek_destination};
 use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
 use std::any::Any;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Outbox, SimTime};
 use winstorm_netbios::nbt::NbtProfile;
 use winstorm_sim::cpu::CpuWork;
-use winstorm_sim::net::{PacketHeader, SubnetId};
-use winstorm_sim::{
-    Adapter, Addressees, HostContext, Received, Service, StopKind, Subscription, Topic,
-};
+use winstorm_sim::net::{InterfaceId, PacketHeader, SubnetId};
+use winstorm_sim::{Addressees, HostContext, Received, Service, StopKind, Subscription, Topic};
 use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::name_notices::NetbiosSwitched;
 use winstorm_wire::name_service::NodeType;
@@ -39,10 +37,25 @@ pub(super) struct MailslotProgram {
     computer: NetbiosName,
     profile: DatagramProfile,
     /// The NetBT scope and node type that the endpoints were created with.
-    settings: Option<(ScopeId, NodeType)>,
-    endpoints: Vec<(Adapter, DatagramService)>,
+    settings: Option<NbtSettings>,
+    endpoints: Vec<Endpoint>,
     /// The message just received, held while NetBT checks that this host owns the destination name.
     arrived: Option<DatagramEvent>,
+}
+
+#[derive(PartialEq, Debug)]
+struct NbtSettings {
+    scope: ScopeId,
+    node_type: NodeType,
+}
+
+/// An adapter with its datagram service.
+#[derive(Debug)]
+struct Endpoint {
+    interface: InterfaceId,
+    subnet: SubnetId,
+    address: Ipv4Addr,
+    service: DatagramService,
 }
 
 /// Returns the hosts that should receive a broadcast to port 138, or `None` if the packet is not
@@ -69,46 +82,55 @@ impl MailslotProgram {
     /// Sends a message to the holders of the name `to`.
     pub(super) fn send(&mut self, to: NetbiosName, message: &[u8], cx: &mut HostContext<'_>) {
         let write = MailslotWrite::new(MailslotStyle::NtProgram, MAILSLOT, message);
-        let (from, route) = (self.computer, DatagramRoute::Resolve);
-        for at in 0..self.endpoints.len() {
-            self.feed(at, DatagramInput::Send { from, to, route, write }, cx);
+        let from = self.computer;
+        let route = DatagramRoute::Resolve;
+        for index in 0..self.endpoints.len() {
+            self.feed(index, DatagramInput::Send { from, to, route, write }, cx);
         }
     }
 
-    fn open(&mut self, settings: (ScopeId, NodeType), cx: &mut HostContext<'_>) {
+    fn open(&mut self, settings: NbtSettings, cx: &mut HostContext<'_>) {
         self.close(cx);
-        let profile =
-            DatagramProfile { flags: DatagramFlags::for_node_type(settings.1), ..self.profile };
-        for adapter @ (_, on, address) in Vec::from_iter(cx.adapters()) {
-            cx.listen(on, PORT, TOPIC, Subscription::Member);
-            let service = DatagramService::new(profile, address, settings.0.clone(), 1);
-            self.endpoints.push((adapter, service));
+        let profile = DatagramProfile {
+            flags: DatagramFlags::for_node_type(settings.node_type),
+            ..self.profile
+        };
+        for (interface, subnet, address) in Vec::from_iter(cx.adapters()) {
+            cx.listen(subnet, PORT, TOPIC, Subscription::Member);
+            let service = DatagramService::new(profile, address, settings.scope.clone(), 1);
+            self.endpoints.push(Endpoint { interface, subnet, address, service });
         }
         self.settings = Some(settings);
     }
 
     fn close(&mut self, cx: &mut HostContext<'_>) {
         self.settings = None;
-        for ((_, on, _), _) in self.endpoints.drain(..) {
-            cx.listen(on, PORT, TOPIC, Subscription::Unsubscribed);
+        for Endpoint { subnet, .. } in self.endpoints.drain(..) {
+            cx.listen(subnet, PORT, TOPIC, Subscription::Unsubscribed);
         }
     }
 
-    fn feed(&mut self, at: usize, input: DatagramInput<'_>, cx: &mut HostContext<'_>) {
+    fn feed(&mut self, index: usize, input: DatagramInput<'_>, cx: &mut HostContext<'_>) {
         // A lookup may finish after NetBIOS was switched off.
-        let Some((_, service)) = self.endpoints.get_mut(at) else { return };
+        let Some(Endpoint { service, .. }) = self.endpoints.get_mut(index) else { return };
         let mut out = Outbox::default();
         service.handle(input, cx.now(), &mut out);
-        self.apply_outputs(at, &out, cx);
+        self.apply_outputs(index, &out, cx);
     }
 
-    fn apply_outputs(&mut self, at: usize, out: &Outbox<DatagramOutput>, cx: &mut HostContext<'_>) {
-        let ((interface, on, address), adapter) = (self.endpoints[at].0, at as u8);
+    fn apply_outputs(
+        &mut self,
+        index: usize,
+        out: &Outbox<DatagramOutput>,
+        cx: &mut HostContext<'_>,
+    ) {
+        let Endpoint { interface, subnet, address, .. } = self.endpoints[index];
+        let adapter = index as u8;
         let header = |to| PacketHeader::udp(SocketAddrV4::new(address, PORT), to);
         for output in &out.items {
             match *output {
                 DatagramOutput::Broadcast { bytes } => {
-                    let to = SocketAddrV4::new(cx.broadcast_of(on), PORT);
+                    let to = SocketAddrV4::new(cx.broadcast_of(subnet), PORT);
                     cx.send(interface, &header(to), out.bytes(bytes));
                 }
                 DatagramOutput::Send { to, bytes }
@@ -116,7 +138,7 @@ impl MailslotProgram {
                 {
                     cx.send(interface, &header(to), out.bytes(bytes));
                 }
-                DatagramOutput::NotSent { to, why } if at == 0 => {
+                DatagramOutput::NotSent { to, why } if index == 0 => {
                     cx.emit_event(DatagramEvent::NotSent(to, why));
                 }
                 // Every adapter broadcasts, but unicasts and failure reports happen once per host.
@@ -126,8 +148,9 @@ impl MailslotProgram {
                     cx.notify(NameCall::Resolve { request, name, adapter });
                 }
                 DatagramOutput::Delivered(message) => {
-                    let (from, to, bytes) =
-                        (message.from, message.to, out.bytes(message.data).len());
+                    let from = message.from;
+                    let to = message.to;
+                    let bytes = out.bytes(message.data).len();
                     self.arrived = Some(DatagramEvent::Received { from, to, bytes });
                     cx.notify(NameCall::Holds { name: to, adapter });
                 }
@@ -151,22 +174,26 @@ impl Service for MailslotProgram {
         received: &Received<'_>,
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
-        let address =
-            if received.broadcast { cx.receiving_adapter(received)?.2 } else { *received.to.ip() };
-        let at = self.endpoints.iter().position(|(adapter, _)| adapter.2 == address)?;
-        self.feed(at, DatagramInput::Packet { bytes: received.bytes, holds: &|_| true }, cx);
+        let address = if received.broadcast {
+            let (_, _, address) = cx.receiving_adapter(received)?;
+            address
+        } else {
+            *received.to.ip()
+        };
+        let index = self.endpoints.iter().position(|endpoint| endpoint.address == address)?;
+        self.feed(index, DatagramInput::Packet { bytes: received.bytes, holds: &|_| true }, cx);
         None
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        self.endpoints.iter().filter_map(|(_, service)| service.next_deadline()).min()
+        self.endpoints.iter().filter_map(|endpoint| endpoint.service.next_deadline()).min()
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
-        for at in 0..self.endpoints.len() {
+        for index in 0..self.endpoints.len() {
             let mut out = Outbox::default();
-            self.endpoints[at].1.on_deadline(cx.now(), &mut out);
-            self.apply_outputs(at, &out, cx);
+            self.endpoints[index].service.on_deadline(cx.now(), &mut out);
+            self.apply_outputs(index, &out, cx);
         }
     }
 
@@ -193,20 +220,22 @@ impl Service for MailslotProgram {
         let Some(reply) = notice.downcast_ref::<NameReply>() else { return };
         match *reply {
             NameReply::Settings { ref scope, node_type, .. } => {
-                let settings = (scope.clone(), node_type);
+                let settings = NbtSettings { scope: scope.clone(), node_type };
                 if self.settings.as_ref() != Some(&settings) {
                     self.open(settings, cx);
                 }
             }
             NameReply::Resolved { request, name, ref addresses, group, by_broadcast } => {
                 // Lower IDs belong to other services of the host.
-                let Some(at) = request.checked_sub(FIRST_REQUEST) else { return };
+                let Some(index) = request.checked_sub(FIRST_REQUEST) else { return };
                 let holders = NameHolders { addresses, is_group: group, by_broadcast };
-                self.feed(at as usize, DatagramInput::Resolved { name, holders }, cx);
+                self.feed(index as usize, DatagramInput::Resolved { name, holders }, cx);
             }
             NameReply::Holds { name, held } => {
                 let is_for_host = held || name == NetbiosName::ANY;
-                if let Some(event) = self.arrived.take().filter(|_| is_for_host) {
+                if let Some(event) = self.arrived.take()
+                    && is_for_host
+                {
                     cx.emit_event(event);
                 }
             }

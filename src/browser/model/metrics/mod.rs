@@ -139,7 +139,7 @@ fn overall(
         requests::add(&history.requests, out);
     }
     electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
-    let contested = all.iter().flat_map(|it| &it.mastership.contested.0);
+    let contested = all.iter().flat_map(|state| &state.mastership.contested.0);
     out.extend(CONTESTED.summarize(&[], &Distribution::of_periods(contested, end)));
     out.extend(STALE_TIME.summarize(&[], &history.census.stale_times(end)));
     out.push(ELECTIONS.count(&[], history.elections.values().sum::<u64>() as f64));
@@ -163,24 +163,28 @@ fn traffic(history: &BrowserHistory, out: &mut Vec<Metric>) {
 fn draw(plan: &Plan, all: &[&ElectorateState], out: &mut Readings) {
     let [completeness, staleness, masters] = CHARTS.map(|caption| caption.id);
     let is_shared = all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
-    let name = |electorate: &Electorate| match is_shared {
-        true => describe_electorate(plan, electorate),
-        false => plan.subnets[electorate.subnet.index()].name.clone(),
+    let name = |electorate: &Electorate| {
+        if is_shared {
+            describe_electorate(plan, electorate)
+        } else {
+            plan.subnets[electorate.subnet.index()].name.clone()
+        }
     };
-    for it in all {
-        let (line, lists) = (name(&it.electorate), &it.lists);
+    for state in all {
+        let line = name(&state.electorate);
+        let lists = &state.lists;
         out.steps(completeness, &line, "%", lists.completeness.points.clone());
         out.steps(staleness, &line, "%", lists.staleness.points.clone());
     }
-    for it in all {
-        let terms = it.mastership.terms.iter();
+    for state in all {
+        let terms = state.mastership.terms.iter();
         let terms = terms.map(|(host, terms)| (plan.name_of(*host), terms));
         out.lanes.extend(master_lane(
-            &name(&it.electorate),
+            &name(&state.electorate),
             terms.clone().map(|(who, terms)| (who, terms.points())),
         ));
-        for (who, intervals) in terms.chain([(NONE_SERIES_SUFFIX, &it.mastership.vacant)]) {
-            let line = format!("{}: {who}", name(&it.electorate));
+        for (who, intervals) in terms.chain([(NONE_SERIES_SUFFIX, &state.mastership.vacant)]) {
+            let line = format!("{}: {who}", name(&state.electorate));
             out.steps(masters, &line, YES_OR_NO, intervals.points());
         }
     }
@@ -192,21 +196,26 @@ fn master_lane<'a>(
     subnet: &str,
     terms: impl Iterator<Item = (&'a str, Vec<(f64, f64)>)>,
 ) -> Option<TimeLane> {
-    let changes = terms.flat_map(|(who, points)| {
-        points.into_iter().map(move |(at, is)| (SimTime((at * 1e9).round() as u64), who, is > 0.0))
-    });
+    let mut changes = Vec::new();
+    for (who, points) in terms {
+        for (seconds, value) in points {
+            let at = SimTime((seconds * 1e9).round() as u64);
+            let is_master = value > 0.0;
+            changes.push((at, who, is_master));
+        }
+    }
+
     let mut lane = TimeLane::new(format!("subnet \"{subnet}\""), None);
     let mut masters = Vec::new();
-    for (at, who, is_master) in winstorm_base::sorted_by_key(changes, |change| change.0) {
+    for (at, who, is_master) in winstorm_base::sorted_by_key(changes, |&(at, ..)| at) {
         masters.retain(|&other| other != who);
-        masters.extend(is_master.then_some(who));
-        match masters.len() {
-            0 => lane.set(at, LaneTone::Off, "no master browser"),
-            _ => lane.set(
-                at,
-                LaneTone::Serving,
-                &format!("master browser: {}", masters.join(" and ")),
-            ),
+        if is_master {
+            masters.push(who);
+        }
+        if masters.is_empty() {
+            lane.set(at, LaneTone::Off, "no master browser");
+        } else {
+            lane.set(at, LaneTone::Serving, &format!("master browser: {}", masters.join(" and ")));
         }
     }
     (!lane.spans.is_empty()).then_some(lane)
@@ -219,10 +228,11 @@ fn electorate_metrics(
     end: SimTime,
     out: &mut Vec<Metric>,
 ) {
-    let complete = ShareGauge::mean(all.iter().map(|it| &it.lists.completeness), end);
+    let complete = ShareGauge::mean(all.iter().map(|state| &state.lists.completeness), end);
     out.extend(complete.map(|share| completeness.count(parts, share)));
-    let stale = ShareGauge::mean(all.iter().map(|it| &it.lists.staleness), end);
+    let stale = ShareGauge::mean(all.iter().map(|state| &state.lists.staleness), end);
     out.extend(stale.map(|share| staleness.count(parts, share)));
-    let times = Distribution::of_periods(all.iter().flat_map(|it| &it.mastership.vacant.0), end);
+    let times =
+        Distribution::of_periods(all.iter().flat_map(|state| &state.mastership.vacant.0), end);
     out.extend(vacant.summarize(parts, &times));
 }

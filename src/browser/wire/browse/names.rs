@@ -51,7 +51,9 @@ impl PaddedName {
     /// Creates a name field from the first 16 bytes of `text`, padded with zeros.
     pub fn new(text: &[u8]) -> PaddedName {
         let mut bytes = [0; 16];
-        bytes.iter_mut().zip(text).for_each(|(to, from)| *to = *from);
+        for (to, from) in bytes.iter_mut().zip(text) {
+            *to = *from;
+        }
         PaddedName(bytes)
     }
 
@@ -101,7 +103,9 @@ impl<'a> BackupNames<'a> {
         buffer: &'a mut Vec<u8>,
     ) -> BackupNames<'a> {
         buffer.clear();
-        names.into_iter().take(usize::from(u8::MAX)).for_each(|name| push_text(name, buffer));
+        for name in names.into_iter().take(usize::from(u8::MAX)) {
+            push_text(name, buffer);
+        }
         BackupNames(buffer)
     }
 

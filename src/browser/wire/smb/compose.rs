@@ -60,10 +60,12 @@ const IPC_CONNECTED: (&[u16], &[&[u8]]) = (&[NO_ANDX_COMMAND, 0, 0], &[b"IPC\0\0
 /// Appends a session setup response that admits a guest. If `with_tree` is set, also answers a
 /// chained tree connect.
 pub(crate) fn session_setup_response(header: SmbHeader, with_tree: bool, out: &mut Vec<u8>) {
-    let (bytes, next) = ([NATIVE_NAMES, b"\0"], (data_offset(3) + NATIVE_NAMES.len() + 1) as u16);
-    match with_tree {
-        true => header.encode(&[(&[TREE_CONNECT.into(), next, 1], &bytes), IPC_CONNECTED], out),
-        false => header.encode(&[(&[NO_ANDX_COMMAND, 0, 1], &bytes)], out),
+    let bytes = [NATIVE_NAMES, b"\0"];
+    let next = (data_offset(3) + NATIVE_NAMES.len() + 1) as u16;
+    if with_tree {
+        header.encode(&[(&[TREE_CONNECT.into(), next, 1], &bytes), IPC_CONNECTED], out)
+    } else {
+        header.encode(&[(&[NO_ANDX_COMMAND, 0, 1], &bytes)], out)
     }
 }
 
@@ -84,7 +86,8 @@ pub(crate) fn logoff_response(header: SmbHeader, out: &mut Vec<u8>) {
 
 /// Appends a transaction request that carries a Remote Administration Protocol call.
 pub fn transaction(header: SmbHeader, parameters: &[u8], out: &mut Vec<u8>) {
-    let (count, at) = (parameters.len() as u16, (data_offset(14) + PIPE.len()) as u16);
+    let count = parameters.len() as u16;
+    let at = (data_offset(14) + PIPE.len()) as u16;
     let words = [count, 0, 8, u16::MAX, 0, 0, 0, 0, 0, count, at, 0, at + count, 0];
     header.encode(&[(&words, &[PIPE, parameters])], out);
 }
@@ -104,7 +107,8 @@ pub(crate) fn transaction_response(
     for done in (0..data.len().max(1)).step_by(fragment_max) {
         let fragment = &data[done..data.len().min(done + fragment_max)];
         let count = if done == 0 { 8 } else { 0 };
-        let (total, len) = (data.len() as u16, fragment.len() as u16);
+        let total = data.len() as u16;
+        let len = fragment.len() as u16;
         // The two totals, then count, offset and displacement of the parameters and of the data.
         let words = [8, total, 0, count, at, 8 - count, len, at + count, done as u16, 0];
         header.encode(&[(&words, &[b"\0", &parameters[..count.into()], fragment])], out);

@@ -83,8 +83,12 @@ impl<'a> ServerEnum<'a> {
     /// Returns [`MalformedSmb`] if the call or level is unsupported or the parameters are truncated.
     pub(crate) fn decode(parameters: &'a [u8]) -> Result<ServerEnum<'a>, MalformedSmb> {
         let reader = &mut SmbReader::new(parameters);
-        let (call, shape, _) = (reader.u16()?, text(reader)?, text(reader)?);
-        let (level, buffer, types) = (reader.u16()?, reader.u16()?, ServerType(reader.u32()?));
+        let call = reader.u16()?;
+        let shape = text(reader)?;
+        let _data_descriptor = text(reader)?;
+        let level = reader.u16()?;
+        let buffer = reader.u16()?;
+        let types = ServerType(reader.u32()?);
         let (domain, first) = match (call, shape, level) {
             (ENUM2, b"WrLehDO", 0 | 1) => (&[][..], None),
             (ENUM2, b"WrLehDz", 0 | 1) => (text(reader)?, None),
@@ -125,7 +129,8 @@ impl ListResponse {
         } else {
             let names = entries.by_ref().take(buffer / NAME_LEN).map(|entry| entry.name.0);
             self.data = Vec::from_iter(names).into_flattened();
-            (count, is_complete) = (self.data.len() / NAME_LEN, entries.next().is_none());
+            count = self.data.len() / NAME_LEN;
+            is_complete = entries.next().is_none();
         }
         let left = match entries.size_hint() {
             _ if is_complete => 0,
@@ -144,10 +149,12 @@ fn encode_entries<'a>(
     entries: &mut impl Iterator<Item = ServerEntry<'a>>,
     buffer: usize,
 ) -> (Vec<u8>, usize, bool) {
-    let most = entries.size_hint().1.unwrap_or(0).min(buffer / (ENTRY_LEN + 1));
+    let (_, upper_bound) = entries.size_hint();
+    let most = upper_bound.unwrap_or(0).min(buffer / (ENTRY_LEN + 1));
     // The spare capacity is for the NULs that end the comments.
     let mut fixed = Vec::<[u8; ENTRY_LEN]>::with_capacity(most + most.div_ceil(ENTRY_LEN));
-    let (mut comments, mut comments_len) = (Vec::new(), 0);
+    let mut comments = Vec::new();
+    let mut comments_len = 0;
     let mut is_complete = true;
     for entry in entries {
         let comment_end = comments_len + entry.comment.len() + 1;
@@ -157,7 +164,8 @@ fn encode_entries<'a>(
         }
         let mut bytes = [0; ENTRY_LEN];
         let [name @ .., major, minor, a, b, c, d, low, high, _, _] = &mut bytes;
-        (*name, [*major, *minor]) = (entry.name.0, entry.os_version);
+        *name = entry.name.0;
+        [*major, *minor] = entry.os_version;
         [*a, *b, *c, *d] = entry.server_type.0.to_le_bytes();
         [*low, *high] = (comments_len as u16).to_le_bytes();
         fixed.push(bytes);
@@ -169,7 +177,8 @@ fn encode_entries<'a>(
         comments_len = comment_end;
     }
     // The comments follow the last entry, so their pointers are known only now.
-    let (count, comments_at) = (fixed.len(), fixed.len() * ENTRY_LEN);
+    let count = fixed.len();
+    let comments_at = fixed.len() * ENTRY_LEN;
     for [.., low, high, _, _] in &mut fixed {
         [*low, *high] = (u16::from_le_bytes([*low, *high]) + comments_at as u16).to_le_bytes();
     }
@@ -223,7 +232,8 @@ impl ResponseEntries {
 
     /// Removes the leading entries that have the given name.
     pub(crate) fn skip_named(&mut self, name: PaddedName) {
-        self.indices.start += self.iter().take_while(|it| it.name.text() == name.text()).count();
+        self.indices.start +=
+            self.iter().take_while(|entry| entry.name.text() == name.text()).count();
     }
 
     /// Returns the number of entries.
