@@ -74,7 +74,7 @@ impl DnsName {
     /// `gc._msdcs` is exempt.
     pub fn is_host_name(&self) -> bool {
         self.text.trim_start_matches("gc._msdcs.").split('.').all(|label| {
-            label.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-')
+            label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
                 && label.trim_matches('-') == label
         })
     }

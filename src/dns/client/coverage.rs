@@ -36,7 +36,7 @@ impl Resolver {
         let mut searches = self.searches.iter();
         let (search, input) = match *input {
             ResolverInput::Netbios { request, .. } => {
-                (searches.find(|it| it.request == request), Input::NetbiosResult)
+                (searches.find(|search| search.request == request), Input::NetbiosResult)
             }
             ResolverInput::Datagram { bytes, .. } => {
                 let Some(DnsMessage { id, body: DnsBody::Answer(answer), .. }) =
@@ -44,12 +44,14 @@ impl Resolver {
                 else {
                     return;
                 };
-                let input = match answer.addresses.is_empty() {
-                    _ if !answer.is_final() => Input::Error,
-                    true => Input::NotFound,
-                    false => Input::Found,
+                let input = if !answer.is_final() {
+                    Input::Error
+                } else if answer.addresses.is_empty() {
+                    Input::NotFound
+                } else {
+                    Input::Found
                 };
-                (searches.find(|it| it.open.iter().any(|query| query.id == id)), input)
+                (searches.find(|search| search.open.iter().any(|query| query.id == id)), input)
             }
             _ => return,
         };

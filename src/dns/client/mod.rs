@@ -17,7 +17,7 @@ use super::cache::{AnswerCache, SmbCache};
 use super::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
 use io::ResolverOutbox;
 use search::{NameSearch, SearchContext};
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use update::{DynamicUpdate, VirtualName};
 use winstorm_base::{Machine, Now, SimTime, earliest};
@@ -49,10 +49,12 @@ impl Resolver {
     /// Returns the ports on which the resolver answers link-local queries, each with the host's
     /// name for that protocol.
     pub(crate) fn names_on_link(&self) -> impl Iterator<Item = (u16, DnsName)> + use<> {
-        let (profile, name) = (&self.state.config.profile, self.state.name.as_ref());
-        let llmnr = name.filter(|_| profile.llmnr).map(|name| (LLMNR_PORT, name.clone()));
-        let mdns =
-            name.filter(|_| profile.mdns).and_then(DnsName::in_mdns).map(|name| (MDNS_PORT, name));
+        let profile = &self.state.config.profile;
+        let name = self.state.name.as_ref();
+        let llmnr = if profile.llmnr { name.cloned() } else { None };
+        let mdns = if profile.mdns { name.and_then(DnsName::in_mdns) } else { None };
+        let llmnr = llmnr.map(|name| (LLMNR_PORT, name));
+        let mdns = mdns.map(|name| (MDNS_PORT, name));
         llmnr.into_iter().chain(mdns)
     }
 
@@ -77,6 +79,22 @@ impl Resolver {
         self.searches.retain_mut(|search| search.advance(cx));
     }
 
+    /// Schedules the registration of a virtual name at `address`, unless it is known there.
+    fn add_virtual_name(&mut self, name: DnsName, address: Ipv4Addr, now: SimTime) {
+        let update = DynamicUpdate::at(now);
+        match self.virtual_names.iter_mut().find(|known| known.name == name) {
+            Some(known) if known.addresses.contains(&address) => {}
+            Some(known) => {
+                known.addresses.push(address);
+                known.update = update;
+            }
+            None => {
+                let addresses = vec![address];
+                self.virtual_names.push(VirtualName { name, addresses, update });
+            }
+        }
+    }
+
     fn on_datagram(
         &mut self,
         from: SocketAddrV4,
@@ -95,10 +113,12 @@ impl Resolver {
             }
             (CLIENT_PORT, DnsBody::Updated(status)) => {
                 self.update.on_answer(id, status, now);
-                self.virtual_names.iter_mut().for_each(|it| it.update.on_answer(id, status, now));
+                for known in &mut self.virtual_names {
+                    known.update.on_answer(id, status, now);
+                }
             }
             (_, DnsBody::Query)
-                if self.names_on_link().any(|own| own.0 == port && own.1 == name) =>
+                if self.names_on_link().any(|(own_port, own)| own_port == port && own == name) =>
             {
                 let answer = DnsAnswer::of(self.state.addresses.clone(), ON_LINK_TTL);
                 let message = DnsMessage { id, name, body: DnsBody::Answer(answer) };
@@ -120,7 +140,8 @@ impl Machine for Resolver {
         let state = &mut self.state;
         match input {
             ResolverInput::Addresses(addresses) => {
-                (state.addresses, self.update) = (addresses, DynamicUpdate::at(now.time));
+                state.addresses = addresses;
+                self.update = DynamicUpdate::at(now.time);
             }
             ResolverInput::Lease { servers, domain } => {
                 state.set_lease(servers, domain);
@@ -131,40 +152,32 @@ impl Machine for Resolver {
             ResolverInput::VirtualNameOnline { name, address } => {
                 // A name that is not valid in DNS cannot be registered.
                 if let Ok(name) = name.text_in(state.config.code_page).parse() {
-                    let update = DynamicUpdate::at(now.time);
-                    match self.virtual_names.iter_mut().find(|it| it.name == name) {
-                        Some(known) if known.addresses.contains(&address) => {}
-                        Some(known) => {
-                            known.addresses.push(address);
-                            known.update = update;
-                        }
-                        None => {
-                            let addresses = vec![address];
-                            self.virtual_names.push(VirtualName { name, addresses, update });
-                        }
-                    }
+                    self.add_virtual_name(name, address, now.time);
                 }
             }
             // The record stays in DNS, as does that of a host that shuts down.
             ResolverInput::VirtualNameOffline { name, address } => {
                 let name = name.map(|name| name.text_in(state.config.code_page).to_lowercase());
-                self.virtual_names.retain_mut(|it| {
-                    if name.as_ref().is_none_or(|name| name == it.name.as_str()) {
-                        it.addresses.retain(|&own| own != address);
+                self.virtual_names.retain_mut(|known| {
+                    if name.as_ref().is_none_or(|name| name == known.name.as_str()) {
+                        known.addresses.retain(|&own| own != address);
                     }
-                    !it.addresses.is_empty()
+                    !known.addresses.is_empty()
                 });
             }
             ResolverInput::Resolve { request, name, caller } => {
                 let mut search = NameSearch::new(request, name, caller, state, now.time);
-                match self.searches.len() < SEARCHES_MAX {
-                    true => self.searches.push(search),
-                    false => out.push(search.finish()),
+                if self.searches.len() < SEARCHES_MAX {
+                    self.searches.push(search);
+                } else {
+                    out.push(search.finish());
                 }
             }
             ResolverInput::Netbios { request, addresses, outcome } => {
                 let waiting = self.searches.iter_mut().filter(|search| search.request == request);
-                waiting.for_each(|search| search.on_netbios_result(addresses, outcome));
+                for search in waiting {
+                    search.on_netbios_result(addresses, outcome);
+                }
             }
             ResolverInput::Datagram { from, port, bytes } => {
                 self.on_datagram(from, port, bytes, now.time, out)
@@ -184,7 +197,7 @@ impl Machine for Resolver {
 
     fn next_deadline(&self) -> Option<SimTime> {
         let searches = self.searches.iter().map(NameSearch::next_deadline).min();
-        let virtual_names = self.virtual_names.iter().filter_map(|it| it.update.due).min();
+        let virtual_names = self.virtual_names.iter().filter_map(|known| known.update.due).min();
         earliest(&[self.update.due, searches, virtual_names])
     }
 }

@@ -160,6 +160,14 @@ fn sequential(sources: &[NameSource]) -> SourceOrder {
     sources.iter().map(|&source| vec![source]).collect()
 }
 
+/// A source and its place in the lookup order.
+#[derive(Debug)]
+pub(super) struct StagedSource {
+    /// A number that identifies the stage. The sources of one stage start together.
+    pub stage: usize,
+    pub source: NameSource,
+}
+
 impl ResolverProfile {
     /// Returns the profile of NT 4.0 with the given service pack (Q139270, Q198550, Q214467).
     /// Service pack 0 also stands for older systems.
@@ -236,8 +244,8 @@ impl ResolverProfile {
     /// Returns the profile of Windows Vista, 7 and Server 2008. Packet captures show that these
     /// systems send two LLMNR queries before they try NetBIOS.
     pub fn vista() -> ResolverProfile {
-        let (order, smb_order) =
-            (sequential(&[HostsFile, Dns, Llmnr, Netbios]), sequential(&[Sockets]));
+        let order = sequential(&[HostsFile, Dns, Llmnr, Netbios]);
+        let smb_order = sequential(&[Sockets]);
         ResolverProfile { order, smb_order, llmnr: true, ..ResolverProfile::xp() }
     }
 
@@ -312,26 +320,28 @@ impl ResolverProfile {
     /// or else for socket programs.
     pub fn stages(&self, is_smb: bool) -> SourceOrder {
         let sources = self.sources(is_smb);
-        let stages = sources.chunk_by(|a, b| a.0 == b.0);
-        stages.map(|stage| stage.iter().map(|it| it.1).collect()).collect()
+        let stages = sources.chunk_by(|a, b| a.stage == b.stage);
+        stages.map(|stage| stage.iter().map(|staged| staged.source).collect()).collect()
     }
 
-    /// Returns the sources of [`ResolverProfile::stages`] in one list, each after a number that
-    /// identifies its stage.
-    pub(super) fn sources(&self, is_smb: bool) -> Vec<(usize, NameSource)> {
+    /// Returns the sources of [`ResolverProfile::stages`] in one list.
+    pub(super) fn sources(&self, is_smb: bool) -> Vec<StagedSource> {
         let written = if is_smb { &self.smb_order } else { &self.order };
         let stages = written.iter().flat_map(|stage| match stage[..] {
             [Sockets] => &self.order[..],
             _ => std::slice::from_ref(stage),
         });
-        let (mut all, mut last) = (Vec::with_capacity(8), None);
+        let mut all = Vec::with_capacity(8);
+        let mut last = None;
         for (number, stage) in stages.enumerate() {
             for &source in stage {
                 match source {
                     Llmnr if !self.llmnr => {}
                     Mdns if !self.mdns => {}
-                    Netbios if self.netbios_last => last = Some((usize::MAX, Netbios)),
-                    _ => all.push((number, source)),
+                    Netbios if self.netbios_last => {
+                        last = Some(StagedSource { stage: usize::MAX, source })
+                    }
+                    _ => all.push(StagedSource { stage: number, source }),
                 }
             }
         }

@@ -1,7 +1,7 @@
 //! A single name lookup and its progress through the stages of the resolution order.
 
 use super::io::{PreferredServer, QueryStep, ResolverOutbox, ResolverOutput};
-use super::profile::{NameSource, ResolverProfile};
+use super::profile::{NameSource, ResolverProfile, StagedSource};
 use super::shared_state::{ResolverState, send_to};
 use crate::cache::SmbCacheEntry;
 use crate::name::CONTROLLERS;
@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::mem::take;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{SimTime, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_wire::name_calls::LookupOutcome::*;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
 use winstorm_wire::{NetbiosName, Suffix};
@@ -37,6 +37,24 @@ pub(super) struct OpenQuery {
 }
 
 impl OpenQuery {
+    /// Sends the next try and returns the time to wait for an answer, or `None` if no try is left.
+    fn transmit(&self, cx: &mut SearchContext<'_>) -> Option<SimDuration> {
+        let profile = &cx.state.config.profile;
+        let message = DnsMessage { id: self.id, name: self.name.clone(), body: DnsBody::Query };
+        if self.port == PORT {
+            let servers = self.server_order(cx.state.servers());
+            let (indexes, wait) = profile.retries.next(self.sent, servers.len())?;
+            send_to(&servers[indexes], &message, cx.out);
+            Some(wait)
+        } else if self.sent < profile.multicast_tries.into() {
+            let bytes = cx.out.write(|buffer| message.encode_into(true, buffer));
+            cx.out.push(ResolverOutput::Multicast { port: self.port, bytes });
+            Some(profile.multicast_timeout)
+        } else {
+            None
+        }
+    }
+
     /// Returns the `configured` DNS servers in the order in which this query tries them.
     fn server_order<'a>(&self, configured: &'a [Ipv4Addr]) -> Cow<'a, [Ipv4Addr]> {
         let mut servers = Cow::Borrowed(configured);
@@ -57,8 +75,8 @@ pub(super) struct NameSearch {
     netbios_name: NetbiosName,
     /// The name in DNS form, or `None` if only NetBIOS can resolve it.
     name: Option<DnsName>,
-    /// The sources that remain to be tried, each after the number of its stage.
-    sources: VecDeque<(usize, NameSource)>,
+    /// The sources that remain to be tried.
+    sources: VecDeque<StagedSource>,
     /// The time at which the next stage starts even if the DNS stage has not finished.
     pub next_stage_at: SimTime,
     /// The fully qualified names that remain to be queried in DNS.
@@ -81,20 +99,28 @@ impl NameSearch {
         now: SimTime,
     ) -> NameSearch {
         use CallerKind::*;
-        let (profile, text) = (&state.config.profile, asked.text_in(state.config.code_page));
+        let profile = &state.config.profile;
+        let text = asked.text_in(state.config.code_page);
         let name: Option<DnsName> = text.parse().ok();
         let (sources, candidates) = match caller {
             Sockets | Smb => {
                 (profile.sources(caller == Smb), name.as_ref().map(|name| state.candidates(name)))
             }
             Locator if profile.locates_by_dns => {
-                let service =
-                    state.domain().and_then(|it| format!("{CONTROLLERS}.{it}").parse().ok());
-                let sources = vec![(0, NameSource::Dns), (1, NameSource::Netbios)];
+                let service = state
+                    .domain()
+                    .and_then(|domain| format!("{CONTROLLERS}.{domain}").parse().ok());
+                let sources = vec![
+                    StagedSource { stage: 0, source: NameSource::Dns },
+                    StagedSource { stage: 1, source: NameSource::Netbios },
+                ];
                 (sources, service.map(|name| vec![name]))
             }
-            Locator | Netbios => (vec![(0, NameSource::Netbios)], None),
+            Locator | Netbios => {
+                (vec![StagedSource { stage: 0, source: NameSource::Netbios }], None)
+            }
         };
+
         // NetBT caches the other suffixes.
         let is_computer = matches!(asked.suffix(), Suffix::WORKSTATION | Suffix::SERVER);
         let uses_smb_cache = caller == Smb && is_computer && !profile.smb_cache_life.is_zero();
@@ -106,12 +132,13 @@ impl NameSearch {
             }
             _ => cached.map_or((Vec::new(), DnsNotAsked), |entry| (entry.addresses.clone(), Cache)),
         };
+
         let suffix = if caller == Sockets { profile.sockets_suffix } else { asked.suffix() };
         NameSearch {
             request,
             started: now,
             netbios_name: asked.with_suffix(suffix),
-            name: name.filter(|_| caller != Netbios),
+            name: if caller == Netbios { None } else { name },
             sources: sources.into(),
             next_stage_at: SimTime::MAX,
             candidates: candidates.unwrap_or_default().into(),
@@ -138,16 +165,12 @@ impl NameSearch {
             } else if is_idle && self.sources.is_empty() {
                 break;
             } else if is_idle || self.next_stage_at <= cx.now {
-                self.next_stage_at = SimTime::MAX;
-                // The head start of DNS may end although no stage follows.
-                let stage = self.sources.front().map(|it| it.0);
-                while let Some((_, source)) = self.sources.pop_front_if(|it| Some(it.0) == stage) {
-                    self.begin(source, cx);
-                }
+                self.begin_next_stage(cx);
             } else {
                 return true;
             }
         }
+
         // Local answers do not change, and reports should keep naming their source.
         let is_remote = !self.found.is_empty() && !matches!(self.way, Own | HostsFile | Lmhosts);
         if self.fills_smb_cache && is_remote {
@@ -163,6 +186,15 @@ impl NameSearch {
     pub(super) fn finish(&mut self) -> ResolverOutput {
         let NameSearch { request, started, way, .. } = *self;
         ResolverOutput::Resolved { request, started, addresses: take(&mut self.found), way }
+    }
+
+    fn begin_next_stage(&mut self, cx: &mut SearchContext<'_>) {
+        self.next_stage_at = SimTime::MAX;
+        // The head start of DNS may end although no stage follows.
+        let Some(&StagedSource { stage, .. }) = self.sources.front() else { return };
+        while let Some(next) = self.sources.pop_front_if(|next| next.stage == stage) {
+            self.begin(next.source, cx);
+        }
     }
 
     fn begin(&mut self, source: NameSource, cx: &mut SearchContext<'_>) {
@@ -198,13 +230,15 @@ impl NameSearch {
 
     fn accept_addresses(&mut self, addresses: &[Ipv4Addr], way: LookupOutcome) {
         if !addresses.is_empty() {
-            (self.found, self.way) = (addresses.to_vec(), way);
+            self.found = addresses.to_vec();
+            self.way = way;
         }
     }
 
     fn ask_netbios(&mut self, sources: LookupSources, cx: &mut SearchContext<'_>) {
         self.pending_netbios += 1;
-        let (request, name) = (self.request, self.netbios_name);
+        let request = self.request;
+        let name = self.netbios_name;
         cx.out.push(ResolverOutput::AskNetbios { request, name, sources });
     }
 
@@ -213,8 +247,11 @@ impl NameSearch {
         self.accept_addresses(addresses, way);
     }
 
+    /// Looks up the remaining candidates in the cache, and queries the first that is not cached.
     fn next_candidate(&mut self, cx: &mut SearchContext<'_>) {
-        while let Some(name) = self.candidates.pop_front().filter(|_| self.found.is_empty()) {
+        while let Some(name) = self.candidates.pop_front()
+            && self.found.is_empty()
+        {
             let Some((_, cached)) = cx.state.cache.entry(&name, cx.now) else {
                 self.report(&name, QueryStep::Sent, cx);
                 return self.ask(PORT, Some(name), cx);
@@ -233,8 +270,9 @@ impl NameSearch {
     /// no form that this protocol accepts.
     fn ask(&mut self, port: u16, name: Option<DnsName>, cx: &mut SearchContext<'_>) {
         let Some(name) = name else { return };
-        let (id, due) = (cx.state.new_id(), cx.now);
-        let preferred = cx.state.preferred_server(cx.now).filter(|_| port == PORT);
+        let id = cx.state.new_id();
+        let due = cx.now;
+        let preferred = if port == PORT { cx.state.preferred_server(cx.now) } else { None };
         if let Some(preferred) = preferred {
             self.report(&name, QueryStep::Diverted(preferred), cx);
         }
@@ -251,23 +289,10 @@ impl NameSearch {
 
     /// Sends the open query at `index`, or abandons it if no retries are left.
     fn send(&mut self, index: usize, cx: &mut SearchContext<'_>) {
-        let (query, profile, servers) =
-            (&mut self.open[index], &cx.state.config.profile, cx.state.servers());
-        let message = DnsMessage { id: query.id, name: query.name.clone(), body: DnsBody::Query };
-        let wait = if query.port == PORT {
-            let servers = query.server_order(servers);
-            let next = profile.retries.next(query.sent, servers.len());
-            next.inspect(|(indexes, _)| send_to(&servers[indexes.clone()], &message, cx.out))
-                .map(|(_, wait)| wait)
-        } else {
-            (query.sent < profile.multicast_tries.into()).then(|| {
-                let bytes = cx.out.write(|buffer| message.encode_into(true, buffer));
-                cx.out.push(ResolverOutput::Multicast { port: query.port, bytes });
-                profile.multicast_timeout
-            })
-        };
-        if let Some(wait) = wait {
-            (query.sent, query.due) = (query.sent + 1, cx.now + wait);
+        let query = &mut self.open[index];
+        if let Some(wait) = query.transmit(cx) {
+            query.sent += 1;
+            query.due = cx.now + wait;
         } else if self.open.remove(index).port == PORT {
             // No resolver tries further suffixes when the servers do not respond, but glibc still
             // tries the bare name.

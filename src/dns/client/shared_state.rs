@@ -92,9 +92,10 @@ impl ResolverState {
     pub(crate) fn candidates(&self, name: &DnsName) -> Vec<DnsName> {
         let mut all =
             Vec::from_iter(self.suffixes().iter().filter_map(|suffix| name.with_suffix(suffix)));
-        match name.is_short() {
-            true => all.extend(self.config.profile.asks_bare_name.then(|| name.clone())),
-            false => all.insert(0, name.clone()),
+        if !name.is_short() {
+            all.insert(0, name.clone());
+        } else if self.config.profile.asks_bare_name {
+            all.push(name.clone());
         }
         all
     }

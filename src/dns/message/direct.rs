@@ -41,7 +41,9 @@ pub(super) fn write(message: &DnsMessage, on_link: bool, out: &mut Vec<u8>) -> O
         for field in [message.id, flags, 1, answers as u16, authorities as u16, 0] {
             out.extend_from_slice(&field.to_be_bytes());
         }
-        name.split('.').for_each(|label| write_label(label, out));
+        for label in name.split('.') {
+            write_label(label, out);
+        }
         out.push(0);
         out.extend_from_slice(&kind);
     };
@@ -62,7 +64,9 @@ pub(super) fn write(message: &DnsMessage, on_link: bool, out: &mut Vec<u8>) -> O
             if let Some(zone) = zone {
                 let ttl = ttl.to_be_bytes();
                 let fields = [&zone[..], &SOA, &ttl, &[0, 24], &zone, &zone, &SOA_NUMBERS, &ttl];
-                fields.iter().for_each(|field| out.extend_from_slice(field));
+                for field in fields {
+                    out.extend_from_slice(field);
+                }
             }
         }
         DnsBody::Update(addresses, ttl)
@@ -95,7 +99,8 @@ pub(super) fn read(bytes: &[u8]) -> Option<DnsMessage> {
     let status = DnsStatus::from_code(flags & RESPONSE_CODE);
     let flags = flags & !(RECURSION_DESIRED | RECURSION_AVAILABLE | RESPONSE_CODE);
     let mut name = read_name(from)?;
-    let (is_response, opcode) = (flags & RESPONSE != 0, flags & !RESPONSE);
+    let is_response = flags & RESPONSE != 0;
+    let opcode = flags & !RESPONSE;
     let body = match (is_response, opcode, from.array().ok()?, answers, authorities) {
         (false, 0, A | SRV, 0, 0) => DnsBody::Query,
         (true, 0, A, _, 0) => {
@@ -171,7 +176,8 @@ fn read_addresses(
     count: u16,
     from: &mut BigEndian<'_>,
 ) -> Option<(Vec<Ipv4Addr>, u32)> {
-    let (mut addresses, mut ttl) = (Vec::new(), None);
+    let mut addresses = Vec::new();
+    let mut ttl = None;
     for _ in 0..count {
         expect(&[&owner, &A], from)?;
         let own = from.u32().ok()?;

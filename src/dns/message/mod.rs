@@ -205,9 +205,10 @@ fn add_answer(
     is_service: bool,
 ) {
     for target in answer.aliases.iter().map(to_wire_name) {
-        let data = match is_service && message.answers.is_empty() {
-            true => RData::SRV(SRV::new(0, 0, LDAP_PORT, target.clone())),
-            false => RData::CNAME(CNAME(target.clone())),
+        let data = if is_service && message.answers.is_empty() {
+            RData::SRV(SRV::new(0, 0, LDAP_PORT, target.clone()))
+        } else {
+            RData::CNAME(CNAME(target.clone()))
         };
         let owner = std::mem::replace(&mut name, target);
         message.answers.push(Record::from_rdata(owner, answer.ttl, data));

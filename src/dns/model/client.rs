@@ -225,7 +225,8 @@ impl Service for ResolverService {
             self.set_virtual_name(number, Some(name), state == VirtualNameStatus::Held, cx);
         } else if let Some(&HostNotice::AddressUp { number, interface, .. }) = notice.downcast_ref()
         {
-            self.virtual_addresses.push((number, cx.adapter_of(interface).2));
+            let (_, _, address) = cx.adapter_of(interface);
+            self.virtual_addresses.push((number, address));
         } else if let Some(&HostNotice::AddressDown { number, .. }) = notice.downcast_ref() {
             self.set_virtual_name(number, None, false, cx);
             self.virtual_addresses.retain(|&(own, _)| own != number);

@@ -64,7 +64,8 @@ impl DnsServer {
     }
 
     fn covered_state(&self, name: &DnsName, now: SimTime) -> State {
-        match (self.pending.values().find(|it| it.name == *name), self.config.find(name, false)) {
+        let pending = self.pending.values().find(|request| request.name == *name);
+        match (pending, self.config.find(name, false)) {
             (Some(request), _) => state_of_request(request),
             (_, Source::Local(_)) => State::Local,
             (_, Source::Alias(_)) => State::Alias,

@@ -94,16 +94,23 @@ pub struct DnsServer {
 impl DnsServer {
     /// Creates a server with the given zones and settings.
     pub fn new(config: DnsServerConfig) -> DnsServer {
-        let (cache, pending, backlogs) = Default::default();
-        DnsServer { config, cache, pending, backlogs, last_id: 0 }
+        DnsServer {
+            config,
+            cache: AnswerCache::default(),
+            pending: SortedMap::new(),
+            backlogs: SortedMap::new(),
+            last_id: 0,
+        }
     }
 
     /// Clears the cache and the pending requests, as a restart does. Zones and updates queued for
     /// replicas are kept.
     pub fn restart(&mut self) {
-        (self.cache, self.pending) = Default::default();
+        self.cache = AnswerCache::default();
+        self.pending = SortedMap::new();
     }
 
+    /// Answers a query from the zones or the cache, or passes it to WINS or a forwarder.
     fn query(&mut self, mut client: ClientRequest, now: SimTime, out: &mut DnsOut) {
         let name = client.aliases.last().unwrap_or(&client.name).clone();
         let no_such_name = |ttl| DnsAnswer::of(Vec::new(), ttl);
@@ -115,8 +122,10 @@ impl DnsServer {
             }
             Source::Alias(_) => return answer(client, DnsAnswer::failed(), out),
             Source::Wins(Zone { wins, ttl, .. }) => {
-                let (ttl, negative_ttl) = (ttl_seconds(wins.cache), ttl_seconds(*ttl));
-                let (label, page) = (name.split().0, self.config.code_page);
+                let negative_ttl = ttl_seconds(*ttl);
+                let ttl = ttl_seconds(wins.cache);
+                let (label, _) = name.split();
+                let page = self.config.code_page;
                 // WINS is queried for the workstation name, not the server name (Q173161).
                 let Ok(name) = NetbiosName::new_in(label, Suffix::WORKSTATION, page) else {
                     return answer(client, no_such_name(negative_ttl), out);
@@ -133,6 +142,7 @@ impl DnsServer {
                 (UpstreamKind::Forward(DnsBody::Query), servers, timeout)
             }
         };
+
         match self.cache.get(&name, now) {
             Some(cached) => answer(client, cached, out),
             None if servers.is_empty() && self.config.reaches_internet => {
@@ -145,6 +155,7 @@ impl DnsServer {
         }
     }
 
+    /// Applies, forwards or refuses a dynamic update.
     fn update(
         &mut self,
         client: ClientRequest,
@@ -153,7 +164,8 @@ impl DnsServer {
         now: SimTime,
         out: &mut DnsOut,
     ) {
-        let (name, update) = (client.name.clone(), DnsBody::Update(addresses.clone(), ttl));
+        let name = client.name.clone();
+        let update = DnsBody::Update(addresses.clone(), ttl);
         let index = match self.config.authority(&name) {
             Authority::Zone(index) => index,
             // A real client finds the zone's server from the SOA record and contacts it directly.
@@ -162,52 +174,65 @@ impl DnsServer {
                 if servers.is_empty() {
                     return refuse(client, UpdateRefusal::NoZone, out);
                 }
-                let (kind, timeout) = (UpstreamKind::Forward(update), FORWARDER_TIMEOUT);
+                let kind = UpstreamKind::Forward(update);
+                let timeout = FORWARDER_TIMEOUT;
                 let request =
                     Upstream { name, kind, servers, timeout, due: now, waiting: vec![client] };
                 return self.start(request, now, out);
             }
         };
-        let is_blocked =
-            self.config.block_updates && self.config.global_names.contains_key(name.split().0);
+
         let zone = &self.config.zones[index];
         let is_replica = client.from.port() == PORT && zone.replicas.contains(client.from.ip());
-        match zone.records.get(&name) {
-            _ if !zone.dynamic_update => {
-                return refuse(client, UpdateRefusal::Disabled, out);
-            }
-            _ if is_blocked && !is_replica => {
-                return refuse(client, UpdateRefusal::GlobalName, out);
-            }
-            _ if self.config.check_names && !name.is_host_name() => {
-                return refuse(client, UpdateRefusal::BadName, out);
-            }
-            Some(ZoneData::Alias(_)) => return refuse(client, UpdateRefusal::Alias, out),
-            None if zone.records.len() >= RECORDS_MAX => {
-                return refuse(client, UpdateRefusal::Full, out);
-            }
-            _ => self.config.zones.set_record(
-                index,
-                name.clone(),
-                ZoneData::Registered(addresses, ttl),
-            ),
+        if let Some(why) = self.refusal_of_update(zone, &name, is_replica) {
+            return refuse(client, why, out);
         }
+
+        self.config.zones.set_record(index, name.clone(), ZoneData::Registered(addresses, ttl));
         if !is_replica {
-            self.config.zones[index]
-                .replicas
-                .iter()
-                .for_each(|&replica| self.backlogs.entry(replica).or_default().add(&name, &update));
+            for &replica in &self.config.zones[index].replicas {
+                self.backlogs.entry(replica).or_default().add(&name, &update);
+            }
             out.push(DnsServerOutput::Observe(name, DnsServerEvent::Updated));
         }
         reply(client, DnsBody::Updated(DnsStatus::Done), out);
     }
 
+    /// Returns the reason to refuse an update of `name`, if there is one. `is_replica` is whether
+    /// the update comes from another server of `zone`.
+    fn refusal_of_update(
+        &self,
+        zone: &Zone,
+        name: &DnsName,
+        is_replica: bool,
+    ) -> Option<UpdateRefusal> {
+        if !zone.dynamic_update {
+            return Some(UpdateRefusal::Disabled);
+        }
+        let (label, _) = name.split();
+        let is_blocked = self.config.block_updates && self.config.global_names.contains_key(label);
+        if is_blocked && !is_replica {
+            return Some(UpdateRefusal::GlobalName);
+        }
+        if self.config.check_names && !name.is_host_name() {
+            return Some(UpdateRefusal::BadName);
+        }
+        match zone.records.get(name) {
+            Some(ZoneData::Alias(_)) => Some(UpdateRefusal::Alias),
+            None if zone.records.len() >= RECORDS_MAX => Some(UpdateRefusal::Full),
+            _ => None,
+        }
+    }
+
     /// Sends a request to a forwarder or WINS server. If an identical request is already pending,
     /// the waiting clients are added to that request instead.
     fn start(&mut self, mut request: Upstream, now: SimTime, out: &mut DnsOut) {
-        let is_same = |it: &&mut Upstream| it.name == request.name && it.kind == request.kind;
+        let is_same =
+            |pending: &&mut Upstream| pending.name == request.name && pending.kind == request.kind;
         if let Some(Upstream { waiting, .. }) = self.pending.values_mut().find(is_same) {
-            request.waiting.retain(|it| waiting.len() < WAITING_MAX && !waiting.contains(it));
+            request
+                .waiting
+                .retain(|client| waiting.len() < WAITING_MAX && !waiting.contains(client));
             waiting.append(&mut request.waiting);
         } else if self.pending.len() < WAITING_MAX {
             self.last_id = self.last_id.wrapping_add(1);
@@ -247,7 +272,9 @@ impl DnsServer {
         if let DnsBody::Answer(answer @ DnsAnswer { status: DnsStatus::Done, .. }) = body {
             self.cache.put(&request.name, answer, SimDuration::MAX, now);
         }
-        request.waiting.into_iter().for_each(|client| reply(client, body.clone(), out));
+        for client in request.waiting {
+            reply(client, body.clone(), out);
+        }
     }
 
     /// Handles a response from WINS, if it answers a pending query. The name must match as well as
@@ -262,9 +289,13 @@ impl DnsServer {
             && packet.is_about(&name, &ScopeId::none())
         {
             let request = entry.remove();
-            let record = packet.answer.iter().filter(|_| packet.flags.rcode() == Rcode::Ok);
-            let unique = record.flat_map(|it| it.entries()).filter(|it| !it.flags.is_group());
-            let addresses = Vec::from_iter(unique.map(|it| it.address));
+            let mut addresses = Vec::new();
+            if packet.flags.rcode() == Rcode::Ok
+                && let Some(record) = &packet.answer
+            {
+                let unique = record.entries().filter(|holder| !holder.flags.is_group());
+                addresses.extend(unique.map(|holder| holder.address));
+            }
             let event = DnsServerEvent::WinsAnswered(addresses.first().copied());
             out.push(DnsServerOutput::Observe(request.name.clone(), event));
             let ttl = if addresses.is_empty() { negative_ttl } else { ttl };
@@ -311,7 +342,8 @@ impl Machine for DnsServer {
         if from.port() == name_service::PORT {
             self.on_wins_response(*from.ip(), bytes, now.time, out);
         } else if let Some(message) = DnsMessage::decode(bytes) {
-            let (id, name) = (message.id, message.name.clone());
+            let id = message.id;
+            let name = message.name.clone();
             let client = ClientRequest { from, id, name, aliases: Vec::new() };
             match message.body {
                 DnsBody::Query => self.query(client, now.time, out),
@@ -327,7 +359,7 @@ impl Machine for DnsServer {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut DnsOut) {
-        let due = Vec::from_iter(self.pending.extract_if(.., |_, it| it.due <= now.time));
+        let due = Vec::from_iter(self.pending.extract_if(.., |_, pending| pending.due <= now.time));
         for (id, mut request) in due {
             out.cover(|cells| Self::cover_timeout(&request, cells));
             request.servers.pop_front();

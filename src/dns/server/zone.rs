@@ -74,6 +74,8 @@ pub struct Zone {
 
 impl Zone {
     /// Creates an empty zone with the Windows default times.
+    ///
+    /// Scenarios do not use these times: `ZoneKeys` in `model/zones.rs` declares the same ones.
     pub fn new(name: DnsName) -> Zone {
         Zone {
             name,
@@ -138,12 +140,17 @@ impl DnsServerConfig {
     pub fn load_zones(&mut self) {
         if self.software != DnsSoftware::Windows {
             self.global_names.clear();
-            self.zones.iter_mut().for_each(|zone| zone.wins.servers.clear());
+            for zone in self.zones.iter_mut() {
+                zone.wins.servers.clear();
+            }
         }
-        for zone in self.zones.iter_mut().filter(|_| self.check_names) {
-            let mut owners =
-                zone.records.iter().filter(|it| matches!(it.1, ZoneData::Addresses(_)));
-            zone.rejected_name = owners.find(|it| !it.0.is_host_name()).map(|it| it.0.clone());
+        if self.check_names {
+            for zone in self.zones.iter_mut() {
+                let rejected = zone.records.iter().find(|(owner, data)| {
+                    matches!(data, ZoneData::Addresses(_)) && !owner.is_host_name()
+                });
+                zone.rejected_name = rejected.map(|(owner, _)| owner.clone());
+            }
         }
     }
 
@@ -170,14 +177,17 @@ impl DnsServerConfig {
         if zone.rejected_name.is_some() {
             return Source::Local(DnsAnswer::failed());
         }
+
         let (label, parent) = name.split();
         let is_at_top = parent == zone.name.as_str();
         let applies = |data: &&ZoneData| {
             is_at_top && !is_target && !matches!(data, ZoneData::Alias(to) if to == name)
         };
         let global = self.global_names.get(label).filter(applies);
-        let (local, ttl) = (zone.records.get(name), ttl_seconds(zone.ttl));
-        match if self.global_names_first { global.or(local) } else { local.or(global) } {
+        let local = zone.records.get(name);
+        let ttl = ttl_seconds(zone.ttl);
+        let record = if self.global_names_first { global.or(local) } else { local.or(global) };
+        match record {
             Some(ZoneData::Addresses(all)) => Source::Local(DnsAnswer::of(all.clone(), ttl)),
             Some(ZoneData::Registered(all, ttl)) => Source::Local(DnsAnswer::of(all.clone(), *ttl)),
             Some(ZoneData::Alias(to)) => Source::Alias(to),

@@ -22,19 +22,25 @@ pub struct ZoneList {
 impl ZoneList {
     /// Returns the index of the most specific zone that contains `name`.
     pub(super) fn enclosing(&self, name: &DnsName) -> Option<usize> {
-        let scan = || {
-            let enclosing = self.zones.iter().enumerate().filter(|it| name.is_in(&it.1.name));
-            enclosing.max_by_key(|it| it.1.name.as_str().len()).map(|it| it.0)
-        };
         if self.zones.len() <= SCANNED_MAX {
-            return scan();
+            return self.scan(name);
         }
         let names = self.zones.iter().map(|zone| zone.name.clone());
         let by_name = self.by_name.get_or_init(|| names.zip(0..).collect());
-        let mut suffixes = successors(Some(name.as_str()), |it| Some(it.split_once('.')?.1));
+        // The suffixes get shorter, so the first match is the most specific.
+        let mut suffixes = successors(Some(name.as_str()), |suffix| {
+            suffix.split_once('.').map(|(_, parent)| parent)
+        });
         let found = suffixes.find_map(|suffix| by_name.get(suffix).copied());
-        debug_assert_eq!(found, scan());
+        debug_assert_eq!(found, self.scan(name));
         found
+    }
+
+    /// Returns the same as [`ZoneList::enclosing`], by trying every zone.
+    fn scan(&self, name: &DnsName) -> Option<usize> {
+        let enclosing = self.zones.iter().enumerate().filter(|(_, zone)| name.is_in(&zone.name));
+        let (index, _) = enclosing.max_by_key(|(_, zone)| zone.name.as_str().len())?;
+        Some(index)
     }
 
     /// Sets the record of `name` in the zone with the index `zone`.

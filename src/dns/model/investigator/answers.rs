@@ -65,7 +65,10 @@ impl Case<'_, '_> {
         let is_hit = attempt.caller == CallerKind::Smb
             && failed.method == LookupOutcome::Cache
             && attempt.queries.is_empty();
-        let Some(entry) = resolver.smb_cache.0.get(&failed.name).filter(|_| is_hit) else {
+        if !is_hit {
+            return false;
+        }
+        let Some(entry) = resolver.smb_cache.0.get(&failed.name) else {
             return false;
         };
         // The cache is not to blame while its source gives the same answer.

@@ -86,7 +86,9 @@ impl Case<'_, '_> {
                         format!("{who} has {name} as an alias of {to}"),
                     ));
                     trail.alias.get_or_insert((server, name));
-                    (trail.name, previous, is_target) = (to.clone(), None, true);
+                    trail.name = to.clone();
+                    previous = None;
+                    is_target = true;
                     continue;
                 }
                 Source::Forwarders(all) => {
@@ -104,7 +106,9 @@ impl Case<'_, '_> {
                             let hop =
                                 format!("{who} forwards {name} to {}", self.inquiry.name(next));
                             trail.hops.push((server, "dns.forwarded", hop));
-                            (trail.server, previous, is_target) = (next, Some(server), false);
+                            trail.server = next;
+                            previous = Some(server);
+                            is_target = false;
                             continue;
                         }
                     }
