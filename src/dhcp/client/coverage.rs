@@ -48,8 +48,8 @@ impl DhcpClient {
                 let own = HardwareAddress::ethernet(self.adapter);
                 match DhcpMessage::decode(bytes)
                     .ok()
-                    .filter(|it| it.hardware == own)
-                    .map(|it| it.kind)
+                    .filter(|message| message.hardware == own)
+                    .map(|message| message.kind)
                 {
                     Some(MessageType::Offer) => Input::Offer,
                     Some(MessageType::Ack) => Input::Ack,

@@ -94,12 +94,12 @@ impl DhcpClient {
 
     /// Returns the lease that is currently in use, if any.
     pub fn lease(&self) -> Option<&Lease> {
-        self.lease.as_ref().filter(|_| self.phase.has_address())
+        if self.phase.has_address() { self.lease.as_ref() } else { None }
     }
 
     /// Returns the address in use, whether leased or private (169.254/16).
     pub fn address(&self) -> Option<Ipv4Addr> {
-        let private = self.private.filter(|_| self.phase != LeasePhase::CheckingPrivate);
+        let private = if self.phase == LeasePhase::CheckingPrivate { None } else { self.private };
         self.lease().map(|lease| lease.address).or(private)
     }
 

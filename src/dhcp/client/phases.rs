@@ -67,7 +67,8 @@ impl DhcpClient {
         self.requested_address =
             remembered.as_ref().map_or(Ipv4Addr::UNSPECIFIED, |lease| lease.address);
         self.lease = remembered.filter(|lease| !lease.left(lease.duration_secs, now).is_zero());
-        (self.private, self.declines) = (None, 0);
+        self.private = None;
+        self.declines = 0;
         if self.lease.is_some() {
             self.enter_and_send(LeasePhase::Rebooting, now, out)
         } else {
@@ -77,7 +78,8 @@ impl DhcpClient {
 
     /// Enters `phase` without a deadline, so that the client is idle until the next input.
     pub(super) fn idle_in(&mut self, phase: LeasePhase) {
-        (self.phase, self.deadline) = (phase, SimTime::MAX);
+        self.phase = phase;
+        self.deadline = SimTime::MAX;
     }
 
     pub(super) fn discover(&mut self, now: Now, out: &mut ClientOut) {
@@ -88,7 +90,8 @@ impl DhcpClient {
 
     /// Enters `phase` and sends its first message.
     pub(super) fn enter_and_send(&mut self, phase: LeasePhase, now: Now, out: &mut ClientOut) {
-        (self.phase, self.tries) = (phase, 0);
+        self.phase = phase;
+        self.tries = 0;
         // A request for an offer keeps the offer's transaction id (RFC 2131 4.4.1).
         if phase != LeasePhase::Requesting {
             self.xid = self.draw(|stream| stream.next_u64() as u32);
@@ -204,7 +207,8 @@ impl DhcpClient {
 
     /// Enters `phase`, whose deadline is `wait` from now.
     fn wait_in(&mut self, phase: LeasePhase, wait: SimDuration, now: Now) {
-        (self.phase, self.deadline) = (phase, now.time + wait);
+        self.phase = phase;
+        self.deadline = now.time + wait;
     }
 
     /// Gives up the current phase after all retransmissions went unanswered.
@@ -245,8 +249,12 @@ impl DhcpClient {
 
     /// Accepts the first offer, without waiting for a better one.
     pub(super) fn on_offer(&mut self, offer: &DhcpMessage, now: Now, out: &mut ClientOut) {
-        let Some(server) = offer.server().filter(|_| !offer.yours.is_unspecified()) else { return };
-        (self.requested_address, self.server) = (offer.yours, server);
+        let Some(server) = offer.server() else { return };
+        if offer.yours.is_unspecified() {
+            return;
+        }
+        self.requested_address = offer.yours;
+        self.server = server;
         self.enter_and_send(LeasePhase::Requesting, now, out);
     }
 
@@ -279,7 +287,9 @@ impl DhcpClient {
 
     fn use_lease(&mut self, origin: LeaseOrigin, now: Now, out: &mut ClientOut) {
         let lease = self.lease.as_ref().expect("this phase has a lease");
-        (self.requested_address, self.private, self.declines) = (lease.address, None, 0);
+        self.requested_address = lease.address;
+        self.private = None;
+        self.declines = 0;
         out.push(ClientOutput::Configured { lease: lease.clone(), origin });
         // A client that got no reply at start-up tries again after a pause (Q238917).
         let (phase, pause) = match origin {

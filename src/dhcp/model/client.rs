@@ -181,7 +181,8 @@ impl ClientService {
 
     fn listen(&self, how: Subscription, cx: &mut HostContext<'_>) {
         let topic = topic_of(adapter_of(cx.host().0));
-        cx.listen(cx.adapter().1, CLIENT_PORT, topic, how);
+        let (_, subnet, _) = cx.adapter();
+        cx.listen(subnet, CLIENT_PORT, topic, how);
     }
 }
 

@@ -175,7 +175,8 @@ impl ServerService {
         {
             server.set_timer_phase(timer_phase);
         }
-        (self.broken, self.writes) = (false, VecDeque::new());
+        self.broken = false;
+        self.writes = VecDeque::new();
         self.listen(Subscription::Exclusive, cx);
         cx.emit_event(LeasesRead);
     }

@@ -155,7 +155,11 @@ impl DhcpServer {
                     }
                 }
             }
-            None => layers.into_iter().flat_map(Options::iter).for_each(|(code, it)| add(code, it)),
+            None => {
+                for (code, value) in layers.into_iter().flat_map(Options::iter) {
+                    add(code, value);
+                }
+            }
         }
     }
 }

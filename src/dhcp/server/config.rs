@@ -178,7 +178,9 @@ impl DhcpConfig {
     pub fn check(&self) -> Vec<ConfigError> {
         let mut errors = Vec::new();
         check_options(OptionLevel::Server, &self.options, &mut errors);
-        (0..self.scopes.len()).for_each(|index| self.check_scope(index, &mut errors));
+        for index in 0..self.scopes.len() {
+            self.check_scope(index, &mut errors);
+        }
         errors
     }
 
@@ -263,7 +265,8 @@ impl ScopeConfig {
     }
 
     fn check(&self, errors: &mut Vec<ConfigError>) {
-        let (scope, range) = (self.subnet, self.range);
+        let scope = self.subnet;
+        let range = self.range;
         if !scope.is_valid() {
             return errors.push(ConfigError::NoSubnet(scope));
         }
@@ -272,7 +275,8 @@ impl ScopeConfig {
         } else if !scope.contains(range.first) || !scope.contains(range.last) {
             errors.push(ConfigError::RangeOutside { scope, range });
         } else {
-            let no_hosts = scope.non_host_addresses().into_iter().filter(|&it| range.contains(it));
+            let no_hosts =
+                scope.non_host_addresses().into_iter().filter(|&address| range.contains(address));
             errors.extend(no_hosts.map(|address| ConfigError::NoHost { scope, address }));
         }
         for (n, &exclusion) in self.exclusions.iter().enumerate() {
@@ -288,7 +292,8 @@ impl ScopeConfig {
                 second,
             }));
         }
-        let (mut addresses, mut clients) = (SortedSet::new(), SortedSet::new());
+        let mut addresses = SortedSet::new();
+        let mut clients = SortedSet::new();
         for reservation in &self.reservations {
             let address = reservation.address;
             if !scope.contains(address) {
@@ -340,7 +345,8 @@ impl ScopeSubnet {
     }
 
     fn is_valid(self) -> bool {
-        let (address, mask) = (u32::from(self.address), u32::from(self.mask));
+        let address = u32::from(self.address);
+        let mask = u32::from(self.mask);
         mask.leading_ones() + mask.trailing_zeros() == 32 && address & !mask == 0
     }
 
@@ -396,9 +402,10 @@ impl Reservation {
 
 impl fmt::Display for ScopeSubnet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.is_valid() {
-            true => write!(f, "{}/{}", self.address, u32::from(self.mask).count_ones()),
-            false => write!(f, "{} with mask {}", self.address, self.mask),
+        if self.is_valid() {
+            write!(f, "{}/{}", self.address, u32::from(self.mask).count_ones())
+        } else {
+            write!(f, "{} with mask {}", self.address, self.mask)
         }
     }
 }

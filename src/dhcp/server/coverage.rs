@@ -51,12 +51,14 @@ impl DhcpServer {
             _ => return,
         };
         let bound = self.scopes_on_segment(req.scope).find_map(|scope| {
-            self.pools[scope].bound_address(req.client).map(|it| self.pools[scope].lease(it))
+            self.pools[scope]
+                .bound_address(req.client)
+                .map(|address| self.pools[scope].lease(address))
         });
         let state = match bound {
             _ if !self.config.scopes[req.scope].is_active => State::Inactive,
-            _ if self.probing.iter().any(|it| it.client == *req.client) => State::Pinging,
-            _ if self.held.iter().any(|it| it.reply.hardware == req.message.hardware) => {
+            _ if self.probing.iter().any(|probe| probe.client == *req.client) => State::Pinging,
+            _ if self.held.iter().any(|held| held.reply.hardware == req.message.hardware) => {
                 State::Writing
             }
             None => State::Unknown,

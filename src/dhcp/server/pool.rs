@@ -203,8 +203,8 @@ impl Pool {
 
     fn bind(&mut self, address: Ipv4Addr, binding: Binding) {
         // Most bindings renew a lease or confirm an offer, which leaves the other indexes as they are.
-        if let Some(old) =
-            self.bindings.get_mut(&address).filter(|it| it.client() == binding.client())
+        if let Some(old) = self.bindings.get_mut(&address)
+            && old.client() == binding.client()
         {
             let old = std::mem::replace(old, binding);
             return self.forget_end(address, &old);
@@ -246,7 +246,9 @@ impl Pool {
 
     /// Frees the addresses of the offers that expire by `time`.
     pub(super) fn withdraw_offers(&mut self, time: SimTime) {
-        while let Some(&(_, address)) = self.offers.first().filter(|it| it.0 <= time) {
+        while let Some(&(until, address)) = self.offers.first()
+            && until <= time
+        {
             self.free(address);
         }
     }

@@ -13,9 +13,16 @@ pub(super) struct Pools {
     all: Vec<Pool>,
     /// The subnet and index of each scope, in address order. A rogue scope is also listed with the
     /// subnet that it serves.
-    subnets: Vec<(ScopeSubnet, usize)>,
+    subnets: Vec<IndexedSubnet>,
     /// The sum of [`Pool::used`].
     used: usize,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct IndexedSubnet {
+    subnet: ScopeSubnet,
+    /// The index of the scope.
+    scope: usize,
 }
 
 impl Pools {
@@ -23,17 +30,21 @@ impl Pools {
     pub(super) fn new(scopes: &[ScopeConfig]) -> Pools {
         let mut subnets = Vec::new();
         for (index, scope) in scopes.iter().enumerate() {
-            subnets.push((scope.subnet, index));
-            subnets.extend(scope.rogue_on.map(|served| (served, index)));
+            subnets.push(IndexedSubnet { subnet: scope.subnet, scope: index });
+            if let Some(served) = scope.rogue_on {
+                subnets.push(IndexedSubnet { subnet: served, scope: index });
+            }
         }
-        let subnets = sorted_by_key(subnets, |(subnet, _)| subnet.address);
+        let subnets = sorted_by_key(subnets, |entry| entry.subnet.address);
         Pools { all: scopes.iter().map(Pool::new).collect(), subnets, used: 0 }
     }
 
     /// Returns the index of the scope whose own or served subnet contains `address`.
     pub(super) fn scope_of(&self, address: Ipv4Addr) -> Option<usize> {
-        let after = self.subnets.partition_point(|it| it.0.address <= address);
-        self.subnets[..after].last().filter(|it| it.0.contains(address)).map(|it| it.1)
+        // Subnets do not overlap, so only the last to start at or before `address` can match.
+        let after = self.subnets.partition_point(|entry| entry.subnet.address <= address);
+        let candidate = self.subnets[..after].last()?;
+        candidate.subnet.contains(address).then_some(candidate.scope)
     }
 
     /// Returns the number of addresses in all scopes that are leased or bad.

@@ -10,6 +10,9 @@ use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, WallTime};
 
+/// The maximum value of ConflictDetectionAttempts (Q161430).
+const PROBES_MAX: u8 = 5;
+
 impl DhcpServer {
     /// Handles a DHCPDISCOVER by offering the client's existing address, else the requested one,
     /// else the lowest free one (RFC 2131 4.3.1).
@@ -19,6 +22,7 @@ impl DhcpServer {
         if self.probing.iter().any(|probing| probing.client == *req.client) {
             return;
         }
+
         let segment: Vec<usize> = self.scopes_on_segment(req.scope).collect();
         for &scope in &segment {
             self.reclaim(scope, now, out);
@@ -33,6 +37,7 @@ impl DhcpServer {
             let scope = self.subnet(req.scope);
             return out.push(ServerOutput::Observe(ServerEvent::Exhausted { scope }));
         };
+
         let profile = &self.config.profile;
         let probes = profile.probes.min(PROBES_MAX);
         let until = now.time + profile.probe_wait * probes.into();
@@ -43,6 +48,7 @@ impl DhcpServer {
         if self.probing.len() >= PROBING_MAX {
             return;
         }
+
         // Hold the address, so that it is not offered to another client during the pings.
         let held_until = until + self.config.profile.offer_hold;
         self.pools.update(scope, |pool| pool.offer(address, req.client, held_until));
@@ -65,7 +71,8 @@ impl DhcpServer {
     }
 
     fn next_free(&mut self, segment: &[usize]) -> Option<(usize, Ipv4Addr)> {
-        let (pools, scopes) = (&mut self.pools, &self.config.scopes);
+        let pools = &mut self.pools;
+        let scopes = &self.config.scopes;
         segment.iter().find_map(|&scope| {
             Some((scope, pools.update(scope, |pool| pool.lowest_free(&scopes[scope]))?))
         })
@@ -78,11 +85,11 @@ impl DhcpServer {
     /// Handles a reply to a ping: marks the address as bad and picks another one for the client.
     pub(super) fn probe_answered(&mut self, address: Ipv4Addr, now: Now, out: &mut ServerOut) {
         // The reply may arrive after the probe has timed out or was cancelled.
-        let Some(n) = self.probing.iter().position(|probing| probing.address == address) else {
+        let Some(index) = self.probing.iter().position(|probing| probing.address == address) else {
             return;
         };
         out.cover(|cells| Self::cover_ping(true, cells));
-        let PendingProbe { client, interface, request, .. } = self.probing.remove(n);
+        let PendingProbe { client, interface, request, .. } = self.probing.remove(index);
         let scope = self.scope_of(address).expect("a probed address is in a scope");
         self.mark_bad(address, false, now, out);
         self.discover(Request { client: &client, scope, interface, message: &request }, now, out);
@@ -90,9 +97,10 @@ impl DhcpServer {
 
     /// Offers the addresses whose pings have timed out.
     pub(super) fn finish_expired_probes(&mut self, now: Now, out: &mut ServerOut) {
-        while let Some(n) = self.probing.iter().position(|probing| probing.until <= now.time) {
+        while let Some(index) = self.probing.iter().position(|probing| probing.until <= now.time) {
             out.cover(|cells| Self::cover_ping(false, cells));
-            let PendingProbe { address, client, interface, request, .. } = self.probing.remove(n);
+            let PendingProbe { address, client, interface, request, .. } =
+                self.probing.remove(index);
             // A change of the configuration cancels all probes.
             let scope = self.scope_of(address).expect("a probed address is in a scope");
             let req = Request { client: &client, scope, interface, message: &request };
@@ -120,7 +128,8 @@ impl DhcpServer {
     /// restart, to renew or to rebind. The server tells these cases apart by which fields are set
     /// (RFC 2131 4.3.2).
     pub(super) fn request(&mut self, req: Request<'_>, now: Now, out: &mut ServerOut) {
-        let (request, chosen) = (req.message, req.message.server());
+        let request = req.message;
+        let chosen = req.message.server();
         if let Some(server) = chosen.filter(|&server| server != req.interface) {
             return self.other_chosen(req, server, out);
         }
@@ -136,6 +145,7 @@ impl DhcpServer {
             return self.refuse_if_authoritative(req, address, Refusal::WrongSubnet, out);
         };
         self.reclaim(scope, now, out);
+
         let req = Request { scope, ..req };
         match self.availability(scope, address, &req) {
             Availability::Own => self.lease(req, address, now, out),
@@ -180,13 +190,14 @@ impl DhcpServer {
     /// Withdraws the offer to a client that has accepted another server's offer (RFC 2131 3.1.4).
     fn other_chosen(&mut self, req: Request<'_>, server: Ipv4Addr, out: &mut ServerOut) {
         self.probing.retain(|probing| probing.client != *req.client);
-        let keeps = self.config.profile.keeps_unchosen;
-        for scope in self.scopes_on_segment(req.scope).filter(|_| !keeps) {
-            let pool = &self.pools[scope];
-            if let Some(address) = pool.address_of(req.client)
-                && pool.lease(address).is_none()
-            {
-                self.pools.update(scope, |pool| pool.free(address));
+        if !self.config.profile.keeps_unchosen {
+            for scope in self.scopes_on_segment(req.scope) {
+                let pool = &self.pools[scope];
+                if let Some(address) = pool.address_of(req.client)
+                    && pool.lease(address).is_none()
+                {
+                    self.pools.update(scope, |pool| pool.free(address));
+                }
             }
         }
         let client = req.message.hardware;
@@ -224,12 +235,13 @@ impl DhcpServer {
         let renewed = pool.lease(address).is_some() && req.message.server().is_none();
         let grace = self.config.profile.grace;
         self.pools.update(req.scope, |pool| pool.store(address, lease.clone(), grace));
+
         let writes = renewed || !self.has_bug(DhcpServerInjectedBug::LeaseNotWritten);
-        let ticket = writes.then(|| self.write(address, Some(&lease), out));
+        let ticket = if writes { Some(self.write(address, Some(&lease), out)) } else { None };
         let event = ServerEvent::Leased { address, client: req.message.hardware, renewed };
         let reply = self.grant(MessageType::Ack, req, address);
-        if let Some(ticket) =
-            ticket.filter(|_| !self.has_bug(DhcpServerInjectedBug::AcksBeforeWrite))
+        if let Some(ticket) = ticket
+            && !self.has_bug(DhcpServerInjectedBug::AcksBeforeWrite)
         {
             self.held.push_back(HeldReply { ticket, interface: req.interface, reply, event });
         } else {
@@ -246,8 +258,11 @@ impl DhcpServer {
     /// 2131 4.3.3). The address is read from option 50. Clients that follow the older RFC 1541 put
     /// it in `ciaddr`, which some profiles ignore.
     pub(super) fn decline(&mut self, req: Request<'_>, now: Now, out: &mut ServerOut) {
-        let old = (!self.config.profile.ignores_old_decline).then_some(req.message.client);
-        let Some(address) = req.message.requested().or(old) else { return };
+        let address = match req.message.requested() {
+            Some(address) => address,
+            None if self.config.profile.ignores_old_decline => return,
+            None => req.message.client,
+        };
         let Some(scope) = self.scope_of(address) else { return };
         // Only the holder may decline an address. Otherwise any host could exhaust a scope.
         if self.availability(scope, address, &req) == Availability::Own {
@@ -282,6 +297,3 @@ impl DhcpServer {
 fn claimed_address(message: &DhcpMessage) -> Option<Ipv4Addr> {
     if message.client.is_unspecified() { message.requested() } else { Some(message.client) }
 }
-
-/// The maximum value of ConflictDetectionAttempts (Q161430).
-const PROBES_MAX: u8 = 5;
