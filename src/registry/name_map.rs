@@ -17,7 +17,11 @@ const CHUNK_MAX: usize = 32;
 /// copy of the bytes.
 const CACHED_DEPTH_MAX: u16 = 1;
 
-type Entry<T> = (Arc<str>, T);
+#[derive(Clone)]
+struct Entry<T> {
+    name: Arc<str>,
+    item: T,
+}
 
 /// The index of a chunk and the index of an entry within it.
 pub(super) type Position = (usize, usize);
@@ -45,8 +49,15 @@ struct Chunk<T> {
     entries: Vec<Entry<T>>,
     /// The sums over `entries`, indexed by [`Sum`].
     sums: [Cached; 4],
-    /// The encoded `entries`, with the depth at which [`NameMap::encode`] produced them.
-    encoded: OnceLock<(u16, Arc<[u8]>)>,
+    encoded: OnceLock<Encoded>,
+}
+
+/// What [`NameMap::encode`] produced for the entries of a chunk.
+#[derive(Clone)]
+struct Encoded {
+    /// The depth for which `bytes` is valid.
+    depth: u16,
+    bytes: Arc<[u8]>,
 }
 
 impl<T> Chunk<T> {
@@ -57,7 +68,7 @@ impl<T> Chunk<T> {
 
 impl<T: Clone> NameMap<T> {
     pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &T)> {
-        self.chunks().flat_map(|chunk| &chunk.entries).map(|(name, item)| (&**name, item))
+        self.chunks().flat_map(|chunk| &chunk.entries).map(|entry| (&*entry.name, &entry.item))
     }
 
     #[inline]
@@ -70,7 +81,7 @@ impl<T: Clone> NameMap<T> {
         // Most keys are small, and most names are looked up in their original case.
         if self.shared.is_empty() {
             let first = name.as_bytes().first();
-            for (index, (own, _)) in self.last.entries.iter().enumerate() {
+            for (index, Entry { name: own, .. }) in self.last.entries.iter().enumerate() {
                 if own.len() == name.len() && own.as_bytes().first() == first && **own == *name {
                     return Ok((0, index));
                 }
@@ -81,13 +92,14 @@ impl<T: Clone> NameMap<T> {
 
     #[inline(never)]
     fn search(&self, name: &str) -> Result<Position, Position> {
-        let order = |entry: &Entry<T>| cmp_names(&entry.0, name);
+        let order = |entry: &Entry<T>| cmp_names(&entry.name, name);
         let is_before =
-            |chunk: &Arc<Chunk<T>>| chunk.entries.last().is_some_and(|it| order(it).is_lt());
+            |chunk: &Arc<Chunk<T>>| chunk.entries.last().is_some_and(|last| order(last).is_lt());
         let chunk = self.shared.partition_point(is_before);
         let entries = &self.chunk(chunk).entries;
         // Unlike the standard binary search, this one stops at a match, which saves comparisons.
-        let (mut low, mut high) = (0, entries.len());
+        let mut low = 0;
+        let mut high = entries.len();
         while low < high {
             let middle = low.midpoint(high);
             match order(&entries[middle]) {
@@ -102,28 +114,30 @@ impl<T: Clone> NameMap<T> {
     /// Returns the position after the last entry, if `name` sorts after all names in the map.
     pub(super) fn end_for(&self, name: &str) -> Option<Position> {
         let last = self.last.entries.last().or_else(|| self.shared.last()?.entries.last());
-        let is_last = last.is_none_or(|(last, _)| cmp_names(last, name).is_lt());
+        let is_last = last.is_none_or(|last| cmp_names(&last.name, name).is_lt());
         is_last.then_some((self.shared.len(), self.last.entries.len()))
     }
 
     #[inline]
     pub(super) fn at(&self, (chunk, index): Position) -> &T {
-        &self.chunk(chunk).entries[index].1
+        &self.chunk(chunk).entries[index].item
     }
 
     #[inline]
     pub(super) fn at_mut(&mut self, (chunk, index): Position) -> &mut T {
-        &mut self.entries_mut(chunk)[index].1
+        &mut self.entries_mut(chunk)[index].item
     }
 
     /// Inserts an entry at the position that was found for its name, and returns its position.
     pub(super) fn insert(&mut self, (chunk, index): Position, name: &str, item: T) -> Position {
         const HALF: usize = CHUNK_MAX / 2;
         let entries = self.entries_mut(chunk);
-        entries.insert(index, (name.into(), item));
+        entries.insert(index, Entry { name: name.into(), item });
         if entries.len() <= CHUNK_MAX {
             return (chunk, index);
         }
+
+        // The upper half stays in place, because the full chunk may be `self.last`.
         let upper = entries.split_off(HALF);
         let lower = mem::replace(entries, upper);
         self.shared.insert(chunk, Arc::new(Chunk::new(lower)));
@@ -132,7 +146,7 @@ impl<T: Clone> NameMap<T> {
 
     pub(super) fn remove(&mut self, name: &str) -> Option<T> {
         let (chunk, index) = self.find(name).ok()?;
-        let (_, item) = self.entries_mut(chunk).remove(index);
+        let Entry { item, .. } = self.entries_mut(chunk).remove(index);
         if self.shared.get(chunk).is_some_and(|chunk| chunk.entries.is_empty()) {
             self.shared.remove(chunk);
         }
@@ -144,7 +158,7 @@ impl<T: Clone> NameMap<T> {
     pub(super) fn sum(&self, sum: Sum, term: fn(&str, &T) -> u64) -> u64 {
         let mut total = 0u64;
         for chunk in self.chunks() {
-            let terms = chunk.entries.iter().map(|(name, item)| term(name, item));
+            let terms = chunk.entries.iter().map(|entry| term(&entry.name, &entry.item));
             let part = chunk.sums[sum as usize].get_or(|| terms.fold(0, u64::wrapping_add));
             total = total.wrapping_add(part);
         }
@@ -160,14 +174,18 @@ impl<T: Clone> NameMap<T> {
         put: fn(&mut Vec<u8>, u16, &str, &T),
     ) {
         for chunk in self.chunks() {
-            if let Some((_, bytes)) = chunk.encoded.get().filter(|cached| cached.0 == depth) {
-                out.extend_from_slice(bytes);
+            if let Some(cached) = chunk.encoded.get()
+                && cached.depth == depth
+            {
+                out.extend_from_slice(&cached.bytes);
                 continue;
             }
             let start = out.len();
-            chunk.entries.iter().for_each(|(name, item)| put(out, depth, name, item));
+            for entry in &chunk.entries {
+                put(out, depth, &entry.name, &entry.item);
+            }
             if depth <= CACHED_DEPTH_MAX && out.len() > start {
-                chunk.encoded.get_or_init(|| (depth, out[start..].into()));
+                chunk.encoded.get_or_init(|| Encoded { depth, bytes: out[start..].into() });
             }
         }
     }
@@ -178,7 +196,8 @@ impl<T: Clone> NameMap<T> {
         &'a self,
         new: &'a NameMap<T>,
     ) -> impl Iterator<Item = (&'a str, Option<&'a T>, Option<&'a T>)> {
-        let (mut old_chunks, mut new_chunks) = (self.chunks(), new.chunks());
+        let mut old_chunks = self.chunks();
+        let mut new_chunks = new.chunks();
         let (mut old, mut new): (&[Entry<T>], &[Entry<T>]) = (&[], &[]);
         iter::from_fn(move || {
             let order = loop {
@@ -191,13 +210,15 @@ impl<T: Clone> NameMap<T> {
                 match (old.first(), new.first()) {
                     (_, None) => break Ordering::Less,
                     (None, _) => break Ordering::Greater,
+                    // Both maps are at a chunk that they share.
                     _ if ptr::eq(old, new) => (old, new) = (&[], &[]),
-                    (Some(a), Some(b)) => break cmp_names(&a.0, &b.0),
+                    (Some(a), Some(b)) => break cmp_names(&a.name, &b.name),
                 }
             };
             let before = if order.is_le() { old.split_off_first() } else { None };
             let after = if order.is_ge() { new.split_off_first() } else { None };
-            Some((&*after.or(before)?.0, before.map(|it| &it.1), after.map(|it| &it.1)))
+            let name = &*after.or(before)?.name;
+            Some((name, before.map(|entry| &entry.item), after.map(|entry| &entry.item)))
         })
     }
 

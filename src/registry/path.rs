@@ -175,7 +175,8 @@ impl KeyPath {
         } else {
             text.chars().map(|c| if c == '\\' { SEPARATOR } else { fold_char(c) }).collect()
         };
-        let (text, folded) = (text.into(), folded.into());
+        let text = text.into();
+        let folded = folded.into();
         KeyPath(Arc::new(PathText { text, folded, digest: Cached::default() }))
     }
 
@@ -244,7 +245,8 @@ impl KeyPath {
             return self;
         }
         // The folded prefix is ASCII, so the original prefix has the same length in bytes.
-        let (system, rest) = (&self.0.text[.."System".len()], &self.0.text[FIRST.len()..]);
+        let system = &self.0.text[.."System".len()];
+        let rest = &self.0.text[FIRST.len()..];
         KeyPath::from_checked(format!("{system}\\CurrentControlSet{rest}"))
     }
 
@@ -318,9 +320,10 @@ impl PartialOrd for KeyPath {
 impl Ord for KeyPath {
     #[inline]
     fn cmp(&self, other: &KeyPath) -> Ordering {
-        match Arc::ptr_eq(&self.0, &other.0) {
-            true => Ordering::Equal,
-            false => self.0.folded.cmp(&other.0.folded),
+        if Arc::ptr_eq(&self.0, &other.0) {
+            Ordering::Equal
+        } else {
+            self.0.folded.cmp(&other.0.folded)
         }
     }
 }
@@ -399,7 +402,8 @@ fn fold_char(c: char) -> char {
 #[inline]
 pub fn cmp_names(a: &str, b: &str) -> Ordering {
     for at in 0..a.len().min(b.len()) {
-        let (x, y) = (a.as_bytes()[at], b.as_bytes()[at]);
+        let x = a.as_bytes()[at];
+        let y = b.as_bytes()[at];
         // Most names are looked up in their original case.
         if x == y {
             continue;

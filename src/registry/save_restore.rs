@@ -98,7 +98,9 @@ impl Registry {
         let image = format::decode(bytes, options.checks)?;
         check_depth(path, &image.key)?;
         let other_length = image.name.chars().count() != path.name().chars().count();
-        if let Some(max) = options.storage_lost_max.filter(|_| other_length) {
+        if let Some(max) = options.storage_lost_max
+            && other_length
+        {
             let lost = (bytes.len() - format::HEADER_LEN) as u64;
             self.hives.lose_storage(path, lost, max)?;
         }
@@ -119,9 +121,10 @@ impl Registry {
         rights: Rights,
     ) -> Result<(), RegistryError> {
         let may = |security: &SecurityDescriptor| security.allows(caller.account, rights);
-        let denied = match self.allows(path, caller.account, rights) {
-            true => self.key(path).and_then(|key| first_denied_key(key, &|| path.clone(), &may)),
-            false => Some(path.clone()),
+        let denied = if self.allows(path, caller.account, rights) {
+            self.key(path).and_then(|key| first_denied_key(key, &|| path.clone(), &may))
+        } else {
+            Some(path.clone())
         };
         let error = |path| RegistryError::AccessDenied { path, account: caller.account.into() };
         denied.map_or(Ok(()), |path| Err(error(path)))

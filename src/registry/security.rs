@@ -65,7 +65,9 @@ impl SecurityDescriptor {
     /// last entry wins.
     pub fn from_grants<'a>(grants: impl IntoIterator<Item = (&'a str, Rights)>) -> Self {
         let mut security = SecurityDescriptor::default();
-        grants.into_iter().for_each(|(account, rights)| security.grant(account, rights));
+        for (account, rights) in grants {
+            security.grant(account, rights);
+        }
         security
     }
 

@@ -335,7 +335,9 @@ impl Registry {
     pub fn close_all(&mut self, process: &str) -> usize {
         let following = self.handles_by_process.range((process.into(), HandleId(0))..);
         let ids = Vec::from_iter(following.map_while(|(of, id)| (&**of == process).then_some(*id)));
-        ids.iter().for_each(|&id| self.close(id).expect("only open handles are indexed"));
+        for &id in &ids {
+            self.close(id).expect("only open handles are indexed");
+        }
         ids.len()
     }
 

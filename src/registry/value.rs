@@ -167,7 +167,9 @@ impl Value {
             Value::Sz(text) | Value::ExpandSz(text) => put_utf16(out, text),
             Value::Dword(number) => out.extend(number.to_le_bytes()),
             Value::MultiSz(strings) => {
-                strings.iter().for_each(|text| put_utf16(out, text));
+                for text in strings {
+                    put_utf16(out, text);
+                }
                 out.extend([0, 0]);
             }
         }
@@ -181,7 +183,11 @@ impl Value {
             Value::None(data) | Value::Binary(data) => digest.fold_bytes(data),
             Value::Sz(text) | Value::ExpandSz(text) => digest.fold_bytes(text.as_bytes()),
             Value::Dword(number) => digest.fold(u64::from(*number)),
-            Value::MultiSz(list) => list.iter().for_each(|text| digest.fold_bytes(text.as_bytes())),
+            Value::MultiSz(list) => {
+                for text in list {
+                    digest.fold_bytes(text.as_bytes());
+                }
+            }
             Value::Other { data, .. } => {
                 // Malformed data must not be mistaken for a string with the same bytes.
                 digest.fold(u64::MAX);
@@ -198,9 +204,10 @@ impl Value {
             return Err(ValueError::TooLong { actual });
         }
         let mut list = self.as_list().unwrap_or_default().iter();
-        match list.any(|text| text.is_empty() || text.contains('\0')) {
-            true => Err(ValueError::BadListString),
-            false => Ok(()),
+        if list.any(|text| text.is_empty() || text.contains('\0')) {
+            Err(ValueError::BadListString)
+        } else {
+            Ok(())
         }
     }
 
@@ -256,7 +263,10 @@ fn put_utf16(out: &mut Vec<u8>, text: &str) {
         let start = out.len();
         out.resize(start + 2 * text.len() + 2, 0);
         let (units, _) = out[start..].as_chunks_mut::<2>();
-        return units.iter_mut().zip(text.as_bytes()).for_each(|(unit, byte)| *unit = [*byte, 0]);
+        for (unit, byte) in units.iter_mut().zip(text.as_bytes()) {
+            *unit = [*byte, 0];
+        }
+        return;
     }
     for unit in text.encode_utf16().chain([0]) {
         out.extend_from_slice(&unit.to_le_bytes());

@@ -186,7 +186,8 @@ impl RegFile {
     /// Returns the keys that the file creates, modifies or deletes, in file order and possibly with
     /// duplicates.
     pub fn keys(&self) -> impl Iterator<Item = &KeyPath> {
-        let is_section = |it: &&RegChange| matches!(it.action, Action::Create | Action::DeleteTree);
+        let is_section =
+            |change: &&RegChange| matches!(change.action, Action::Create | Action::DeleteTree);
         self.changes.iter().filter(is_section).map(|change| &change.path)
     }
 
@@ -225,7 +226,9 @@ impl Registry {
 
     /// Applies the file's changes in order, but only to keys for which `wanted` returns `true`.
     pub fn apply_where(&mut self, file: &RegFile, wanted: impl Fn(&KeyPath) -> bool) {
-        for RegChange { path, action, .. } in file.changes.iter().filter(|it| wanted(&it.path)) {
+        for RegChange { path, action, .. } in
+            file.changes.iter().filter(|change| wanted(&change.path))
+        {
             let done = match action {
                 Action::Create => self.create(path).map(drop),
                 Action::DeleteTree if self.exists(path) => self.delete_tree(path),
@@ -377,10 +380,13 @@ impl<'a> Parser<'a> {
             path => path?.in_current_control_set(),
         };
         let action;
-        (self.section, action) = match deletes {
-            true if path.is_root() => return Err(Kind::RootDeleted),
-            true => (Section::Deleted, Action::DeleteTree),
-            false => (Section::Key(path.clone()), Action::Create),
+        if deletes && path.is_root() {
+            return Err(Kind::RootDeleted);
+        }
+        (self.section, action) = if deletes {
+            (Section::Deleted, Action::DeleteTree)
+        } else {
+            (Section::Key(path.clone()), Action::Create)
         };
         self.changes.push(RegChange { path, line: self.last_line, action });
         Ok(())
@@ -492,7 +498,8 @@ impl<'a> Parser<'a> {
             match quoted(&all) {
                 Err(Kind::OpenQuote) => {}
                 Ok((text, rest)) if end_of_line(rest).is_ok() => {
-                    (self.lines, self.last_line) = (ahead, index as u32 + 1);
+                    self.lines = ahead;
+                    self.last_line = index as u32 + 1;
                     return Ok(text);
                 }
                 _ => break,
@@ -585,7 +592,7 @@ fn strip_prefix_ignore_case<'a>(text: &'a str, word: &str) -> Option<&'a str> {
 
 fn hexadecimal(text: &str, digits_max: usize) -> Option<u32> {
     let is_valid = text.len() <= digits_max && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    u32::from_str_radix(text, 16).ok().filter(|_| is_valid)
+    if is_valid { u32::from_str_radix(text, 16).ok() } else { None }
 }
 
 /// Truncates `text` for use in an error message.

@@ -124,9 +124,10 @@ impl NetBtSettings {
             let is_set = |text: &String| !text.trim().is_empty();
             // Static settings take precedence over those supplied by DHCP.
             let own = servers.primary.filter(is_set);
-            let (first, second) = match own.is_some() {
-                true => (own, servers.secondary),
-                false => (servers.dhcp_primary, servers.dhcp_secondary),
+            let (first, second) = if own.is_some() {
+                (own, servers.secondary)
+            } else {
+                (servers.dhcp_primary, servers.dhcp_secondary)
             };
             let found = first.into_iter().chain(second).filter(is_set);
             texts.extend(found.map(|text| (adapter.clone(), AdapterServers::PRIMARY, text)));

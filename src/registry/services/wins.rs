@@ -233,8 +233,10 @@ pub struct WinsSettings {
 impl WinsSettings {
     /// Reads the server's configuration. Missing values are `None` or empty.
     pub fn read(registry: &Registry) -> ParsedSettings<WinsSettings> {
-        let (parameters_key, partners_key) = (constant_path(PARAMETERS), constant_path(PARTNERS));
-        let (pull_key, push_key) = (partners_key.child(PULL), partners_key.child(PUSH));
+        let parameters_key = constant_path(PARAMETERS);
+        let partners_key = constant_path(PARTNERS);
+        let pull_key = partners_key.child(PULL);
+        let push_key = partners_key.child(PUSH);
         let check_key = parameters_key.child(CONSISTENCY_CHECK);
         let mut reader = SettingsReader::new(registry);
         let parameters = WinsParameters::read_with(&mut reader, &parameters_key);
@@ -294,8 +296,10 @@ impl WinsSettings {
     ///
     /// Fails if the registry rejects a value.
     pub fn write(&self, registry: &mut Registry) -> Result<(), RegistryError> {
-        let (parameters_key, partners_key) = (constant_path(PARAMETERS), constant_path(PARTNERS));
-        let (pull_key, push_key) = (partners_key.child(PULL), partners_key.child(PUSH));
+        let parameters_key = constant_path(PARAMETERS);
+        let partners_key = constant_path(PARTNERS);
+        let pull_key = partners_key.child(PULL);
+        let push_key = partners_key.child(PUSH);
         let check_key = parameters_key.child(CONSISTENCY_CHECK);
         self.parameters.write(registry, &parameters_key)?;
         match &self.consistency_check {
@@ -341,7 +345,10 @@ fn write_partners<T>(
             registry.delete_tree(&subkey)?;
         }
     }
-    partners.iter().try_for_each(|(at, it)| write(it, registry, &path.child(&at.to_string())))
+    for (address, partner) in partners {
+        write(partner, registry, &path.child(&address.to_string()))?;
+    }
+    Ok(())
 }
 
 fn read_datafiles(reader: &mut SettingsReader<'_>, path: &KeyPath) -> Vec<String> {
