@@ -36,7 +36,8 @@ impl CodePage {
         if byte.is_ascii() {
             return Some(char::from(byte));
         }
-        let character = PAGES[self.0].1.chars().nth(usize::from(byte) - 0x80);
+        let (_, upper_half) = PAGES[self.0];
+        let character = upper_half.chars().nth(usize::from(byte) - 0x80);
         character.filter(|&c| c != char::REPLACEMENT_CHARACTER)
     }
 
@@ -45,7 +46,8 @@ impl CodePage {
         if character.is_ascii() {
             return Some(character as u8);
         }
-        let place = PAGES[self.0].1.chars().position(|c| c == character)?;
+        let (_, upper_half) = PAGES[self.0];
+        let place = upper_half.chars().position(|c| c == character)?;
         (character != char::REPLACEMENT_CHARACTER).then_some(0x80 + place as u8)
     }
 

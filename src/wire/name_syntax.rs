@@ -242,7 +242,8 @@ impl NetbiosName {
         if end > 0 && bytes.iter().all(|byte| matches!(byte, b'A'..=b'Z' | b'0'..=b'9' | b'-')) {
             return out.write_str(str::from_utf8(bytes).expect("the bytes are ASCII"));
         }
-        let upper = |byte: u8| page.map_or(byte.to_ascii_uppercase(), |it| it.to_uppercase(byte));
+        let upper =
+            |byte: u8| page.map_or(byte.to_ascii_uppercase(), |page| page.to_uppercase(byte));
         let is_exact = |&byte: &u8| upper(byte) != byte || b" #<>".contains(&byte);
         let quote = if bytes.iter().any(is_exact) { "\"" } else { "" };
         let mark = (page.is_none() && !bytes.is_ascii()).then_some(NAME_MARK);
@@ -318,7 +319,10 @@ fn written(write: impl FnOnce(&mut String) -> fmt::Result) -> String {
 /// character.
 fn write_escaped(bytes: &[u8], page: Option<CodePage>, out: &mut impl Write) -> fmt::Result {
     for &byte in bytes {
-        let letter = page.map_or(byte.is_ascii().then_some(byte.into()), |it| it.decode(byte));
+        let letter = match page {
+            Some(page) => page.decode(byte),
+            None => byte.is_ascii().then_some(byte.into()),
+        };
         match letter.filter(|&letter| is_visible(letter)) {
             Some(letter) => out.write_char(letter)?,
             None => write!(out, "\\x{byte:02x}")?,
