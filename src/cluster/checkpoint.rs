@@ -174,7 +174,8 @@ impl Checkpoints {
     fn abandon(&mut self, at: usize, cx: &mut Context<'_>) {
         let slot = self.slot(at);
         slot.last_save = false;
-        let (ticket, asker) = (slot.ticket(), slot.asker.take());
+        let ticket = slot.ticket();
+        let asker = slot.asker.take();
         if let Activity::Writing(digest) = std::mem::replace(&mut slot.activity, Activity::Idle) {
             let ListedCheckpoint { resource, number, .. } = slot.listed;
             self.abandoned_writes
@@ -348,7 +349,8 @@ impl Checkpoints {
     fn restored(&mut self, at: usize, digest: Option<u64>, cx: &mut Context<'_>) {
         let slot = self.slot(at);
         slot.activity = Activity::Idle;
-        let (resource, number) = (slot.listed.resource, slot.listed.number);
+        let resource = slot.listed.resource;
+        let number = slot.listed.number;
         if digest.is_none() {
             let key = slot.listed.key.clone();
             cx.log(ClusterEvent::CheckpointNotRestored { resource, key });
@@ -427,13 +429,16 @@ impl Checkpoints {
 
     fn write(&mut self, at: usize, bytes: Vec<u8>, cx: &mut Context<'_>) {
         let digest = hash_bytes(&bytes);
-        let operation = match cx.config.profile.checkpoint_atomic {
-            true => QuorumFileOperation::Replace(bytes),
-            false => QuorumFileOperation::Overwrite(bytes),
+        let operation = if cx.config.profile.checkpoint_atomic {
+            QuorumFileOperation::Replace(bytes)
+        } else {
+            QuorumFileOperation::Overwrite(bytes)
         };
         let slot = self.slot(at);
         slot.activity = Activity::Writing(digest);
-        let (resource, number, cause) = (slot.listed.resource, slot.listed.number, slot.cause);
+        let resource = slot.listed.resource;
+        let number = slot.listed.number;
+        let cause = slot.cause;
         cx.observe(ClusterObservation::CheckpointSaving { resource, number, cause, digest });
         self.file(at, operation, cx);
     }
@@ -447,7 +452,8 @@ impl Checkpoints {
             return self.save(at, SaveCause::Offline, cx);
         }
         let slot = self.slot(at);
-        let (resource, is_watched) = (slot.listed.resource, slot.watched);
+        let resource = slot.listed.resource;
+        let is_watched = slot.watched;
         if slot.changed && slot.due().is_none() {
             self.slots.set_due(at, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));
         }

@@ -92,7 +92,9 @@ impl Slots {
     /// Returns the indices of the slots whose checkpoints are not in `listed`, in ascending order.
     pub(super) fn absent_from(&self, listed: &[ListedCheckpoint]) -> Vec<usize> {
         let mut is_absent = Vec::from_iter(self.slots.iter().map(Option::is_some));
-        listed.iter().filter_map(|it| self.find(it)).for_each(|at| is_absent[at] = false);
+        for at in listed.iter().filter_map(|checkpoint| self.find(checkpoint)) {
+            is_absent[at] = false;
+        }
         (0..is_absent.len()).filter(|&at| is_absent[at]).collect()
     }
 
@@ -138,7 +140,7 @@ impl Slots {
 
     /// Returns the indices of a resource's slots, in the order of their checkpoint numbers.
     fn indices_of(&self, resource: ResourceId) -> impl DoubleEndedIterator<Item = usize> {
-        self.by_id.range((resource, 0, 0)..(resource, u32::MAX, usize::MAX)).map(|it| it.2)
+        self.by_id.range((resource, 0, 0)..(resource, u32::MAX, usize::MAX)).map(|&(_, _, at)| at)
     }
 
     /// Returns the indices of a resource's slots, in ascending order.
@@ -150,8 +152,9 @@ impl Slots {
     pub(super) fn find(&self, listed: &ListedCheckpoint) -> Option<usize> {
         let ListedCheckpoint { resource, number, .. } = *listed;
         let candidates = self.by_id.range((resource, number, 0)..(resource, number, usize::MAX));
-        let is_it = |&at: &usize| self.slots[at].as_ref().is_some_and(|it| it.listed == *listed);
-        candidates.map(|it| it.2).find(is_it)
+        let is_match =
+            |&at: &usize| self.slots[at].as_ref().is_some_and(|slot| slot.listed == *listed);
+        candidates.map(|&(_, _, at)| at).find(is_match)
     }
 
     pub(super) fn set_due(&mut self, at: usize, due: Option<SimTime>) {

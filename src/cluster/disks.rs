@@ -65,7 +65,7 @@ impl ManagedDisks {
     /// Returns the disks whose reservations this node believes that it holds.
     fn held(&self) -> impl Iterator<Item = DiskId> {
         let all = (0..self.0.len()).map(|index| DiskId(index as u16));
-        all.filter(|&disk| self.get(disk).is_some_and(|it| it.held))
+        all.filter(|&disk| self.get(disk).is_some_and(|state| state.held))
     }
 }
 
@@ -115,12 +115,12 @@ struct SentCommand {
 impl DiskDriver {
     /// Returns `true` if this node holds the disk and has mounted it.
     pub(crate) fn is_mounted(&self, disk: DiskId) -> bool {
-        self.disks.get(disk).is_some_and(|d| d.mounted)
+        self.disks.get(disk).is_some_and(|state| state.mounted)
     }
 
     /// Returns `true` if this node believes that it holds the disk's reservation.
     pub(crate) fn is_held(&self, disk: DiskId) -> bool {
-        self.disks.get(disk).is_some_and(|d| d.held)
+        self.disks.get(disk).is_some_and(|state| state.held)
     }
 
     /// Reserves and mounts a disk, or only mounts it if it is already reserved. Completes with a
@@ -164,8 +164,8 @@ impl DiskDriver {
     ///
     /// If `orderly` is `false`, the volume is not dismounted first and unwritten data may be lost.
     pub(crate) fn give(&mut self, disk: DiskId, orderly: bool, cx: &mut Context<'_>) {
-        let it = self.disks.get_or_insert(disk);
-        it.goal = Goal::Give { orderly };
+        let state = self.disks.get_or_insert(disk);
+        state.goal = Goal::Give { orderly };
         self.waits.remove(&disk);
         self.advance(disk, cx);
     }
@@ -173,19 +173,19 @@ impl DiskDriver {
     /// Marks a disk as held and starts renewing its reservation. Called after quorum arbitration
     /// has reserved the disk; `sent` is the time at which that reserve command was sent.
     pub(crate) fn adopt(&mut self, disk: DiskId, sent: SimTime, cx: &mut Context<'_>) {
-        let it = self.disks.get_or_insert(disk);
-        if std::mem::take(&mut it.yielded) {
+        let state = self.disks.get_or_insert(disk);
+        if std::mem::take(&mut state.yielded) {
             cx.observe(ClusterObservation::DiskHeld { disk, held: true });
         }
-        it.renewed = it.renewed.max(sent);
+        state.renewed = state.renewed.max(sent);
         self.held(disk, cx);
     }
 
     /// Stops renewing a disk so that a challenger can take it. [`DiskDriver::adopt`] resumes
     /// renewal.
     pub(crate) fn yield_to_others(&mut self, disk: DiskId, cx: &mut Context<'_>) {
-        if let Some(it) = self.disks.get_mut(disk)
-            && !std::mem::replace(&mut it.yielded, true)
+        if let Some(state) = self.disks.get_mut(disk)
+            && !std::mem::replace(&mut state.yielded, true)
         {
             cx.observe(ClusterObservation::DiskHeld { disk, held: false });
         }
@@ -194,12 +194,12 @@ impl DiskDriver {
     /// Handles the loss of a reservation, because another node holds the disk or the disk does not
     /// respond.
     pub(crate) fn lost(&mut self, disk: DiskId, cx: &mut Context<'_>) {
-        let Some(it) = self.disks.get_mut(disk).filter(|it| it.held) else { return };
-        (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
+        let Some(state) = self.disks.get_mut(disk).filter(|state| state.held) else { return };
+        (state.held, state.mounted, state.renewing, state.yielded) = (false, false, None, false);
         cx.observe(ClusterObservation::DiskHeld { disk, held: false });
-        match it.goal {
+        match state.goal {
             Goal::Take { .. } => {
-                (it.goal, it.busy) = (Goal::Nothing, None);
+                (state.goal, state.busy) = (Goal::Nothing, None);
                 cx.notice(Notice::DiskOnline { disk, ok: false });
             }
             Goal::Give { .. } => self.advance(disk, cx),
@@ -216,10 +216,10 @@ impl DiskDriver {
     pub(crate) fn scsi(&mut self, ticket: Ticket, result: ScsiResult, cx: &mut Context<'_>) {
         let disk = DiskId((ticket.number & ((1 << DISK_BITS) - 1)) as u16);
         // A completion can arrive after `halt` or `lost` has dropped its command.
-        let Some(it) = self.disks.get_mut(disk) else { return };
-        if let Some(renewal) = it.renewing.take_if(|renewal| renewal.ticket == ticket) {
+        let Some(state) = self.disks.get_mut(disk) else { return };
+        if let Some(renewal) = state.renewing.take_if(|renewal| renewal.ticket == ticket) {
             self.renewal_ended(disk, renewal.sent, result, cx);
-        } else if let Some(command) = it.busy.take_if(|command| command.ticket == ticket) {
+        } else if let Some(command) = state.busy.take_if(|command| command.ticket == ticket) {
             self.command_ended(disk, command, result, cx);
         }
     }
@@ -270,20 +270,21 @@ impl DiskDriver {
         let mut late = Vec::new();
         for index in 0..self.disks.0.len() {
             let disk = DiskId(index as u16);
-            let Some(it) = self.disks.get_mut(disk).filter(|it| it.held && it.renewing.is_none())
+            let Some(state) =
+                self.disks.get_mut(disk).filter(|state| state.held && state.renewing.is_none())
             else {
                 continue;
             };
 
             // A node that stalled for longer than a challenger waits may have lost the disk, even
             // if it is free again.
-            let slept = now.since(it.renewed) >= profile.challenge_wait;
-            if profile.late_renewal_is_loss && slept && !it.yielded {
+            let slept = now.since(state.renewed) >= profile.challenge_wait;
+            if profile.late_renewal_is_loss && slept && !state.yielded {
                 late.push(disk);
                 continue;
             }
-            let command = if it.yielded { ScsiCommand::Test } else { ScsiCommand::Reserve };
-            it.renewing = Some(send(&mut self.commands, disk, command, cx));
+            let command = if state.yielded { ScsiCommand::Test } else { ScsiCommand::Reserve };
+            state.renewing = Some(send(&mut self.commands, disk, command, cx));
         }
         for disk in late {
             cx.log(ClusterEvent::ReservationLost { disk });
@@ -298,10 +299,10 @@ impl DiskDriver {
         result: ScsiResult,
         cx: &mut Context<'_>,
     ) {
-        let Some(it) = self.disks.get_mut(disk).filter(|it| it.held) else { return };
+        let Some(state) = self.disks.get_mut(disk).filter(|state| state.held) else { return };
         match result {
-            ScsiResult::Done if it.yielded => {}
-            ScsiResult::Done => it.renewed = it.renewed.max(sent),
+            ScsiResult::Done if state.yielded => {}
+            ScsiResult::Done => state.renewed = state.renewed.max(sent),
             ScsiResult::Conflict => {
                 let is_quorum = cx.config.quorum_disk() == Some(disk);
                 if cx.config.profile.loser_breaks_reservation && !is_quorum {
@@ -309,7 +310,7 @@ impl DiskDriver {
                     // another node has mounted. Only this disk is reset; the quorum owner would
                     // defend the quorum disk and win.
                     send(&mut self.commands, disk, ScsiCommand::ResetDisk, cx);
-                    it.renewing = Some(send(&mut self.commands, disk, ScsiCommand::Reserve, cx));
+                    state.renewing = Some(send(&mut self.commands, disk, ScsiCommand::Reserve, cx));
                     return;
                 }
                 cx.log(ClusterEvent::ReservationLost { disk });
@@ -330,27 +331,27 @@ impl DiskDriver {
         result: ScsiResult,
         cx: &mut Context<'_>,
     ) {
-        let it = self.disk_mut(disk);
+        let state = self.disk_mut(disk);
         let now = cx.now.time;
         match (command, result) {
             (ScsiCommand::Reserve, ScsiResult::Done) => {
-                it.renewed = sent;
+                state.renewed = sent;
                 self.held(disk, cx);
             }
             (ScsiCommand::Reserve, ScsiResult::Conflict) => {
-                if matches!(it.goal, Goal::Take { .. }) {
+                if matches!(state.goal, Goal::Take { .. }) {
                     return self.break_reservation(disk, sent, cx);
                 }
             }
             (ScsiCommand::Reset, ScsiResult::Done) => {
                 self.waits.insert(disk, now + cx.config.profile.data_disk_wait);
             }
-            (ScsiCommand::Mount { .. }, ScsiResult::Done) => it.mounted = it.held,
+            (ScsiCommand::Mount { .. }, ScsiResult::Done) => state.mounted = state.held,
             (ScsiCommand::Mount { .. }, ScsiResult::Conflict) => {
                 cx.log(ClusterEvent::ReservationLost { disk });
                 return self.lost(disk, cx);
             }
-            (ScsiCommand::Dismount, _) => it.mounted = false,
+            (ScsiCommand::Dismount, _) => state.mounted = false,
             (ScsiCommand::Release, _) => self.released(disk, cx),
             (_, failure) => return self.take_failed(disk, failure, cx),
         }
@@ -360,28 +361,28 @@ impl DiskDriver {
     /// Sends the next command for a disk, unless one is in progress.
     fn advance(&mut self, disk: DiskId, cx: &mut Context<'_>) {
         let is_waiting = self.waits.contains_key(&disk);
-        let it = self.disk_mut(disk);
-        if it.busy.is_some() {
+        let state = self.disk_mut(disk);
+        if state.busy.is_some() {
             return;
         }
-        let command = match it.goal {
+        let command = match state.goal {
             Goal::Nothing => return,
-            Goal::Take { .. } if it.mounted => {
-                it.goal = Goal::Nothing;
+            Goal::Take { .. } if state.mounted => {
+                state.goal = Goal::Nothing;
                 return cx.notice(Notice::DiskOnline { disk, ok: true });
             }
             Goal::Take { .. } if is_waiting => return,
-            Goal::Take { .. } if !it.held => ScsiCommand::Reserve,
+            Goal::Take { .. } if !state.held => ScsiCommand::Reserve,
             Goal::Take { skip_chkdsk, conditional_mount } => {
                 ScsiCommand::Mount { skip_chkdsk, conditional_mount }
             }
-            Goal::Give { orderly: true } if it.mounted => ScsiCommand::Dismount,
-            Goal::Give { .. } if it.held => {
-                it.mounted = false;
+            Goal::Give { orderly: true } if state.mounted => ScsiCommand::Dismount,
+            Goal::Give { .. } if state.held => {
+                state.mounted = false;
                 ScsiCommand::Release
             }
             Goal::Give { .. } => {
-                it.goal = Goal::Nothing;
+                state.goal = Goal::Nothing;
                 return cx.notice(Notice::DiskOffline { disk });
             }
         };
@@ -397,9 +398,9 @@ impl DiskDriver {
     fn break_reservation(&mut self, disk: DiskId, sent: SimTime, cx: &mut Context<'_>) {
         let profile = &cx.config.profile;
         let reset_since = self.reset_sent.filter(|reset| sent <= *reset);
-        let it = self.disk_mut(disk);
-        it.breaks += 1;
-        if it.breaks > BREAKS_MAX {
+        let state = self.disk_mut(disk);
+        state.breaks += 1;
+        if state.breaks > BREAKS_MAX {
             return self.take_failed(disk, ScsiResult::Conflict, cx);
         }
         if !profile.reset_for_each_disk
@@ -421,18 +422,18 @@ impl DiskDriver {
     /// Handles a failure to reserve or mount a disk. A reserved disk is released so that another
     /// node can try.
     fn take_failed(&mut self, disk: DiskId, why: ScsiResult, cx: &mut Context<'_>) {
-        let it = self.disk_mut(disk);
+        let state = self.disk_mut(disk);
         match why {
             ScsiResult::Missing => cx.log(ClusterEvent::DiskMissing { disk }),
             ScsiResult::Corrupt => cx.log(ClusterEvent::VolumeCorrupt { disk }),
-            _ if it.held => cx.log(ClusterEvent::DiskNotMounted { disk }),
+            _ if state.held => cx.log(ClusterEvent::DiskNotMounted { disk }),
             _ => {}
         }
-        if !matches!(it.goal, Goal::Take { .. }) {
+        if !matches!(state.goal, Goal::Take { .. }) {
             return self.advance(disk, cx);
         }
-        it.goal = Goal::Nothing;
-        if it.held {
+        state.goal = Goal::Nothing;
+        if state.held {
             self.start(disk, ScsiCommand::Release, cx);
         }
         cx.notice(Notice::DiskOnline { disk, ok: false });
@@ -447,9 +448,10 @@ impl DiskDriver {
     }
 
     fn released(&mut self, disk: DiskId, cx: &mut Context<'_>) {
-        let it = self.disk_mut(disk);
-        if it.held {
-            (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
+        let state = self.disk_mut(disk);
+        if state.held {
+            (state.held, state.mounted, state.renewing, state.yielded) =
+                (false, false, None, false);
             cx.observe(ClusterObservation::DiskHeld { disk, held: false });
         }
         self.stop_renewal_if_idle();

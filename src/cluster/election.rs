@@ -94,7 +94,8 @@ impl Election {
 
     /// Counts the votes and asks for them again. `members` is empty until the cluster has formed.
     pub(super) fn on_deadline(&mut self, votes: Votes, members: NodeSet, cx: &mut Context<'_>) {
-        let (now, profile) = (cx.now.time, &cx.config.profile);
+        let now = cx.now.time;
+        let profile = &cx.config.profile;
         let Some(own) = &mut self.candidacy else { return };
         if has_quorum(votes, members) {
             self.candidacy = None;

@@ -59,7 +59,7 @@ pub use config::{
     QuorumKind, ResourceConfig, ResourceKind, RestartAction,
 };
 pub(crate) use config::{FAILOVER_PERIOD, FAILOVER_THRESHOLD};
-pub use database::Database;
+pub use database::{Database, RegistryCheckpoint};
 pub use events::ClusterEvent;
 pub(crate) use io::CLUSDB;
 pub use io::{

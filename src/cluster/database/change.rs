@@ -67,7 +67,8 @@ impl Database {
             | DbChange::SetValue { key, .. }
             | DbChange::DeleteValue { key, .. }) = change;
             let mut names = key.split('\\').filter(|name| !name.is_empty());
-            let (top, object) = (names.next().unwrap_or_default(), names.next());
+            let top = names.next().unwrap_or_default();
+            let object = names.next();
             let is_missing =
                 || object.is_some_and(|name| self.key(top).and_then(|all| all.key(name)).is_none());
             let deletes_object = matches!(change, DbChange::DeleteKey(_)) && names.next().is_none();

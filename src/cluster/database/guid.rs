@@ -28,7 +28,8 @@ impl GuidKind {
 /// Returns the GUID of an object in the cluster `instance`. The last four hex digits are the
 /// object's number.
 pub(super) fn guid(instance: &str, kind: GuidKind, number: u16) -> String {
-    let (kind, decimal) = (kind.name(), number.to_string());
+    let kind = kind.name();
+    let decimal = number.to_string();
     let mut text = String::with_capacity(64);
     text.extend([instance, "/", kind, "/", &decimal]);
     let high = hash_path(&text);

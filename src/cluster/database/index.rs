@@ -2,19 +2,18 @@
 
 use super::guid;
 use super::read::{checkpoints_in, list};
-use crate::{Database, GroupId, ResourceId};
+use crate::{Database, GroupId, RegistryCheckpoint, ResourceId};
 use winstorm_base::{sort_by_key, sorted_by_key};
-use winstorm_registry::KeyPath;
 
 /// An index of one state of the cluster's configuration.
 #[derive(Debug)]
 pub(super) struct Index {
     /// Each resource with the first group that contains it, sorted by resource.
     pub groups: Vec<(ResourceId, GroupId)>,
-    /// The resource, file number and key of every checkpoint, sorted by resource and number.
-    pub checkpoints: Vec<(ResourceId, u32, KeyPath)>,
+    /// Every checkpoint, sorted by resource and number.
+    pub checkpoints: Vec<RegistryCheckpoint>,
     /// The same checkpoints, sorted by the digest of their path.
-    pub checkpoints_by_key: Vec<(ResourceId, u32, KeyPath)>,
+    pub checkpoints_by_key: Vec<RegistryCheckpoint>,
 }
 
 impl Index {
@@ -27,17 +26,20 @@ impl Index {
                 groups.extend(guid::resource(instance, name).map(|resource| (resource, group)));
             }
         }
-        sort_by_key(&mut groups, |it| it.0);
-        groups.dedup_by_key(|it| it.0);
+        sort_by_key(&mut groups, |(resource, _)| *resource);
+        groups.dedup_by_key(|(resource, _)| *resource);
 
         let mut checkpoints = Vec::new();
         for (name, key) in database.subkeys("Resources") {
             for (number, path) in checkpoints_in(key) {
-                checkpoints.extend(guid::resource(instance, name).map(|id| (id, number, path)));
+                if let Some(resource) = guid::resource(instance, name) {
+                    checkpoints.push(RegistryCheckpoint { resource, number, key: path });
+                }
             }
         }
-        sort_by_key(&mut checkpoints, |it| (it.0, it.1));
-        let checkpoints_by_key = sorted_by_key(checkpoints.clone(), |it| it.2.digest());
+        sort_by_key(&mut checkpoints, RegistryCheckpoint::id);
+        let checkpoints_by_key =
+            sorted_by_key(checkpoints.clone(), |checkpoint| checkpoint.key.digest());
         Index { groups, checkpoints, checkpoints_by_key }
     }
 }

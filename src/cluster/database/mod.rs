@@ -45,6 +45,22 @@ const HIVE: &str = "Cluster";
 /// The name of the value that stores the last update's sequence number in a saved hive.
 const SEQUENCE: &str = "Sequence";
 
+/// A registry key that follows a resource from node to node, as the database lists it.
+#[derive(Clone, PartialEq, Debug)]
+pub struct RegistryCheckpoint {
+    pub resource: ResourceId,
+    /// The number of the checkpoint within its resource, which also names its file.
+    pub number: u32,
+    pub key: KeyPath,
+}
+
+impl RegistryCheckpoint {
+    /// Returns the resource and the number, which together identify the checkpoint.
+    pub(crate) fn id(&self) -> (ResourceId, u32) {
+        (self.resource, self.number)
+    }
+}
+
 /// A node's copy of the cluster database.
 #[derive(Clone, Debug)]
 pub struct Database {
@@ -58,7 +74,8 @@ pub struct Database {
 
 impl Default for Database {
     fn default() -> Database {
-        let (mut hive, writer) = (Registry::new(), HiveWriter::default());
+        let mut hive = Registry::new();
+        let writer = HiveWriter::default();
         hive.create(&writer.root).expect("the path of the hive is valid");
         Database { sequence: 0, hive, writer, index: OnceLock::new() }
     }
@@ -80,11 +97,13 @@ impl Database {
     }
 
     /// Returns what [`Database::all_checkpoints`] returns for the initial database.
-    pub(crate) fn initial_checkpoints(config: &ClusterConfig) -> Vec<(ResourceId, u32, KeyPath)> {
+    pub(crate) fn initial_checkpoints(config: &ClusterConfig) -> Vec<RegistryCheckpoint> {
         let mut all = Vec::new();
         for (id, resource) in (0..).map(ResourceId).zip(&config.resources) {
             for (number, key) in (1..).zip(&resource.checkpoints) {
-                all.extend(KeyPath::parse(key).map(|key| (id, number, key)));
+                if let Ok(key) = KeyPath::parse(key) {
+                    all.push(RegistryCheckpoint { resource: id, number, key });
+                }
             }
         }
         all
@@ -155,7 +174,8 @@ impl Database {
 
     /// Returns what [`Database::load`] returns for the bytes of a [`Database::snapshot`].
     pub(crate) fn from_snapshot(file: &HiveFile) -> Database {
-        let (hive, writer) = (file.to_registry(), HiveWriter::default());
+        let hive = file.to_registry();
+        let writer = HiveWriter::default();
         Database { sequence: 0, hive, writer, index: OnceLock::new() }.with_saved_sequence()
     }
 
@@ -226,7 +246,8 @@ impl Database {
     /// Returns a copy of the hive with these changes applied. Keys that are not on the path to a
     /// change are shared.
     fn changed(&self, changes: &[DbChange]) -> Result<Registry, RegistryError> {
-        let (mut hive, mut writer) = (self.hive.clone(), self.writer.clone());
+        let mut hive = self.hive.clone();
+        let mut writer = self.writer.clone();
         changes.iter().try_for_each(|change| writer.apply(&mut hive, change))?;
         Ok(hive)
     }

@@ -5,10 +5,12 @@
 
 use super::guid::{self, GuidKind};
 use super::layout::NONE;
+use crate::config::FAILOVER_PERIOD;
 use crate::votes::Votes;
 use crate::{
     ClusterConfig, Database, DbChange, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId,
-    NodeSet, ResourceConfig, ResourceId, ResourceKind, RestartAction, StartSwitches,
+    NodeSet, RegistryCheckpoint, ResourceConfig, ResourceId, ResourceKind, RestartAction,
+    StartSwitches,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, sort_by_key};
@@ -64,7 +66,10 @@ impl Database {
         let mut found: Option<(GroupId, Vec<ResourceId>)> = None;
         for change in changes {
             let DbChange::SetValue { key, name, .. } = change else { return None };
-            if ["Contains", "Dependencies", "Type"].iter().any(|it| names_equal(it, name)) {
+            if ["Contains", "Dependencies", "Type"]
+                .iter()
+                .any(|structural| names_equal(structural, name))
+            {
                 return None;
             }
             let (group, resource) = match Vec::from_iter(key.split('\\'))[..] {
@@ -114,7 +119,9 @@ impl Database {
 
     fn group_of(&self, resource: ResourceId) -> Option<GroupId> {
         let groups = &self.index().groups;
-        Some(groups[groups.binary_search_by_key(&resource, |it| it.0).ok()?].1)
+        let at = groups.binary_search_by_key(&resource, |&(id, _)| id).ok()?;
+        let (_, group) = groups[at];
+        Some(group)
     }
 
     /// Returns the path of a checkpoint file on the quorum resource.
@@ -128,17 +135,17 @@ impl Database {
         text(key, "DllName")
     }
 
-    /// Returns the resource, file number and key of every checkpoint, sorted by resource.
-    pub fn all_checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
+    /// Returns every checkpoint, sorted by resource.
+    pub fn all_checkpoints(&self) -> Vec<RegistryCheckpoint> {
         self.index().checkpoints.clone()
     }
 
     /// Returns the resource, file number and key of each checkpoint whose path has this
     /// [digest](KeyPath::digest), sorted by resource.
-    pub(crate) fn checkpoints_of_key(&self, digest: u64) -> &[(ResourceId, u32, KeyPath)] {
+    pub(crate) fn checkpoints_of_key(&self, digest: u64) -> &[RegistryCheckpoint] {
         let all = &self.index().checkpoints_by_key;
-        let rest = &all[all.partition_point(|it| it.2.digest() < digest)..];
-        &rest[..rest.partition_point(|it| it.2.digest() == digest)]
+        let rest = &all[all.partition_point(|checkpoint| checkpoint.key.digest() < digest)..];
+        &rest[..rest.partition_point(|checkpoint| checkpoint.key.digest() == digest)]
     }
 
     /// Returns whether the resource was individually set online (`true`) or offline (`false`), or
@@ -150,15 +157,17 @@ impl Database {
     /// Returns the checkpointed keys of a resource, with their file numbers.
     pub fn checkpoints(&self, resource: ResourceId) -> Vec<(u32, KeyPath)> {
         let all = &self.index().checkpoints;
-        let rest = all[all.partition_point(|it| it.0 < resource)..].iter();
-        rest.take_while(|it| it.0 == resource).map(|(_, n, key)| (*n, key.clone())).collect()
+        let first = all.partition_point(|checkpoint| checkpoint.resource < resource);
+        let own = all[first..].iter().take_while(|checkpoint| checkpoint.resource == resource);
+        own.map(|checkpoint| (checkpoint.number, checkpoint.key.clone())).collect()
     }
 
     /// Returns the key of one checkpoint.
     pub(crate) fn checkpoint_key(&self, resource: ResourceId, number: u32) -> Option<&KeyPath> {
         let all = &self.index().checkpoints;
-        let (of, n, key) = all.get(all.partition_point(|it| (it.0, it.1) < (resource, number)))?;
-        ((*of, *n) == (resource, number)).then_some(key)
+        let id = (resource, number);
+        let found = all.get(all.partition_point(|checkpoint| checkpoint.id() < id))?;
+        (found.id() == id).then_some(&found.key)
     }
 
     /// Returns the maximum size of the quorum log, in bytes.
@@ -261,7 +270,11 @@ impl Database {
 pub(super) fn checkpoints_in(resource: &RegKey) -> impl Iterator<Item = (u32, KeyPath)> {
     let values = resource.key("RegSync").into_iter().flat_map(RegKey::values);
     values.filter_map(|(name, value)| {
-        let number = name.parse::<u32>().ok().filter(|_| name.len() == 8)?;
+        // The name of a value is the checkpoint's number, as eight digits.
+        if name.len() != 8 {
+            return None;
+        }
+        let number = name.parse::<u32>().ok()?;
         Some((number, KeyPath::parse(value.as_text()?).ok()?))
     })
 }
@@ -276,7 +289,7 @@ fn disk(parameters: &RegKey, config: &ClusterConfig) -> DiskId {
 
 fn group(key: &RegKey) -> GroupConfig {
     let hour =
-        |name| number(key, name).and_then(|hour| u8::try_from(hour).ok()).filter(|&h| h < 24);
+        |name| number(key, name).and_then(|hour| u8::try_from(hour).ok()).filter(|&hour| hour < 24);
     let failback = match (hour("FailbackWindowStart"), hour("FailbackWindowEnd")) {
         _ if number(key, "AutoFailbackType") != Some(1) => Failback::Prevent,
         (Some(start), Some(end)) => Failback::Window { start, end },
@@ -288,7 +301,8 @@ fn group(key: &RegKey) -> GroupConfig {
     };
     let failover_period = match exact {
         Some(bytes) => SimDuration::from_millis(u64::from_le_bytes(bytes)),
-        None => SimDuration::from_hours(u64::from(number(key, "FailoverPeriod").unwrap_or(6))),
+        None => number(key, "FailoverPeriod")
+            .map_or(FAILOVER_PERIOD, |hours| SimDuration::from_hours(hours.into())),
     };
     GroupConfig {
         name: text(key, "Name").unwrap_or_default().into(),

@@ -69,7 +69,10 @@ fn the_initial_configuration_is_read_back() {
     assert_eq!(database.all_checkpoints(), Database::initial_checkpoints(&config));
     assert_eq!(database.resource_config(ResourceId(4), &config).as_ref(), config.resources.get(4));
     let partners = database.checkpoints_of_key(key(PARTNERS).digest());
-    assert_eq!(partners, [(ResourceId(4), 1, key(PARTNERS))]);
+    assert_eq!(
+        partners,
+        [crate::RegistryCheckpoint { resource: ResourceId(4), number: 1, key: key(PARTNERS) }]
+    );
     assert_eq!(database.checkpoints(ResourceId(4)), [(1, key(PARTNERS)), (2, key("Software\\X"))]);
 }
 

@@ -50,7 +50,7 @@ impl Failover {
             return origin.answer(Err(errors::GROUP_NOT_FOUND), cx);
         };
         self.cover(group, Input::Request, cx);
-        let owner = known.owner.filter(|_| !self.is_vacant(known));
+        let owner = if self.is_vacant(known) { None } else { known.owner };
         match (owner, origin) {
             (None, _) => origin.answer(Err(errors::GROUP_NOT_AVAILABLE), cx),
             (Some(owner), _) if owner == cx.me => {
@@ -68,7 +68,8 @@ impl Failover {
                     // The key must be saved from the owner's registry.
                     let purpose = Purpose::AddCheckpoint(group, origin);
                     let asker = Proposer::Failover(self.expect_answer(purpose));
-                    let (resource, key) = (*resource, key.clone());
+                    let resource = *resource;
+                    let key = key.clone();
                     return cx.notice(Notice::AddCheckpoint { asker, resource, key });
                 }
                 match self.carry_out_on(group, control, cx) {
@@ -130,7 +131,7 @@ impl Failover {
                 Err(errors::INVALID_ON_QUORUM)
             }
             Control::OfflineResource(resource) => {
-                let dependents = self.closure(resource, |it| &it.needed_by);
+                let dependents = self.closure(resource, |resource| &resource.needed_by);
                 Ok(self.persistent_state_changes(&dependents, false))
             }
             Control::FailResource(resource) => {
@@ -159,7 +160,7 @@ impl Failover {
         if !self.groups[&group].can_run_on(cx.me) {
             return Err(errors::CANT_HOST);
         }
-        let all = self.closure(id, |it| &it.needs);
+        let all = self.closure(id, |resource| &resource.needs);
         self.clear_failure_history(&all);
         self.release_group(group);
         Ok(self.persistent_state_changes(&all, true))
@@ -291,7 +292,8 @@ fn for_owner(control: &Control) -> Option<OwnerRequest> {
 
 /// Converts a request received from another node. Returns `None` if its key path is invalid.
 pub(super) fn control_of(what: OwnerRequest) -> Option<Control> {
-    let (resource, group) = (ResourceId(what.id), GroupId(what.id));
+    let resource = ResourceId(what.id);
+    let group = GroupId(what.id);
     Some(match what.task {
         OwnerTask::OnlineResource => Control::OnlineResource(resource),
         OwnerTask::OfflineResource => Control::OfflineResource(resource),

@@ -141,7 +141,10 @@ impl Failover {
         let group = &self.groups[&group_id];
         let steady = group.activity == Activity::Steady;
         let next = self.next_owner(group, cx.me, cx.config);
-        if let Some(to) = next.filter(|_| allowed && steady) {
+        if let Some(to) = next
+            && allowed
+            && steady
+        {
             // If the group stays after all, the resource is restarted here.
             self.restart_later(id, cx);
             return self.leave(group_id, to, OwnerChange::FailedOver);

@@ -158,7 +158,8 @@ impl Failover {
         }
         let group = self.groups.get_mut(id).expect("the group has been loaded");
         group.config = database.group_config(*id).expect("the group exists");
-        let owners = group.resources.iter().map(|it| self.resources[it].possible_owners());
+        let owners =
+            group.resources.iter().map(|resource| self.resources[resource].possible_owners());
         group.possible_owners = owners.fold(NodeSet::from_bits(u64::MAX), NodeSet::intersection);
         group.reconciled = None;
         self.dirty.insert(*id);
@@ -227,7 +228,7 @@ impl Failover {
     /// group is vacant or the resource is unknown.
     pub(crate) fn owner_of_resource(&self, resource: ResourceId) -> Option<NodeId> {
         let group = self.groups.get(&self.resources.get(&resource)?.config.group)?;
-        group.owner.filter(|_| !self.is_vacant(group))
+        if self.is_vacant(group) { None } else { group.owner }
     }
 
     /// Returns `true` if the node is paused and takes no groups.
@@ -396,11 +397,15 @@ impl Failover {
         if self.resources[&id].abort {
             self.unwatch_keys(id, cx);
         }
-        match ok {
-            true if self.resources[&id].abort => self.give_disk(id, cx),
-            true => self.went_online(id, cx),
-            false if self.resources[&id].abort => self.set_idle(id, cx),
-            false => self.failed(id, cx),
+        let is_aborted = self.resources[&id].abort;
+        if is_aborted && ok {
+            self.give_disk(id, cx);
+        } else if is_aborted {
+            self.set_idle(id, cx);
+        } else if ok {
+            self.went_online(id, cx);
+        } else {
+            self.failed(id, cx);
         }
         self.settle(cx);
     }

@@ -270,7 +270,8 @@ impl Failover {
         if !is_candidate || !self.claims.insert(id) {
             return;
         }
-        let (node, generation) = (cx.me, group.generation);
+        let node = cx.me;
+        let generation = group.generation;
         let reason = OwnerChange::Claimed;
         let update = Update::GroupOwner { group: id, node, generation, reason };
         self.propose(update, Purpose::Claim(id), cx);

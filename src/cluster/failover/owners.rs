@@ -112,7 +112,7 @@ impl Failover {
     /// `from`.
     pub(super) fn failback_target(&self, group: &Group, from: NodeId) -> Option<NodeId> {
         let mut preferred =
-            group.config.preferred_owners.iter().copied().take_while(|&n| n != from);
+            group.config.preferred_owners.iter().copied().take_while(|&node| node != from);
         preferred.find(|&node| self.can_take(group, node))
     }
 }

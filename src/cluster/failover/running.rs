@@ -55,24 +55,24 @@ impl Failover {
 
     /// Returns `true` if a resource runs although it may not, and nothing keeps it from stopping.
     fn must_stop(&self, id: ResourceId) -> bool {
-        let it = &self.resources[&id].progress;
-        matches!(it.phase(), Phase::Restoring | Phase::Starting | Phase::Online)
-            && !it.is_runnable()
-            && it.are_dependents_idle()
+        let progress = &self.resources[&id].progress;
+        matches!(progress.phase(), Phase::Restoring | Phase::Starting | Phase::Online)
+            && !progress.is_runnable()
+            && progress.are_dependents_idle()
             && !self.is_retained_quorum(id)
     }
 
     /// Returns `true` if a resource is idle and can be started.
     fn is_ready(&self, id: ResourceId) -> bool {
-        let it = &self.resources[&id].progress;
-        it.phase() == Phase::Idle && it.is_runnable() && it.are_dependents_idle()
+        let progress = &self.resources[&id].progress;
+        progress.phase() == Phase::Idle && progress.is_runnable() && progress.are_dependents_idle()
     }
 
     /// Asserts that no resource of a group has to be started or stopped, other than `changed`.
     #[cfg(test)]
     fn assert_nothing_is_overlooked(&self, id: GroupId, changed: &[ResourceId], may_start: bool) {
         self.assert_counts(id);
-        for &other in self.groups[&id].resources.iter().filter(|it| !changed.contains(it)) {
+        for &other in self.groups[&id].resources.iter().filter(|other| !changed.contains(other)) {
             assert!(!self.must_stop(other) || self.resources[&other].abort, "{other:?}");
             assert!(!may_start || !self.is_ready(other), "{other:?}");
         }
@@ -193,9 +193,10 @@ impl Failover {
         resource.poll_phase = if is_first { cx.timer_phase } else { TimerPhase::ZERO };
         resource.online_at = cx.now.time;
         if !resource.is_quorum {
-            cx.notice(match cx.config.profile.injected_bugs.restore_after_online {
-                true => Notice::RestoreKeys { resource: id },
-                false => Notice::WatchKeys { resource: id },
+            cx.notice(if cx.config.profile.injected_bugs.restore_after_online {
+                Notice::RestoreKeys { resource: id }
+            } else {
+                Notice::WatchKeys { resource: id }
             });
         }
         self.report_state(id, cx);

@@ -79,7 +79,7 @@ impl Failover {
         let Some(Stop { done: false, awaited, .. }) = self.stop else { return };
         let mut groups = self.groups.range(awaited..).chain(self.groups.range(..awaited));
         if let Some((&id, _)) =
-            groups.find(|(_, it)| !it.holds_quorum && !self.is_settled(it, cx.me))
+            groups.find(|(_, group)| !group.holds_quorum && !self.is_settled(group, cx.me))
         {
             self.stop.as_mut().expect("a stop is in progress").awaited = id;
             return;

@@ -66,7 +66,9 @@ struct Recipients([NodeSet; 4]);
 impl Recipients {
     fn pop_first(&mut self) -> Option<NodeId> {
         let next = self.0.iter().find_map(|nodes| nodes.lowest())?;
-        self.0.iter_mut().for_each(|nodes| nodes.remove(next));
+        for nodes in &mut self.0 {
+            nodes.remove(next);
+        }
         Some(next)
     }
 }
@@ -412,7 +414,7 @@ impl GlobalUpdates {
         self.forwarded.retain(|(other, _)| *other != origin);
         if origin.node == cx.me {
             if origin.start == self.start
-                && self.proposals.front().is_some_and(|p| p.number == origin.number)
+                && self.proposals.front().is_some_and(|proposal| proposal.number == origin.number)
                 && let Some(first) = self.proposals.pop_front()
             {
                 self.asked = None;

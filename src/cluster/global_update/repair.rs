@@ -88,7 +88,9 @@ impl GlobalUpdates {
     pub(crate) fn not_admitted(&mut self, node: NodeId, cx: &mut Context<'_>) {
         self.members.remove(node);
         if let Sending::Spreading { left, waiting_for, .. } = &mut self.sending {
-            left.0.iter_mut().for_each(|nodes| nodes.remove(node));
+            for nodes in &mut left.0 {
+                nodes.remove(node);
+            }
             if *waiting_for == node && !self.repairing {
                 self.deliver_to_next(cx);
             }

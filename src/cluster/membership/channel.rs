@@ -120,7 +120,8 @@ impl Channel {
         mut send: impl FnMut(Segment<'_>),
     ) {
         self.fill(now);
-        let (ack, selective_ack) = (self.received, self.selective_acks());
+        let ack = self.received;
+        let selective_ack = self.selective_acks();
         let mut has_sent = false;
         for at in 0..self.unacked.len() {
             let piece = &mut self.unacked[at];
@@ -229,7 +230,8 @@ impl Channel {
         while self.sent + 1 < first + WINDOW {
             let Some(message) = self.queue.front_mut() else { return };
             let end = message.body.len().min(message.offset + FRAGMENT_MAX);
-            let (kind, last) = (message.kind, end == message.body.len());
+            let kind = message.kind;
+            let last = end == message.body.len();
             let bytes = match message.offset {
                 0 if last => std::mem::take(&mut message.body),
                 offset => message.body[offset..end].to_vec(),

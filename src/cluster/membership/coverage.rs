@@ -72,7 +72,7 @@ impl Membership {
     pub(super) fn cover_timers(&self, now: SimTime, cells: &mut CellCounts) {
         for (due, input) in [
             (self.heartbeat_due, Input::HeartbeatTimer),
-            (self.regroup.as_ref().map(|it| it.next_tick), Input::RegroupTimer),
+            (self.regroup.as_ref().map(|regroup| regroup.next_tick), Input::RegroupTimer),
             (self.rpc_due, Input::ResendTimer),
             (self.next_join_deadline(), Input::JoinTimer),
         ] {
@@ -83,7 +83,9 @@ impl Membership {
     }
 
     fn covered_state(&self) -> State {
-        match (self.joining.as_ref().map(|it| it.phase), self.regroup.as_ref().map(|it| it.stage)) {
+        let phase = self.joining.as_ref().map(|joining| joining.phase);
+        let stage = self.regroup.as_ref().map(|regroup| regroup.stage);
+        match (phase, stage) {
             _ if self.mode == Mode::Down => State::Outside,
             (Some(JoinPhase::Seeking), _) => State::Seeking,
             (Some(JoinPhase::BackingOff), _) => State::BackingOff,

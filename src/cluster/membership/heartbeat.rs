@@ -73,7 +73,8 @@ impl Membership {
     /// network driver does this even while the service hangs.
     pub(crate) fn send_heartbeats(&mut self, cx: &mut Context<'_>) -> NodeSet {
         self.schedule_heartbeat(cx);
-        let (config, now) = (cx.config, cx.now.time);
+        let config = cx.config;
+        let now = cx.now.time;
         let profile = &config.profile;
         let interface_limit = profile.heartbeat * u64::from(profile.interface_lost_after);
         let node_limit = profile.heartbeat * u64::from(profile.node_lost_after);

@@ -129,7 +129,9 @@ impl Membership {
     ) {
         self.begin(cx);
         self.mode = Mode::Joining;
-        let (next, until, members) = (cx.now.time, cx.now.time + timeout, NodeSet::EMPTY);
+        let next = cx.now.time;
+        let until = cx.now.time + timeout;
+        let members = NodeSet::EMPTY;
         self.joining =
             Some(Joining { phase, until, next, busy_until: None, failed_attempts, members });
     }
@@ -155,8 +157,10 @@ impl Membership {
     ) {
         let now = cx.now.time;
         let profile = &cx.config.profile;
-        let mine = header.to_incarnation == self.incarnation;
-        let Some(joining) = self.joining.as_mut().filter(|_| mine) else { return };
+        if header.to_incarnation != self.incarnation {
+            return;
+        }
+        let Some(joining) = &mut self.joining else { return };
         if state == OFFER_OPENING {
             // No attempt can succeed yet, through any sponsor, so the limits start again.
             joining.failed_attempts = 0;
@@ -316,7 +320,8 @@ impl Membership {
         applicant: Applicant,
         cx: &mut Context<'_>,
     ) {
-        let (node, incarnation) = (NodeId(header.from), header.incarnation);
+        let node = NodeId(header.from);
+        let incarnation = header.incarnation;
         let mine = header.to_incarnation == self.incarnation;
         if self.mode != Mode::Member || !mine || self.silenced || self.stale.contains(node) {
             return;
@@ -391,9 +396,8 @@ impl Membership {
         if !self.sponsoring.as_ref().is_some_and(awaits_snapshot) {
             return;
         }
-        let incarnation = |node: NodeId| match node == cx.me {
-            true => self.incarnation,
-            false => self.peers[index(node)].incarnation,
+        let incarnation = |node: NodeId| {
+            if node == cx.me { self.incarnation } else { self.peers[index(node)].incarnation }
         };
         let members = self.members.iter().map(|node| (node, incarnation(node))).collect();
         let message = JoinMessage::Snapshot { epoch: self.epoch, sequence, members, bytes };
@@ -594,7 +598,8 @@ impl Membership {
     /// Forgets the joining node `joiner`, but only if `incarnation` identifies its current join
     /// attempt. A later attempt by the same node is unaffected.
     fn forget_attempt(&mut self, joiner: NodeId, incarnation: u64) {
-        let known = self.peers.get(index(joiner)).is_some_and(|p| p.incarnation == incarnation);
+        let known =
+            self.peers.get(index(joiner)).is_some_and(|peer| peer.incarnation == incarnation);
         if known && !self.members.contains(joiner) {
             self.forget(joiner);
         }

@@ -494,7 +494,8 @@ impl Membership {
         if self.peers[index(to)].channel.is_repeating(cx.now.time) {
             spares.extend(self.routes(to, cx).filter(|&spare| Some(spare) != route));
         }
-        let (now, profile) = (cx.now.time, &cx.config.profile);
+        let now = cx.now.time;
+        let profile = &cx.config.profile;
         let out = &mut *cx.out;
         self.peers[index(to)].channel.poll(now, profile, |segment| {
             // Without a route the segment is lost, and is retransmitted later.

@@ -271,10 +271,11 @@ fn resources_online(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Cond
     let keys = ResourcesOnlineKeys::read(table);
     let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
     let (cluster, group) = group_named(builder, keys.group?)?;
-    let there = move |site: &ClusterSite, world: &World| {
-        at_owner(group, site, world)
-            .filter(|_| owner_impediment(group, site, world).is_none())
-            .map_or(0, |owner| owner.online_in(group)) as u64
+    let there = move |site: &ClusterSite, world: &World| match at_owner(group, site, world) {
+        Some(owner) if owner_impediment(group, site, world).is_none() => {
+            owner.online_in(group) as u64
+        }
+        _ => 0,
     };
     let many = amounts::limits(range, "resource");
     let description = format!("{} has {many} online", describe_group(builder, cluster, group));
@@ -304,7 +305,7 @@ fn checkpoint_condition(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<
     let keys = CheckpointEqualsKeys::read(table);
     let (cluster, id) = resource_named(builder, keys.resource?)?;
     let key = checkpointed_key(builder, cluster, id, keys.key)?;
-    let what = key.as_ref().map_or("every checkpointed key".into(), |k| format!("`{k}`"));
+    let what = key.as_ref().map_or("every checkpointed key".into(), |key| format!("`{key}`"));
     let whose = describe_resource(builder, cluster, id);
     let description = format!("{what} of {whose} is saved and matches the owner's registry");
     let about = builder.plan.cluster(cluster).hosts.clone();
@@ -317,10 +318,10 @@ fn checkpoint_condition(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<
         let site = &view.world.clusters()[cluster.index()];
         Some(checkpoint_equals(site, id, key.as_deref(), view.world).unwrap_or(false))
     };
-    let check = ClusterCheck(cluster, Subject::Checkpoint(id));
+    let subject = Subject::Checkpoint(id);
     let condition = Condition::level(description, about, concerns, now, |_| None);
-    let condition = condition.with_objects(check.1.objects(builder.plan.cluster(cluster)));
-    Some(condition.with_fact(check).with_fact(DependsOnHistory))
+    let condition = condition.with_objects(subject.objects(builder.plan.cluster(cluster)));
+    Some(condition.with_fact(ClusterCheck(cluster, subject)).with_fact(DependsOnHistory))
 }
 
 #[derive(Keys)]
@@ -446,7 +447,7 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
         Some(node) => Some(read_member(builder, cluster, node)?),
         None => None,
     };
-    let names = Vec::from_iter(groups.iter().map(|g| describe_group(builder, cluster, *g)));
+    let names = Vec::from_iter(groups.iter().map(|group| describe_group(builder, cluster, *group)));
     let where_to =
         on.map_or(String::new(), |on| format!(" on {}", node_names(builder, cluster, &[on])));
     let is = if names.len() == 1 { "is" } else { "are" };
@@ -481,7 +482,7 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
             ));
         }
         let service = at_owner(group, site, view.world).and_then(ClusterHost::service);
-        let is_empty = service.is_some_and(|s| s.resources_of(group).next().is_none());
+        let is_empty = service.is_some_and(|service| service.resources_of(group).next().is_none());
         Some(match state.owner() {
             _ if is_empty => format!("{name} has no resources, so it counts as offline"),
             None => format!("{name} is not online and has no owner"),
@@ -507,7 +508,7 @@ fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostId>)
 fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = NodeId> {
     (1u8..).map(NodeId).zip(&site.spec().hosts).filter_map(|(node, &host)| {
         let host = world.host(host);
-        let service = host.cluster().filter(|it| it.is_awake())?.service()?;
+        let service = host.cluster().filter(|clustered| clustered.is_awake())?.service()?;
         (service.is_member() && host.is_running()).then_some(node)
     })
 }
@@ -544,7 +545,8 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
         Some(node) => {
             let (cluster, target) = node_target(builder, node)?;
             let plan = builder.plan.cluster(cluster).clone();
-            let ids = target.hosts.iter().filter_map(|h| node_of(builder, &plan, *h, node.span));
+            let ids =
+                target.hosts.iter().filter_map(|host| node_of(builder, &plan, *host, node.span));
             (cluster, ids.collect::<Vec<NodeId>>())
         }
         None => (cluster_named(builder, keys.selector.cluster, span)?, Vec::new()),
@@ -556,7 +558,8 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
         node_names(builder, cluster, &nodes)
     };
     let description = format!("cluster {} has {who} up", plan.name);
-    let (subject, wanted) = (Subject::Members(nodes.clone(), range), nodes.clone());
+    let subject = Subject::Members(nodes.clone(), range);
+    let wanted = nodes.clone();
     let candidates =
         if nodes.is_empty() { plan.config.node_ids().collect() } else { nodes.clone() };
     let missing = move |view: &View<'_>| {
@@ -596,11 +599,13 @@ fn checkpoint_equals(
     world: &World,
 ) -> Option<bool> {
     let host = world.host(owner_host_of(id, site, world)?);
-    let (service, system) = (host.cluster()?.service()?, host.system()?);
+    let service = host.cluster()?.service()?;
+    let system = host.system()?;
     let database = service.database();
     let wanted = key.and_then(|key| KeyPath::parse(key).ok());
     let all = database.checkpoints(id);
-    let mut all = all.iter().filter(|(_, key)| wanted.as_ref().is_none_or(|w| w == key)).peekable();
+    let mut all =
+        all.iter().filter(|(_, key)| wanted.as_ref().is_none_or(|wanted| wanted == key)).peekable();
     let caller = Caller { process: "", account: EVERYONE };
     all.peek()?;
     Some(all.all(|(number, key)| {

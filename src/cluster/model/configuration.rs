@@ -110,6 +110,7 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         Group(GroupId),
         Resource(ResourceId),
     }
+
     let keys = SetPropertyKeys::read(table);
     if keys.resource.is_some() == keys.group.is_some() {
         builder.out.refuse(
@@ -129,6 +130,7 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         let (cluster, group) = group_named(builder, keys.group?)?;
         (cluster, Object::Group(group), "group", GROUP_PROPERTIES.to_vec())
     };
+
     let name = keys.property?;
     let property = name.text()?.to_string();
     if !known.contains(&property.as_str()) {
@@ -136,17 +138,8 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
             Diagnostic::new(name.span, format!("a {what} has no property `{property}`"));
         builder.out.add(diagnostic.suggest_among(&property, "properties", &known));
     }
-    let data = match keys.value.item().map(|item| &item.value) {
-        Some(Toml::Integer(Some(n))) => u32::try_from(*n).ok().map(DbData::Number),
-        Some(Toml::Switch(on)) => Some(DbData::Number(u32::from(*on))),
-        Some(Toml::Text(text)) => Some(DbData::Text(text.clone())),
-        Some(Toml::List(items)) => {
-            let texts = items.iter().map(|n| n.text().map(str::to_string));
-            texts.collect::<Option<Vec<String>>>().map(DbData::Texts)
-        }
-        _ => None,
-    };
-    let Some(data) = data else {
+
+    let Some(data) = keys.value.item().and_then(property_data) else {
         let span = keys.value.span_or(name.span);
         let message = format!("`{property}` needs a value");
         builder.out.refuse(
@@ -156,6 +149,7 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         );
         return None;
     };
+
     let whose = match object {
         Object::Group(group) => describe_group(builder, cluster, group),
         Object::Resource(resource) => describe_resource(builder, cluster, resource),
@@ -166,7 +160,8 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         let Some(service) = host.and_then(|host| service(host, context.world)) else {
             return context.note("no effect: no node responds");
         };
-        let (database, data) = (service.database(), data.clone());
+        let database = service.database();
+        let data = data.clone();
         let change = match object {
             Object::Group(group) => database.set_group(group, &property, data),
             Object::Resource(id) if PRIVATE_PROPERTIES.contains(&property.as_str()) => {
@@ -176,6 +171,20 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         };
         request(host, &Control::ChangeDatabase([change].into()), context);
     }))
+}
+
+/// Converts a scenario value to the data of a property, if the database can store such a value.
+fn property_data(item: &Item) -> Option<DbData> {
+    match &item.value {
+        Toml::Integer(Some(number)) => u32::try_from(*number).ok().map(DbData::Number),
+        Toml::Switch(on) => Some(DbData::Number(u32::from(*on))),
+        Toml::Text(text) => Some(DbData::Text(text.clone())),
+        Toml::List(items) => {
+            let texts = items.iter().map(|item| item.text().map(str::to_string));
+            texts.collect::<Option<Vec<String>>>().map(DbData::Texts)
+        }
+        _ => None,
+    }
 }
 
 #[derive(Keys)]
@@ -201,7 +210,8 @@ fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) ->
     let path = keys.key.and_then(|key| builder.registry_key(key));
     let name = keys.value.unwrap_or_default().to_string();
     let data = keys.data.map(|node| (node, builder.registry_data(node)));
-    let (cluster, path) = (cluster?, path?);
+    let cluster = cluster?;
+    let path = path?;
     let key = path.as_str().to_string();
     let of = format!("{} of {key}", value_name(&name));
     let (what, change) = match data {
@@ -335,7 +345,7 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
     }
     let name = keys.resource.value?;
     let config = &builder.plan.cluster(cluster).config;
-    if config.resources.iter().any(|r| r.name == name) {
+    if config.resources.iter().any(|resource| resource.name == name) {
         let message = format!("a resource named `{name}` already exists");
         builder.out.refuse(
             keys.resource.span(),
@@ -390,8 +400,8 @@ fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Op
 /// Builds a step that creates resources of one group in order, and brings them online if the group
 /// is online.
 fn create(builder: &PlanBuilder<'_>, to: Recipient, resources: Vec<ResourceConfig>) -> Step {
-    let first = resources.first().map_or("?", |r| r.name.as_str());
-    let group = resources.first().map_or(GroupId(0), |r| r.group);
+    let first = resources.first().map_or("?", |resource| resource.name.as_str());
+    let group = resources.first().map_or(GroupId(0), |resource| resource.group);
     let count = amounts::plural(resources.len(), "resource");
     let group = describe_group(builder, to.cluster, group);
     Step::new(format!("{count} created in {group}: {first}..."), move |context| {

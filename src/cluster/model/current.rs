@@ -106,7 +106,8 @@ fn quorum_owner(site: &ClusterSite, world: &World) -> Option<NodeId> {
     let all = site.spec().hosts.iter().filter_map(|&host| service(host, world));
     // A paused node does not know that it has been replaced, so one that is awake is asked first.
     let members = member_service(site, world).into_iter().chain(all);
-    let mut known = members.filter(|s| s.is_member()).filter_map(ClusterNode::quorum_owner);
+    let mut known =
+        members.filter(|service| service.is_member()).filter_map(ClusterNode::quorum_owner);
     known.next().or_else(|| site.owner(site.spec().config.quorum_resource()?.group))
 }
 
@@ -132,9 +133,10 @@ pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
 
 fn is_online_on(group: GroupId, host: HostId, world: &World) -> bool {
     let host = world.host(host);
-    let Some(node) = host.cluster().filter(|_| host.state() != HostState::Off) else {
+    if host.state() == HostState::Off {
         return false;
-    };
+    }
+    let Some(node) = host.cluster() else { return false };
     let Some(service) = node.service() else { return false };
     // The last resource tends to be the last to go online and the first to go offline.
     let mut resources = service.resources_of(group).rev().peekable();
@@ -234,7 +236,8 @@ fn state_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> 
         let (subnet, ..) = world.net.interface(interface);
         !world.net.is_interface_up(interface) || is_severed_on(id, subnet, world)
     };
-    let (own, mut has_address) = (host.cluster().expect("the group is online on this node"), false);
+    let own = host.cluster().expect("the group is online on this node");
+    let mut has_address = false;
     for (address, interface) in own.addresses_of(group) {
         if world.net.interface_at(address) != Some(interface) {
             return GroupState::AddressTaken(node);

@@ -33,7 +33,8 @@ impl ClusterHost {
     }
 
     fn carry_out(&mut self, mut out: Box<Outbox<ClusterOutput>>, cx: &mut HostContext<'_>) {
-        let (mut has_ended, mut halt_reason) = (false, None);
+        let mut has_ended = false;
+        let mut halt_reason = None;
         let mut items = std::mem::take(&mut out.items);
         for item in items.drain(..) {
             match item {
@@ -41,7 +42,8 @@ impl ClusterHost {
                     if let Some((card, _)) = self.card(network) {
                         // An adapter whose address was changed sends from an address that the peers
                         // do not know.
-                        let source = SocketAddrV4::new(cx.adapter_of(card).2, PORT);
+                        let (_, _, address) = cx.adapter_of(card);
+                        let source = SocketAddrV4::new(address, PORT);
                         let header = PacketHeader::udp(source, SocketAddrV4::new(to, PORT));
                         cx.send(card, &header, out.bytes(bytes));
                     }

@@ -19,10 +19,13 @@ pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells
     let config = &cluster.config;
     let mut lines =
         vec![format!("{}, network name {}", describe_profile(&config.profile), config.name)];
-    let nodes: Vec<&str> = cluster.hosts.iter().map(|h| describer.host(*h)).collect();
+    let nodes: Vec<&str> = cluster.hosts.iter().map(|host| describer.host(*host)).collect();
     lines.push(format!("nodes {}", nodes.join(", ")));
-    let networks: Vec<String> =
-        config.networks.iter().map(|n| format!("{} {}", n.name, role(n.role))).collect();
+    let networks: Vec<String> = config
+        .networks
+        .iter()
+        .map(|network| format!("{} {}", network.name, role(network.role)))
+        .collect();
     lines.push(format!("networks {}", networks.join(", ")));
     lines.extend(disks(cluster));
     lines.push(match config.quorum {
@@ -40,7 +43,8 @@ pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells
 /// Returns the table row that describes the group at index `place`.
 pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usize) -> Cells {
     let group = &cluster.config.groups[place];
-    let own = cluster.config.resources.iter().filter(|r| usize::from(r.group.0) == place);
+    let own =
+        cluster.config.resources.iter().filter(|resource| usize::from(resource.group.0) == place);
     let mut policy = Vec::new();
     if !group.preferred_owners.is_empty() {
         let nodes = describe_nodes(describer, cluster, &group.preferred_owners);
@@ -83,7 +87,9 @@ fn role(role: NetworkRole) -> &'static str {
 fn disks(cluster: &ClusterPlan) -> Option<String> {
     let one = |(DiskConfig { name, letter, signature }, plan): (&_, &SharedDiskPlan)| {
         let dirty = if plan.dirty { ", dirty" } else { "" };
-        let check = plan.chkdsk.map_or(String::new(), |c| format!(", chkdsk takes {}", time(c)));
+        let check = plan
+            .chkdsk
+            .map_or(String::new(), |duration| format!(", chkdsk takes {}", time(duration)));
         let size = size(plan.platter.capacity);
         format!("{name} ({letter}:, {size}, signature {signature:08X}{check}{dirty})")
     };
@@ -124,7 +130,9 @@ fn resource_line(
     }
     if let (ResourceKind::Wins { .. }, Some(index)) = (&resource.kind, cluster.wins) {
         let wins = &describer.plan.parts.of::<ClusteredWins>()[index].settings;
-        server_lines(describer, wins).iter().for_each(|line| text.push_str(&format!("; {line}")));
+        for line in server_lines(describer, wins) {
+            text.push_str(&format!("; {line}"));
+        }
     }
     if resource.separate_monitor {
         text.push_str("; separate resource monitor");

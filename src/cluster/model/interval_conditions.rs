@@ -49,7 +49,8 @@ pub(super) fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<C
     let found = group_named(builder, node);
     let range = builder.bounds(keys.at_least, keys.at_most, "a downtime", node.span);
     let (cluster, group) = found?;
-    let (who, long) = (describe_group(builder, cluster, group), range.describe(amounts::time));
+    let who = describe_group(builder, cluster, group);
+    let long = range.describe(amounts::time);
     let description = format!("the longest downtime of {who} is {long}");
     let condition = condition(builder, cluster, description, Downtime { cluster, group, range });
     Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))
@@ -141,7 +142,9 @@ fn condition(
     description: String,
     check: impl IntervalCheck,
 ) -> Condition {
-    let (judge, doubter, finder) = (check.clone(), check.clone(), check.clone());
+    let judge = check.clone();
+    let doubter = check.clone();
+    let finder = check.clone();
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| judge.evaluate(view, within)),
         inconclusive_reason: Box::new(move |view, within| {
@@ -176,11 +179,12 @@ impl Downtime {
 
 impl IntervalCheck for Downtime {
     fn evaluate(&self, view: &View<'_>, within: Interval) -> (bool, String) {
-        let (longest, limit) =
-            (self.longest_time(view, within), self.range.describe(amounts::time));
+        let (_, until) = within;
+        let longest = self.longest_time(view, within);
+        let limit = self.range.describe(amounts::time);
         let outage = self.longest(view, within);
         let is_open = outage.is_some_and(|outage| outage.until.is_none());
-        let bound = if is_open && within.1 >= view.planned_end() { "at least " } else { "" };
+        let bound = if is_open && until >= view.planned_end() { "at least " } else { "" };
         let mut text =
             format!("longest downtime{}: {bound}{longest} (limit: {limit})", during(within, view));
         if let Some(outage) = outage {
@@ -208,11 +212,12 @@ impl IntervalCheck for Downtime {
         if is_too_long || self.is_final(self.range.holds(longest)) && !longest.is_zero() {
             return None;
         }
+        let (_, until) = within;
         let group = observed(self.cluster, view).group(self.group);
-        if !group.has_served(within.1) {
+        if !group.has_served(until) {
             return Some("the group was never online");
         }
-        let reaches_the_end = within.1 >= SimTime::ZERO + view.plan.duration;
+        let reaches_the_end = until >= SimTime::ZERO + view.plan.duration;
         let is_open = reaches_the_end && group.open_outage().is_some();
         is_open.then_some("the group was still offline when the run ended")
     }
@@ -223,10 +228,12 @@ impl IntervalCheck for Downtime {
 
     /// Returns the first outage that is too long, up to the moment at which it exceeds the limit.
     fn first_violation(&self, view: &View<'_>, within: Interval) -> Option<Violation> {
-        let (most, plan) = (self.range.at_most?, view.plan.cluster(self.cluster));
+        let most = self.range.at_most?;
+        let plan = view.plan.cluster(self.cluster);
         let outages = &observed(self.cluster, view).group(self.group).outages;
         let outage = outages.iter().find(|outage| outage.within(within) > most)?;
-        let exceeded = outage.from.max(within.0) + most + SimDuration(1);
+        let (from, _) = within;
+        let exceeded = outage.from.max(from) + most + SimDuration(1);
         let (_, description) = self.evaluate(view, within);
         let violation = Violation::at(exceeded, description).since(outage.from);
         let group = &plan.config.groups[usize::from(self.group.0)].name;
@@ -265,8 +272,8 @@ impl IntervalCheck for LostChanges {
     }
 
     fn inconclusive_reason(&self, view: &View<'_>, within: Interval) -> Option<&'static str> {
-        let (cluster, site) =
-            (observed(self.cluster, view), &view.world.clusters()[self.cluster.index()]);
+        let cluster = observed(self.cluster, view);
+        let site = &view.world.clusters()[self.cluster.index()];
         let mut checkpointed = cluster.keys.checkpointed(self.resource).peekable();
         if checkpointed.peek().is_none() {
             return Some(match self.resource {
@@ -275,7 +282,8 @@ impl IntervalCheck for LostChanges {
             });
         }
         let lost = self.losses(view, within).iter().map(|loss| loss.count).sum();
-        if within.1 >= view.planned_end()
+        let (_, until) = within;
+        if until >= view.planned_end()
             && cluster.keys.may_have_lost_more(self.resource)
             && !self.is_final(self.range.holds(lost))
         {
@@ -284,7 +292,7 @@ impl IntervalCheck for LostChanges {
         let has_run = |id| match resource(id, site, view.world) {
             Some(config) => {
                 let group = cluster.groups.get(usize::from(config.group.0));
-                group.is_some_and(|group| group.has_served(within.1))
+                group.is_some_and(|group| group.has_served(until))
             }
             // The group of a deleted resource is unknown.
             None => true,
@@ -299,12 +307,15 @@ impl IntervalCheck for LostChanges {
 
     /// Returns the loss that exceeds the limit, from the first lost write until the loss.
     fn first_violation(&self, view: &View<'_>, within: Interval) -> Option<Violation> {
-        let (most, plan, mut lost) = (self.range.at_most?, view.plan.cluster(self.cluster), 0);
+        let most = self.range.at_most?;
+        let plan = view.plan.cluster(self.cluster);
+        let mut lost = 0;
         for loss in self.losses(view, within) {
             lost += loss.count;
             if lost > most {
                 let (_, description) = self.evaluate(view, within);
-                let violation = Violation::at(loss.at, description).since(loss.changed.0);
+                let (first_changed, _) = loss.changed;
+                let violation = Violation::at(loss.at, description).since(first_changed);
                 let hosts = [plan.host(loss.node), plan.host(loss.successor)];
                 return Some(violation.with_hosts(hosts).with_object(&loss.key));
             }
@@ -347,9 +358,10 @@ impl IntervalCheck for Violations {
     }
 
     fn inconclusive_reason(&self, view: &View<'_>, within: Interval) -> Option<&'static str> {
+        let (from, _) = within;
         if self.decisive(view, within).is_some() {
             None
-        } else if !self.is_wanted && self.decisive(view, (SimTime::ZERO, within.0)).is_some() {
+        } else if !self.is_wanted && self.decisive(view, (SimTime::ZERO, from)).is_some() {
             Some(InvariantLog::EARLIER_VIOLATION)
         } else if !observed(self.cluster, view).membership.was_formed {
             Some("the cluster was never formed")
@@ -365,7 +377,7 @@ impl IntervalCheck for Violations {
     }
 
     fn first_violation(&self, view: &View<'_>, within: Interval) -> Option<Violation> {
-        self.decisive(view, within).filter(|_| !self.is_wanted).cloned()
+        if self.is_wanted { None } else { self.decisive(view, within).cloned() }
     }
 }
 

@@ -6,7 +6,7 @@
 use super::ClusterProtocolEvent::Observed;
 use super::current::GroupState;
 use super::history::{GroupHistory, ObservedCluster};
-use super::lowering::CLUSTER_GROUP;
+use super::lowering::CLUSTER_GROUP_NAME;
 use super::lowering::refs::group_key;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::topology::{checkpointed_keys, display_name, lane_name};
@@ -166,17 +166,18 @@ struct Measurement<'a> {
 
 impl Measurement<'_> {
     fn downtime(&self, group: &GroupHistory, out: &mut Readings) {
-        let (name, key) = (self.group_name(group), group_key(self.group_name(group)));
+        let name = self.group_name(group);
+        let key = group_key(self.group_name(group));
         let periods = Vec::from_iter(group.outages.iter().map(|outage| outage.period()));
         // A reader would look for the cluster's own group in the scenario, and not find it.
-        let noun = if name == CLUSTER_GROUP.1 { "Built-in group" } else { "Group" };
+        let noun = if name == CLUSTER_GROUP_NAME { "Built-in group" } else { "Group" };
         let title = display_name(self.view.plan, self.plan, format!("{noun} \"{key}\""));
         let with_hosts = periods.iter().map(|&period| (period, self.plan.hosts.clone()));
         out.interrupted(format!("{title} offline"), with_hosts.collect());
         let lengths = Distribution::of_periods(&periods, self.end);
         if let Some(metric) = GROUP_DOWNTIME.summarize(&[self.name, &slug(name)], &lengths) {
             let mut label = GROUP_DOWNTIME.title_for(&[self.name, key]);
-            if name == CLUSTER_GROUP.1 {
+            if name == CLUSTER_GROUP_NAME {
                 label += " (built in)";
             }
             out.labels.insert(metric.name.clone(), label);
@@ -191,7 +192,7 @@ impl Measurement<'_> {
         });
         // Clients use the groups of the scenario, and only administrators use the cluster's own.
         let worst = outages.max_by_key(|&(name, (from, until))| {
-            (name != CLUSTER_GROUP.1, until.unwrap_or(self.end).since(from))
+            (name != CLUSTER_GROUP_NAME, until.unwrap_or(self.end).since(from))
         });
         let subject = Subject::Availability;
         if let Some((name, period)) = worst {
@@ -207,7 +208,8 @@ impl Measurement<'_> {
     fn track_value(&self, out: &mut Readings) {
         let tracked = &mut out.activity.tracked_value;
         if let Some(loss) = self.observed.keys.losses.iter().rev().max_by_key(|loss| loss.count) {
-            let ((first, last), name) = (loss.changed, loss.key.to_string());
+            let (first, last) = loss.changed;
+            let name = loss.key.to_string();
             let host = self.view.plan.name_of(self.plan.host(loss.node)).into();
             let loss = ValueLoss {
                 at: loss.at,
@@ -248,8 +250,8 @@ impl Measurement<'_> {
                 .iter()
                 .map(|change| (change.at.as_secs_f64(), f64::from(change.state.owner() == owner)));
             let host = owner.map(|node| self.view.plan.name_of(self.plan.host(node)));
-            let (key, host) =
-                (group_key(self.group_name(group)), host.unwrap_or(NONE_SERIES_SUFFIX));
+            let key = group_key(self.group_name(group));
+            let host = host.unwrap_or(NONE_SERIES_SUFFIX);
             out.steps(&chart, &format!("{key}: {host}"), YES_OR_NO, points.collect());
         }
     }
@@ -277,16 +279,18 @@ impl Measurement<'_> {
     }
 
     fn totals(&self, out: &mut Readings) {
-        let (ObservedCluster { groups, membership, keys, .. }, name) = (self.observed, self.name);
-        let (mut downtimes, mut online_times) = (Distribution::default(), Distribution::default());
+        let ObservedCluster { groups, membership, keys, .. } = self.observed;
+        let name = self.name;
+        let mut downtimes = Distribution::default();
+        let mut online_times = Distribution::default();
         for group in groups {
             for outage in &group.outages {
                 downtimes.record_period(outage.period(), self.end);
             }
             // A start that an administrator has called off is not overdue.
-            for &start in &group.starts {
-                if start.1.is_some() || self.is_wanted(group) {
-                    online_times.record_period(start, self.end);
+            for &(began, ended) in &group.starts {
+                if ended.is_some() || self.is_wanted(group) {
+                    online_times.record_period((began, ended), self.end);
                 }
             }
         }
@@ -299,7 +303,8 @@ impl Measurement<'_> {
 
         let mut counts = self.observed.counts.clone();
         counts.add(&LOST_CHANGES, keys.losses.iter().map(|loss| loss.count).sum());
-        let (mut by_invariant, mut by_article) = (SortedMap::new(), SortedMap::new());
+        let mut by_invariant = SortedMap::new();
+        let mut by_article = SortedMap::new();
         for violation in invariant::violations_in(self.cluster, self.view) {
             counts.add(&VIOLATIONS, 1);
             let invariant = violation.invariant.expect("this is the violation of an invariant");
@@ -323,7 +328,8 @@ impl Measurement<'_> {
     /// Warns of the groups that should have been online at the end of the run, and of faults under
     /// which the cluster promises nothing.
     fn warnings(&self, out: &mut Readings) {
-        let (mut never_online, mut offline) = (Vec::new(), Vec::new());
+        let mut never_online = Vec::new();
+        let mut offline = Vec::new();
         for group in &self.observed.groups {
             if group.state().server().is_none() && self.is_wanted(group) {
                 let list =

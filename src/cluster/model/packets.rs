@@ -62,18 +62,22 @@ fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDe
     if header.has_port(SHARE_PORT) {
         return describe_share_segment(plan, header, payload);
     }
-    let packet = header.has_port(PORT).then(|| Packet::decode(payload).ok())??;
+    if !header.has_port(PORT) {
+        return None;
+    }
+    let packet = Packet::decode(payload).ok()?;
     // Mix in the instance, to keep the transactions of different clusters apart.
     let transaction_id = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
     let (label, description) = match packet.body {
         ClusterBody::Heartbeat { .. } => {
             return Some(PacketDescription::routine("heartbeat", "a heartbeat"));
         }
-        ClusterBody::Regroup(it) => {
-            let text = format!("a regroup message (epoch {}, {:?} stage)", it.epoch, it.stage);
+        ClusterBody::Regroup(message) => {
+            let text =
+                format!("a regroup message (epoch {}, {:?} stage)", message.epoch, message.stage);
             let regroup = PacketDescription::new("regroup", text.to_lowercase());
             return Some(PacketDescription {
-                transaction: Some(!transaction_id(it.epoch)),
+                transaction: Some(!transaction_id(message.epoch)),
                 ..regroup
             });
         }
@@ -87,17 +91,17 @@ fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDe
         ClusterBody::Ballot(ballot) => return Some(describe_ballot(ballot)),
         ClusterBody::Join(_) => ("join", "a join request".into()),
         ClusterBody::Refusal { error } => ("refusal", format!("a join refusal: {error}")),
-        ClusterBody::Segment(it) if it.bytes.is_empty() => {
+        ClusterBody::Segment(segment) if segment.bytes.is_empty() => {
             return Some(PacketDescription::routine("ack", "an acknowledgment"));
         }
-        ClusterBody::Segment(it) => match describe_call(&it).filter(|_| it.is_last()) {
-            Some(call) => {
+        ClusterBody::Segment(segment) => match describe_call(&segment) {
+            Some(call) if segment.is_last() => {
                 return Some(PacketDescription {
                     transaction: call.transaction.map(transaction_id),
                     ..call
                 });
             }
-            None => ("RPC fragment", format!("{} bytes of a long RPC message", it.bytes.len())),
+            _ => ("RPC fragment", format!("{} bytes of a long RPC message", segment.bytes.len())),
         },
         ClusterBody::Unknown { .. } => return None,
     };
@@ -193,9 +197,9 @@ fn describe_update_message(message: UpdateMessage) -> PacketDescription {
         UpdateMessage::Grant { sequence, .. } => {
             ("lock", Some(sequence), format!("the lock for update {sequence}"))
         }
-        UpdateMessage::Apply(it) => {
-            let update = describe_update(&it.update);
-            ("update", Some(it.sequence), format!("update {}: {update}", it.sequence))
+        UpdateMessage::Apply(numbered) => {
+            let update = describe_update(&numbered.update);
+            ("update", Some(numbered.sequence), format!("update {}: {update}", numbered.sequence))
         }
         UpdateMessage::Applied { sequence } => {
             ("applied", Some(sequence), format!("an acknowledgment of update {sequence}"))
@@ -203,8 +207,9 @@ fn describe_update_message(message: UpdateMessage) -> PacketDescription {
         UpdateMessage::Unlock { .. } => {
             ("unlock", None, "a release of the global update lock".into())
         }
-        UpdateMessage::Report(it) => {
-            let (has, known) = (it.sequence, it.known.len());
+        UpdateMessage::Report(report) => {
+            let has = report.sequence;
+            let known = report.known.len();
             let text =
                 format!("a report to the locker (last update {has}, updates enclosed: {known})");
             ("report", Some(has), text)
@@ -271,7 +276,7 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     }
     let Ok(Packet { header, body }) = Packet::decode(payload) else { return };
     let nodes = |mask| {
-        Vec::from_iter(NodeSet::from_bits(mask).iter().map(|it| it.0.to_string())).join(", ")
+        Vec::from_iter(NodeSet::from_bits(mask).iter().map(|node| node.0.to_string())).join(", ")
     };
     out.heading(0, "Cluster service (winstorm's own wire format, not Microsoft's)")
         .field("Source node", header.from)
@@ -286,25 +291,28 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
         ClusterBody::Poison { epoch, members } => {
             out.heading(1, "Poison packet").field("Epoch", epoch).field("Members", nodes(*members))
         }
-        ClusterBody::Regroup(it) => out
+        ClusterBody::Regroup(regroup) => out
             .heading(1, "Regroup")
-            .field("Epoch", it.epoch)
-            .field("Stage", format!("{:?}", it.stage).to_lowercase())
-            .field("Previous members", nodes(it.members))
-            .field("Leaving nodes", nodes(it.left))
-            .field("Quorum owners", nodes(it.owners))
-            .field("Arbitration winners", nodes(it.won))
-            .field("Proposed members", nodes(it.proposal.set))
-            .list(NodeSet::from_bits(it.row_nodes).iter().zip(&it.rows), |out, (node, row)| {
-                out.field(&format!("Node {} receives from", node.0), nodes(*row))
-            }),
+            .field("Epoch", regroup.epoch)
+            .field("Stage", format!("{:?}", regroup.stage).to_lowercase())
+            .field("Previous members", nodes(regroup.members))
+            .field("Leaving nodes", nodes(regroup.left))
+            .field("Quorum owners", nodes(regroup.owners))
+            .field("Arbitration winners", nodes(regroup.won))
+            .field("Proposed members", nodes(regroup.proposal.set))
+            .list(
+                NodeSet::from_bits(regroup.row_nodes).iter().zip(&regroup.rows),
+                |out, (node, row)| {
+                    out.field(&format!("Node {} receives from", node.0), nodes(*row))
+                },
+            ),
         ClusterBody::Leave { epoch } => out.heading(1, "Leave notice").field("Epoch", epoch),
         ClusterBody::ShutsDown { epoch } => out.heading(1, "Shutdown notice").field("Epoch", epoch),
-        ClusterBody::Probe(it) | ClusterBody::Join(it) => out
+        ClusterBody::Probe(request) | ClusterBody::Join(request) => out
             .heading(1, if matches!(body, ClusterBody::Join(_)) { "Join request" } else { "Probe" })
-            .hex("Highest version", it.version_highest)
-            .hex("Lowest version", it.version_lowest)
-            .hex("Service account", it.account),
+            .hex("Highest version", request.version_highest)
+            .hex("Lowest version", request.version_lowest)
+            .hex("Service account", request.account),
         ClusterBody::Offer { state, members } => out
             .heading(1, "Sponsor's offer")
             .code(
@@ -321,14 +329,14 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
             out.heading(1, "Election").field("Message", describe_ballot(*ballot).description)
         }
         ClusterBody::Refusal { error } => out.heading(1, "Join refusal").field("Error", error),
-        ClusterBody::Segment(it) => out
+        ClusterBody::Segment(segment) => out
             .heading(1, "RPC segment")
-            .field("Sequence number", it.sequence)
-            .field("Acknowledgment number", it.ack)
-            .hex("Selective acknowledgment", it.selective_ack)
-            .flags("Flags", it.flags, &[(1, "last segment")])
-            .length("Length", it.bytes.len())
-            .list(describe_call(it).filter(|_| it.is_last()), |out, call| {
+            .field("Sequence number", segment.sequence)
+            .field("Acknowledgment number", segment.ack)
+            .hex("Selective acknowledgment", segment.selective_ack)
+            .flags("Flags", segment.flags, &[(1, "last segment")])
+            .length("Length", segment.bytes.len())
+            .list(describe_call(segment).filter(|_| segment.is_last()), |out, call| {
                 out.field("Message", call.description)
             }),
         ClusterBody::Unknown { code, .. } => out.field("Unknown message type", code),

@@ -201,7 +201,9 @@ pub(super) fn dependency_closure<T>(
     all: &[T],
     config: fn(&T) -> &ResourceConfig,
 ) -> Vec<ResourceId> {
-    let (mut seen, mut found, mut next) = (SortedSet::new(), Vec::new(), vec![resource]);
+    let mut seen = SortedSet::new();
+    let mut found = Vec::new();
+    let mut next = vec![resource];
     while let Some(id) = next.pop() {
         let index = usize::from(id.0);
         if index < all.len() && seen.insert(id) {

@@ -12,7 +12,8 @@ use winstorm_sim::World;
 /// Records a cluster's nodes, network names and WINS server in `plan`, where other plugins can find
 /// them. Must be called just before `cluster` itself is added to `plan`.
 pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Option<WinsPlan>) {
-    let (mut addresses, mut services) = (Vec::new(), Vec::new());
+    let mut addresses = Vec::new();
+    let mut services = Vec::new();
     for resource in &cluster.config.resources {
         match resource.kind {
             ResourceKind::IpAddress { address, .. } => addresses.push(address),
@@ -20,7 +21,8 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
             _ => {}
         }
     }
-    let (name, hosts) = (cluster.name.clone(), cluster.hosts.clone());
+    let name = cluster.name.clone();
+    let hosts = cluster.hosts.clone();
     plan.parts.of_mut().push(FailoverSet { name, hosts, addresses, services });
 
     let index = plan.clusters().len() as u32;
@@ -46,11 +48,12 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
 /// Returns the current state of a Network Name resource. The low 16 bits of `id` are the resource
 /// ID, and the high bits are the cluster's index.
 fn state_now(id: u32, world: &World) -> VirtualServerState {
-    let (site, resource) = (&world.clusters()[(id >> 16) as usize], ResourceId(id as u16));
+    let site = &world.clusters()[(id >> 16) as usize];
+    let resource = ResourceId(id as u16);
     VirtualServerState {
         is_online: state_of(resource, site, world) == Some(ResourceState::Online)
             && super::current::owner_host_of(resource, site, world)
-                .is_some_and(|it| world.host(it).is_running()),
+                .is_some_and(|host| world.host(host).is_running()),
         address: address_of(resource, site, world),
     }
 }

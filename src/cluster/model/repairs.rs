@@ -46,7 +46,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                     at_service(context.world, host, context.sched, ClusterHost::stop_service);
                 });
             let Some(hosts) = all else { return Some(step) };
-            Some(step.with_removal_check(move |world| !hosts.iter().any(|h| runs(*h, world))))
+            Some(step.with_removal_check(move |world| !hosts.iter().any(|host| runs(*host, world))))
         },
     ),
     keyword(
@@ -168,8 +168,10 @@ fn runs(host: HostId, world: &World) -> bool {
 
 /// Returns the reason why a host's cluster service cannot be acted on, or `None` if it is running.
 fn why_not_running(host: HostId, world: &World) -> Option<&'static str> {
-    unavailable_reason(host, world)
-        .or((!runs(host, world)).then_some("is not running the cluster service"))
+    match unavailable_reason(host, world) {
+        None if !runs(host, world) => Some("is not running the cluster service"),
+        reason => reason,
+    }
 }
 
 /// Reads the target nodes of a step, which must all belong to one cluster.
@@ -193,7 +195,9 @@ fn at_services(
     Step::new(description, move |context| {
         let hosts = context.targets(&nodes);
         context.note_no_effect(&hosts, why_not);
-        hosts.into_iter().for_each(|host| act(host, context));
+        for host in hosts {
+            act(host, context);
+        }
     })
 }
 
@@ -220,9 +224,9 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
     let switches = start_switches(builder, &plan, &keys.switches, keys.force_quorum);
     let with = super::explain::start_switches(&switches);
     let how = if with.is_empty() { "is started".into() } else { format!("is started with {with}") };
-    let why_not = |host, world: &World| {
-        unavailable_reason(host, world)
-            .or(runs(host, world).then_some("is already running the cluster service"))
+    let why_not = |host, world: &World| match unavailable_reason(host, world) {
+        None if runs(host, world) => Some("is already running the cluster service"),
+        reason => reason,
     };
     Some(at_services(builder, nodes, &how, why_not, move |host, context| {
         at_service(context.world, host, context.sched, |service, cx| {
@@ -320,6 +324,9 @@ struct FileKeys<'a> {
     how: Spanned<'a, Damage>,
 }
 
+/// The number of bytes that [`Damage::Corrupt`] inverts, starting in the middle of the file.
+const CORRUPTED_BYTES: usize = 16;
+
 /// The way in which `damage_file` changes a file.
 #[derive(Copy, Clone, PartialEq)]
 enum Damage {
@@ -359,14 +366,18 @@ fn damage_file(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
         Damage::Corrupt => {
             change_file(builder, &keys, entry.key_span, "is damaged", |mut bytes| {
                 let middle = bytes.len() / 2;
-                let end = (middle + 16).min(bytes.len());
-                bytes[middle..end].iter_mut().for_each(|byte| *byte = !*byte);
+                let end = (middle + CORRUPTED_BYTES).min(bytes.len());
+                for byte in &mut bytes[middle..end] {
+                    *byte = !*byte;
+                }
                 Some(bytes)
             })
         }
     }
 }
 
+/// Builds a step that applies `edit` to the file that `keys` names. `is` ends the step's
+/// description, as in "is deleted".
 fn change_file(
     builder: &mut PlanBuilder<'_>,
     keys: &FileKeys<'_>,
@@ -377,20 +388,9 @@ fn change_file(
     let node = keys.file?;
     let text = node.text()?;
     if text == "checkpoint" {
-        let Some(of) = keys.resource else {
-            builder.out.refuse(node.span, "`checkpoint` requires a resource", "add `resource`");
-            return None;
-        };
-        let (cluster, resource) = resource_named(builder, of)?;
-        let key = checkpointed_key(builder, cluster, resource, keys.key)?;
-        let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
-        let whose = describe_resource(builder, cluster, resource);
-        let description = format!("the checkpoint of {which} of {whose} {is}");
-        let find: FileLocator = Box::new(move |site, world| {
-            Some((quorum_disk_index(site)?, checkpoints(resource, key.as_deref(), site, world)))
-        });
-        return Some(tamper(cluster, description, find, edit));
+        return change_checkpoint(builder, keys, node.span, is, edit);
     }
+
     let nodes = match keys.on {
         Some(on) if text == "clusdb" => Some(nodes_of(builder, on)?),
         _ => None,
@@ -429,15 +429,9 @@ fn change_file(
         }
         path => {
             let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
-            let disk = plan.config.disks.iter().position(|d| d.letter == letter);
+            let disk = plan.config.disks.iter().position(|disk| disk.letter == letter);
             let (Some(disk), Some((_, path))) = (disk, path.split_once(":\\")) else {
-                let known = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
-                let (near, known) = (nearest(text, known.into_iter()), known.join(", "));
-                let message = format!("`{text}` is not a cluster file");
-                let note = format!(
-                    "write {known}, or a path on a shared disk such as Q:\\MSCS\\quolog.log"
-                );
-                builder.out.add(Diagnostic::new(node.span, message).suggest(near).note(note));
+                builder.out.add(unknown_file(text, node.span));
                 return None;
             };
             let paths = vec![path.to_string()];
@@ -448,10 +442,44 @@ fn change_file(
     Some(tamper(cluster, format!("{description} {is}"), find, edit))
 }
 
+/// Like [`change_file`], for the files of a resource's registry checkpoints.
+fn change_checkpoint(
+    builder: &mut PlanBuilder<'_>,
+    keys: &FileKeys<'_>,
+    span: Span,
+    is: &str,
+    edit: FileEdit,
+) -> Option<Step> {
+    let Some(of) = keys.resource else {
+        builder.out.refuse(span, "`checkpoint` requires a resource", "add `resource`");
+        return None;
+    };
+    let (cluster, resource) = resource_named(builder, of)?;
+    let key = checkpointed_key(builder, cluster, resource, keys.key)?;
+
+    let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
+    let whose = describe_resource(builder, cluster, resource);
+    let description = format!("the checkpoint of {which} of {whose} {is}");
+    let find: FileLocator = Box::new(move |site, world| {
+        Some((quorum_disk_index(site)?, checkpoints(resource, key.as_deref(), site, world)))
+    });
+    Some(tamper(cluster, description, find, edit))
+}
+
+fn unknown_file(text: &str, span: Span) -> Diagnostic {
+    let known = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
+    let near = nearest(text, known.into_iter());
+    let known = known.join(", ");
+    let message = format!("`{text}` is not a cluster file");
+    let note = format!("write {known}, or a path on a shared disk such as Q:\\MSCS\\quolog.log");
+    Diagnostic::new(span, message).suggest(near).note(note)
+}
+
 /// Edits a node's local copy of the cluster database.
 fn rewrite_clusdb(host: HostId, edit: FileEdit, context: &ActionContext<'_>) {
     let system = context.world.host(host).system().expect("a cluster node has a system");
-    let (disk, path) = (system.disk(), own_path(CLUSDB));
+    let disk = system.disk();
+    let path = own_path(CLUSDB);
     match edit(disk.read_file(&path).ok().flatten().unwrap_or_default()) {
         // A full or failed disk rejects this write like any other.
         Some(bytes) => _ = disk.replace_file(&path, &bytes),

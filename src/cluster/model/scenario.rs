@@ -102,7 +102,10 @@ impl Setup for ClusterSetup {
             "CLUSTER" => all.map(|cluster| cluster.name.clone()).collect(),
             "GROUP" => {
                 let meant = all.filter(|cluster| within.is_none_or(|name| name == cluster.name));
-                meant.flat_map(|c| &c.config.groups).map(|group| slug(&group.name)).collect()
+                meant
+                    .flat_map(|cluster| &cluster.config.groups)
+                    .map(|group| slug(&group.name))
+                    .collect()
             }
             "INVARIANT" => invariant::ALL.iter().map(|invariant| invariant.name.into()).collect(),
             _ => return None,
@@ -110,10 +113,12 @@ impl Setup for ClusterSetup {
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
-        let (describer, all) = (&Describer { plan }, plan.clusters().iter());
+        let describer = &Describer { plan };
+        let all = plan.clusters().iter();
         let clusters = all.clone().map(|cluster| explain::cluster(describer, cluster)).collect();
-        let groups =
-            all.flat_map(|c| (0..c.config.groups.len()).map(|at| explain::group(describer, c, at)));
+        let groups = all.flat_map(|cluster| {
+            (0..cluster.config.groups.len()).map(|at| explain::group(describer, cluster, at))
+        });
         text.after_hosts.extend([("clusters", clusters), ("cluster groups", groups.collect())]);
     }
 

@@ -194,14 +194,20 @@ impl ClusterHost {
 
     /// Returns the group of each resource that is reported as online.
     fn groups_of_online(&self) -> impl Iterator<Item = GroupId> {
-        let online = self.dlls.iter().zip(&self.states).filter(|it| *it.1 == ResourceState::Online);
+        let online = self
+            .dlls
+            .iter()
+            .zip(&self.states)
+            .filter(|&(_, &state)| state == ResourceState::Online);
         online.map(|(dll, _)| dll.config.group)
     }
 
     /// Counts the online resources again, after `dlls` has grown or changed its configurations.
     pub(super) fn recount_online(&mut self) {
         let mut counts = SortedMap::new();
-        self.groups_of_online().for_each(|group| *counts.entry(group).or_default() += 1);
+        for group in self.groups_of_online() {
+            *counts.entry(group).or_default() += 1;
+        }
         self.online_counts = counts;
     }
 
@@ -339,7 +345,7 @@ impl ClusterHost {
         // A missing or unreadable file is for the service to handle.
         let path = own_path(CLUSDB);
         let content = disk.read_content(&path).ok().flatten();
-        let snapshot = content.as_deref().and_then(|it| (it as &dyn Any).downcast_ref());
+        let snapshot = content.as_deref().and_then(|content| (content as &dyn Any).downcast_ref());
         let bytes = if snapshot.is_some() { None } else { disk.read_file(&path).ok().flatten() };
         let hive = snapshot.map(StoredHive::Snapshot).or(bytes.as_deref().map(StoredHive::Bytes));
         self.input(ClusterInput::Start { hive, switches }, cx);
@@ -368,7 +374,10 @@ impl ClusterHost {
 
     /// Hangs or resumes the service. Only its drivers run during a hang.
     pub(super) fn hang(&mut self, hung: bool, cx: &mut HostContext<'_>) {
-        let Some(machine) = self.machine.as_mut().filter(|_| self.hung != hung) else { return };
+        if self.hung == hung {
+            return;
+        }
+        let Some(machine) = &mut self.machine else { return };
         machine.hang(hung);
         self.hung = hung;
         cx.emit_event(Hung(hung));
@@ -435,11 +444,15 @@ impl ClusterHost {
         }
         self.end_all_resources(cx);
         cx.on_bus(|bus, me, now| {
-            self.spec.disks.iter().for_each(|disk| bus.abandon_mount(me, disk.signature, now));
+            for disk in &self.spec.disks {
+                bus.abandon_mount(me, disk.signature, now);
+            }
         });
         let me = self.node;
         let site = self.site(cx);
-        (0..site.owners.len() as u16).for_each(|group| site.set_claim(GroupId(group), me, false));
+        for group in 0..site.owners.len() as u16 {
+            site.set_claim(GroupId(group), me, false);
+        }
         cx.emit_event(ClusterProtocolEvent::Down(why));
         while let Some(request) = self.open_requests.pop_first() {
             cx.emit_event(ClusterProtocolEvent::Answer { request, error: Some(CALL_FAILED.0) });
@@ -498,9 +511,10 @@ impl Service for ClusterHost {
 
     fn next_deadline(&self) -> Option<SimTime> {
         let machine = self.machine.as_ref().and_then(|machine| machine.next_deadline());
-        let sessions = match self.sessions.is_empty() {
-            true => None,
-            false => self.sessions.values().filter_map(|session| session.deadline).min(),
+        let sessions = if self.sessions.is_empty() {
+            None
+        } else {
+            self.sessions.values().filter_map(|session| session.deadline).min()
         };
         earliest(&[machine, self.next_due, sessions, self.start_at, self.stop_by])
     }
@@ -576,7 +590,9 @@ impl Service for ClusterHost {
             Some(HostNotice::Write { key, name, data }) => {
                 let (hive, key) = key.as_str().split_once('\\').unwrap_or((key.as_str(), ""));
                 if names_equal(hive, CLUSTER_KEY) {
-                    let (key, name, data) = (key.into(), name.clone(), data.into());
+                    let key = key.into();
+                    let name = name.clone();
+                    let data = data.into();
                     let change = DbChange::SetValue { key, name, data };
                     let control = &Control::ChangeDatabase(Arc::new([change]));
                     self.input(ClusterInput::Control { request: OWN_REQUEST, control }, cx);

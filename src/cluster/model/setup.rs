@@ -7,7 +7,7 @@ use super::shares::ShareServer;
 use super::site::{ClusterSite, ClusterSpec, Clusters, GroupChanges};
 use super::storage::own_path;
 use crate::config::QuorumStore;
-use crate::{CLUSDB, Database, NodeId, NodeSet};
+use crate::{CLUSDB, Database, NodeId, NodeSet, RegistryCheckpoint};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_sim::kernel::Kernel;
@@ -99,12 +99,13 @@ fn first_checkpoints(
     // Without a quorum disk each node has its own quorum, so there is no shared place for the
     // files.
     let Some(signature) = spec.quorum_signature() else { return };
-    for (resource, number, key) in Database::initial_checkpoints(config) {
+    for RegistryCheckpoint { resource, number, key } in Database::initial_checkpoints(config) {
         let group = config.resources[usize::from(resource.0)].group;
         let preferred = config.groups[usize::from(group.0)].preferred_owners.first();
         let host = spec.hosts[preferred.map_or(0, |node| usize::from(node.0) - 1)];
         let registry = world.host(host).system().expect("a cluster node has a system").registry();
-        let (saved, digest) = (registry.save(&key, CALLER), registry.digest(&key));
+        let saved = registry.save(&key, CALLER);
+        let digest = registry.digest(&key);
         // A key that is missing or inaccessible to the service could not have been added.
         let Ok(bytes) = saved else { continue };
         let path = database.checkpoint_file(resource, number);

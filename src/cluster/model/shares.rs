@@ -239,7 +239,8 @@ impl ShareSession {
 
 /// Carries out a request to the share of this host.
 fn serve(request: ShareRequest, cx: &HostContext<'_>) -> Served {
-    let (disk, now) = (cx.disk().expect("a cluster node has a disk"), cx.sim_time());
+    let disk = cx.disk().expect("a cluster node has a disk");
+    let now = cx.sim_time();
     let mut at = now;
     let response = share::serve(request, &mut |path, operation| {
         let (result, done) = on_own_disk(disk, path, operation, now);

@@ -145,15 +145,18 @@ impl ClusterSite {
                 self.owners[index] = claimants.lowest();
             }
         }
-        match claimants.len() > 1 {
-            true => self.contested.insert(group),
-            false => self.contested.remove(&group),
-        };
+        if claimants.len() > 1 {
+            self.contested.insert(group);
+        } else {
+            self.contested.remove(&group);
+        }
         self.changes.record(group);
     }
 
     pub(super) fn record_change_of_all_groups(&mut self) {
-        (0..self.owners.len() as u16).for_each(|group| self.changes.record(GroupId(group)));
+        for group in 0..self.owners.len() as u16 {
+            self.changes.record(GroupId(group));
+        }
     }
 }
 

@@ -94,7 +94,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                     let pending = [ResourceState::OnlinePending, ResourceState::OfflinePending];
                     let mut states =
                         view.service.resources_of(config.group).map(|id| view.state(id));
-                    let is_quiet = !states.any(|state| state.is_some_and(|s| pending.contains(&s)));
+                    let is_quiet =
+                        !states.any(|state| state.is_some_and(|state| pending.contains(&state)));
                     let offline = view.state(id) == Some(ResourceState::Offline) && is_quiet;
                     offline.then(|| format!("{} is already offline", config.name))
                 });
@@ -285,7 +286,8 @@ impl Recipient {
         why_no_effect: impl Fn(&RequestView<'_>) -> Option<String> + Send + Sync + 'static,
     ) -> Step {
         Step::new(description + &self.suffix, move |context| {
-            let (host, world) = (self.host(context.world), &*context.world);
+            let host = self.host(context.world);
+            let world = &*context.world;
             let site = &world.clusters()[self.cluster.index()];
             if let Some(service) = host.and_then(|host| service(host, world))
                 && service.is_member()
@@ -301,10 +303,12 @@ impl Recipient {
 /// Sends `control` to the cluster service of `host`, or notes that no node answers.
 pub(super) fn request(host: Option<HostId>, control: &Control, context: &mut ActionContext<'_>) {
     let request = context.next_request();
-    let mut ask = |host| context.world.send_cluster_control(host, request, control, context.sched);
-    match host.is_some_and(&mut ask) {
-        true => context.track_request(request),
-        false => context.note("no effect: no node responds"),
+    if let Some(host) = host
+        && context.world.send_cluster_control(host, request, control, context.sched)
+    {
+        context.track_request(request);
+    } else {
+        context.note("no effect: no node responds");
     }
 }
 
@@ -319,8 +323,8 @@ fn node_step(
     let (cluster, id) = node_named(builder, node)?;
     let name = node.text()?.to_string();
     Some(Recipient::any(cluster).step(format!("{name} {is}"), control(id), move |view| {
-        let why = why_no_effect(id, view).filter(|_| view.service.members().contains(id));
-        why.map(|why| format!("{name} {why}"))
+        let why = why_no_effect(id, view)?;
+        view.service.members().contains(id).then(|| format!("{name} {why}"))
     }))
 }
 

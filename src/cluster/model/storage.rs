@@ -48,7 +48,11 @@ impl ClusterHost {
     pub(super) fn mounted(&mut self, disk: DiskId, cx: &mut HostContext<'_>) -> ScsiResult {
         let signature = self.signature(disk);
         let mounted = cx.on_bus(|bus, me, now| bus.finish_mount(me, signature, now));
-        mounted.map_or(ScsiResult::Failed, |it| it.map_or_else(mount_result, |_| ScsiResult::Done))
+        match mounted {
+            Some(Ok(_)) => ScsiResult::Done,
+            Some(Err(error)) => mount_result(error),
+            None => ScsiResult::Failed,
+        }
     }
 }
 
@@ -159,7 +163,7 @@ fn try_own_disk(disk: &Disk, path: &str, operation: FileOperation) -> io::Result
         FileOperation::List => {
             let cut = own_path("").len();
             return Ok(FileResult::Names(
-                disk.names(path).iter().map(|n| n[cut..].into()).collect(),
+                disk.names(path).iter().map(|name| name[cut..].into()).collect(),
             ));
         }
     }

@@ -25,9 +25,10 @@ pub(super) fn topology(plan: &Plan) -> Topology {
         let nodes = Vec::from_iter(cluster.hosts.iter().map(|host| ActorId(host.0)));
         let role = format!("node of cluster {}", cluster.name);
         topology.roles.extend(nodes.iter().map(|&node| (node, role.clone())));
-        let disks = (0..cluster.config.disks.len() as u16).map(|it| disk(plan, id, DiskId(it)));
-        let groups =
-            (0..cluster.config.groups.len() as u16).map(|it| group(plan, cluster, GroupId(it)));
+        let disks =
+            (0..cluster.config.disks.len() as u16).map(|index| disk(plan, id, DiskId(index)));
+        let groups = (0..cluster.config.groups.len() as u16)
+            .map(|index| group(plan, cluster, GroupId(index)));
         let cables = cabled_nodes(cluster).iter().map(|&host| cable(plan, host));
         topology.equipment.extend(equipment(plan, cluster));
         topology.composites.push(HostComposite {
@@ -37,7 +38,7 @@ pub(super) fn topology(plan: &Plan) -> Topology {
             parts: disks.chain(groups).chain(cables).collect(),
             registry_keys: checkpointed_keys(plan, id)
                 .iter()
-                .map(|it| it.as_str().into())
+                .map(|key| key.as_str().into())
                 .collect(),
         });
     }
@@ -74,10 +75,15 @@ fn equipment(plan: &Plan, cluster: &ClusterPlan) -> Vec<Equipment> {
 /// duplicates.
 pub(super) fn checkpointed_keys(plan: &Plan, cluster: ClusterRef) -> Vec<KeyPath> {
     let initial = Database::initial_checkpoints(&plan.cluster(cluster).config);
-    let added = plan.facts::<AddedKey>().filter(|(_, it)| it.cluster == cluster);
-    let all = initial.into_iter().map(|(_, _, key)| key).chain(added.map(|(_, it)| it.key.clone()));
+    let mut keys = Vec::from_iter(initial.into_iter().map(|checkpoint| checkpoint.key));
+    for (_, added) in plan.facts::<AddedKey>() {
+        if added.cluster == cluster {
+            keys.push(added.key.clone());
+        }
+    }
     let mut seen = SortedSet::new();
-    all.filter(|key| seen.insert(key.clone())).collect()
+    keys.retain(|key| seen.insert(key.clone()));
+    keys
 }
 
 /// Returns the name of the timeline lane of the group called `group`.
@@ -92,7 +98,8 @@ pub(super) fn display_name(plan: &Plan, cluster: &ClusterPlan, name: String) -> 
 
 fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
     let cluster = plan.cluster(of);
-    let (config, disk) = (&cluster.config, &cluster.config.disks[usize::from(id.0)]);
+    let config = &cluster.config;
+    let disk = &cluster.config.disks[usize::from(id.0)];
     let name = reference(plan, cluster, &disk.name);
     let fault =
         |label: &str, keys| OfferedAction { label: label.into(), kind: EntryKind::Fault, keys };
@@ -101,13 +108,16 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
         fault("Fill up", format!("full_disk = {{ disk = {name} }}")),
         fault("Slow down", format!("slow_disk = {{ disk = {name}, factor = {SLOW_FACTOR} }}")),
     ];
-    let resource = config
-        .resources
-        .iter()
-        .find(|it| matches!(it.kind, ResourceKind::PhysicalDisk { disk, .. } if disk == id));
-    let group = resource.map(|it| &config.groups[usize::from(it.group.0)]);
+    let resource = config.resources.iter().find(
+        |resource| matches!(resource.kind, ResourceKind::PhysicalDisk { disk, .. } if disk == id),
+    );
+    let group = resource.map(|resource| &config.groups[usize::from(resource.group.0)]);
     let affects = |&index: &usize| {
-        plan.faults[index].what.facts.of::<AffectedDisk>().any(|it| *it == AffectedDisk(of, id))
+        plan.faults[index]
+            .what
+            .facts
+            .of::<AffectedDisk>()
+            .any(|affected| *affected == AffectedDisk(of, id))
     };
     let quorum = if config.quorum_disk() == Some(id) { ", quorum" } else { "" };
     CompositePart {
@@ -134,11 +144,11 @@ fn group(plan: &Plan, cluster: &ClusterPlan, id: GroupId) -> CompositePart {
         let keys = format!("move_group = {{ group = {name}, to = {} }}", quoted(node));
         actions.push(step(&format!("Move to {node}"), keys));
     }
-    let resources = cluster.config.resources.iter().filter(|it| it.group == id);
+    let resources = cluster.config.resources.iter().filter(|resource| resource.group == id);
     CompositePart {
         kind: "group",
         name: group.into(),
-        detail: Vec::from_iter(resources.map(|it| it.name.as_str())).join(", "),
+        detail: Vec::from_iter(resources.map(|resource| resource.name.as_str())).join(", "),
         lane: Some(lane_name(plan, cluster, group)),
         host: None,
         faults: Vec::new(),

@@ -8,7 +8,9 @@ use crate::checkpoint_slots::ListedCheckpoint;
 use crate::context::{Context, Proposer};
 use crate::database::set_value;
 use crate::wire::{CheckpointMessage, DbRequest, RpcKind, Wire, errors};
-use crate::{ClusterError, Control, DbChange, DbData, QuorumKind, ResourceId, Update};
+use crate::{
+    ClusterError, Control, DbChange, DbData, QuorumKind, RegistryCheckpoint, ResourceId, Update,
+};
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
 
@@ -90,7 +92,7 @@ impl Service {
 impl Service {
     /// Returns the checkpoints of all resources, as listed in the database.
     pub(super) fn listed_checkpoints(&self) -> Vec<ListedCheckpoint> {
-        let list = |(resource, number, key)| {
+        let list = |RegistryCheckpoint { resource, number, key }| {
             let file = self.database.checkpoint_file(resource, number);
             ListedCheckpoint { resource, number, key, file }
         };
@@ -124,7 +126,7 @@ impl Service {
         let mine = |r: &ResourceId| self.failover.owner_of_resource(*r) == Some(cx.me);
         let all = self.database.all_checkpoints().into_iter();
         let mut resources: Vec<ResourceId> =
-            all.map(|(resource, _, _)| resource).filter(mine).collect();
+            all.map(|checkpoint| checkpoint.resource).filter(mine).collect();
         resources.dedup();
         self.checkpoints.save_all(&resources, cx);
     }

@@ -19,7 +19,8 @@ impl Service {
         match update {
             Update::Database(changes) => {
                 let reload = changes.iter().any(affects_configuration);
-                let properties = reload.then(|| self.database.property_changes(&changes)).flatten();
+                let properties =
+                    if reload { self.database.property_changes(&changes) } else { None };
                 if self.database.apply(&changes).is_err() {
                     return self.halt(HaltReason::UpdateFailed, cx);
                 }
@@ -69,9 +70,10 @@ impl Service {
 
     pub(super) fn write_database(&mut self, cx: &mut Context<'_>) {
         self.flush = None;
-        let put = match cx.config.profile.database_atomic {
-            true => FileOperation::ReplaceHive(self.database.snapshot().into()),
-            false => FileOperation::Overwrite(self.database.save()),
+        let put = if cx.config.profile.database_atomic {
+            FileOperation::ReplaceHive(self.database.snapshot().into())
+        } else {
+            FileOperation::Overwrite(self.database.save())
         };
         cx.file(TICKET, FileLocation::Own, CLUSDB.into(), put);
     }

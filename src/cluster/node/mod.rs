@@ -277,7 +277,8 @@ impl Machine for ClusterNode {
             return earliest(&[parts.membership.driver_deadline(), parts.disks.next_deadline()]);
         }
         debug_assert_eq!(parts.threads_deadline, parts.find_threads_deadline());
-        let (membership, disks) = (parts.membership.next_deadline(), parts.disks.next_deadline());
+        let membership = parts.membership.next_deadline();
+        let disks = parts.disks.next_deadline();
         earliest(&[membership, disks, parts.threads_deadline])
     }
 }
@@ -290,9 +291,10 @@ impl Service {
 
     /// Returns the earliest deadline of the components other than membership and the disk driver.
     fn find_threads_deadline(&self) -> Option<SimTime> {
-        let (quorum, failover) = (self.quorum.next_deadline(), self.failover.next_deadline());
-        let (checkpoints, election) =
-            (self.checkpoints.next_deadline(), self.election.next_deadline());
+        let quorum = self.quorum.next_deadline();
+        let failover = self.failover.next_deadline();
+        let checkpoints = self.checkpoints.next_deadline();
+        let election = self.election.next_deadline();
         earliest(&[quorum, failover, checkpoints, election, self.flush, self.quorum_disk_due])
     }
 
@@ -518,7 +520,8 @@ impl Service {
                 self.election.receive(from, ballot, self.membership.votes(), in_cluster, cx);
             }
             Notice::Arbitrate => {
-                let (members, epoch) = (self.membership.partition(), self.membership.epoch());
+                let members = self.membership.partition();
+                let epoch = self.membership.epoch();
                 self.quorum.arbitrate(members, epoch, &mut self.disks, cx);
             }
             Notice::Removed { nodes, epoch } => self.quorum.nodes_absent(nodes, epoch),
@@ -589,10 +592,13 @@ impl Service {
                 }
             }
             Notice::DiskOffline { disk } => self.disk_offline(disk, cx),
-            Notice::ReservationLost { disk } => match Some(disk) == cx.config.quorum_disk() {
-                true => self.halt(HaltReason::LostQuorum, cx),
-                false => self.failover.disk_lost(disk, cx),
-            },
+            Notice::ReservationLost { disk } => {
+                if Some(disk) == cx.config.quorum_disk() {
+                    self.halt(HaltReason::LostQuorum, cx)
+                } else {
+                    self.failover.disk_lost(disk, cx)
+                }
+            }
             Notice::DatabaseReady { epoch, hive } => self.formed(epoch, &hive, cx),
             Notice::Logged { sequence, result } => {
                 self.is_logging = false;

@@ -23,7 +23,8 @@ impl Service {
             return self.formed(0, &self.database.snapshot(), cx);
         }
         self.phase = Phase::Arbitrating;
-        let (votes, alone) = (self.membership.votes(), NodeSet::only(cx.me));
+        let votes = self.membership.votes();
+        let alone = NodeSet::only(cx.me);
         match votes.decide(Partition::starting(alone)) {
             Verdict::Continues => self.arbitrated(true, cx),
             Verdict::Arbitrates => self.quorum.arbitrate(alone, 0, &mut self.disks, cx),
@@ -78,7 +79,8 @@ impl Service {
         }
         self.updates.formed(self.database.sequence, cx);
         self.set_quorum_owner(Some(cx.me), cx);
-        let (members, epoch) = (self.membership.members(), self.membership.epoch());
+        let members = self.membership.members();
+        let epoch = self.membership.epoch();
         self.quorum.members_changed(members, epoch, &self.database, cx);
         cx.observe(ClusterObservation::Formed);
         self.reload(cx);
@@ -123,7 +125,8 @@ impl Service {
     /// Handles the applied update that makes `node` a member.
     pub(super) fn node_up(&mut self, node: NodeId, cx: &mut Context<'_>) {
         self.membership.admit(node, cx);
-        let (members, epoch) = (self.membership.members(), self.membership.epoch());
+        let members = self.membership.members();
+        let epoch = self.membership.epoch();
         if !members.contains(node) {
             // A regroup has ended this join in the meantime.
             return self.updates.not_admitted(node, cx);

@@ -95,7 +95,8 @@ impl Files {
     pub(super) fn forward(&mut self, owner: NodeId, cx: &mut Context<'_>) {
         self.set_receiver(owner, cx.now.time);
         while let Some((number, request)) = self.pop_unsent() {
-            let (path, operation) = (request.path.clone(), request.operation.clone());
+            let path = request.path.clone();
+            let operation = request.operation.clone();
             cx.send(owner, RpcKind::QuorumFile, &FileMessage::Request { number, path, operation });
         }
     }
@@ -111,7 +112,7 @@ impl Files {
 
     fn end_retry_delays(&mut self, now: SimTime) {
         if !self.retries.is_empty() {
-            self.unsent.extend(self.retries.extract_if(.., |_, at| *at <= now).map(|it| it.0));
+            self.unsent.extend(self.retries.extract_if(.., |_, at| *at <= now).map(|(id, _)| id));
         }
     }
 
@@ -143,7 +144,7 @@ impl Files {
     /// files.
     pub(crate) fn owner_gone(&mut self, node: NodeId) {
         if self.receiver.take_if(|receiver| *receiver == node).is_some() {
-            self.unsent.extend(self.local.keys().filter(|it| !self.retries.contains_key(*it)));
+            self.unsent.extend(self.local.keys().filter(|id| !self.retries.contains_key(*id)));
         }
     }
 

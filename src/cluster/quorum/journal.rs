@@ -257,7 +257,9 @@ impl QuorumJournal {
     /// The pending changes are refused, because they may not have reached the disk.
     pub(super) fn forget(&mut self, cx: &mut Context<'_>) {
         report(self.activity.take().and_then(Activity::into_change), Err(errors::NOT_ONLINE), cx);
-        self.jobs.drain(..).for_each(|job| complete(job, cx));
+        for job in self.jobs.drain(..) {
+            complete(job, cx);
+        }
         *self = QuorumJournal {
             logging_wanted: self.logging_wanted,
             recent: std::mem::take(&mut self.recent),
@@ -314,7 +316,8 @@ impl QuorumJournal {
             on.cx.notice(Notice::Logged { sequence: change.sequence, result: Ok(()) });
             return self.skip_change(change, on.database);
         }
-        let (max, body) = (self.max(on.cx), change.changes.to_bytes());
+        let max = self.max(on.cx);
+        let body = change.changes.to_bytes();
         let length = log::CHANGE_HEADER + body.len();
         if length > max {
             report(Some(change), Err(errors::RECORD_EXCEEDS_MAX), on.cx);

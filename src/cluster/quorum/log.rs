@@ -21,6 +21,7 @@
 //! counts.
 
 use crate::NodeId;
+use std::ops::Range;
 use thiserror::Error;
 use winstorm_base::LittleEndian;
 
@@ -29,6 +30,10 @@ pub(super) const HEADER: usize = 8;
 
 /// The size of a record header in bytes.
 const RECORD_HEADER: usize = 27;
+/// The position of the body's length in a record's header.
+const LENGTH_FIELD: Range<usize> = 3..7;
+/// The position of the checksum in a record's header.
+const CHECKSUM_FIELD: Range<usize> = 23..RECORD_HEADER;
 
 /// The number of bytes in a change record that precede the change itself.
 pub(super) const CHANGE_HEADER: usize = RECORD_HEADER + 8;
@@ -167,10 +172,13 @@ pub(super) fn put(epoch: u64, sequence: u64, record: &LogRecord, out: &mut Vec<u
         LogRecord::Owner(node) => out.push(node.0),
         LogRecord::Off | LogRecord::New | LogRecord::Regroup => {}
     }
-    let length = (out.len() - start - RECORD_HEADER) as u32;
-    out[start + 3..start + 7].copy_from_slice(&length.to_le_bytes());
-    let sum = checksum(&out[start..]);
-    out[start + 23..start + 27].copy_from_slice(&sum.to_le_bytes());
+
+    // The length and the checksum are known only now.
+    let written = &mut out[start..];
+    let length = (written.len() - RECORD_HEADER) as u32;
+    written[LENGTH_FIELD].copy_from_slice(&length.to_le_bytes());
+    let sum = checksum(written);
+    written[CHECKSUM_FIELD].copy_from_slice(&sum.to_le_bytes());
 }
 
 /// Parses a log.
@@ -231,7 +239,8 @@ pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
                 replay.tail = sequence;
             }
             LogRecord::Change { number, .. }
-                if keeps_earlier && replay.changes.iter().any(|it| it.number == number) => {}
+                if keeps_earlier && replay.changes.iter().any(|change| change.number == number) => {
+            }
             LogRecord::Change { number, body } => {
                 replay.undo(|last| last.number >= number || last.sequence >= sequence);
                 replay.changes.push(LoggedChange { sequence, number, body });
@@ -281,7 +290,7 @@ pub(super) fn checkpoint_number(path: &str) -> Option<u32> {
     let name = path.rsplit('\\').next()?.to_ascii_lowercase();
     let digits = name.strip_prefix("chk")?.strip_suffix(".tmp")?;
     let is_hex = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_hexdigit());
-    is_hex.then(|| u32::from_str_radix(digits, 16).ok()).flatten()
+    if is_hex { u32::from_str_radix(digits, 16).ok() } else { None }
 }
 
 fn kind(record: &LogRecord) -> u8 {
@@ -298,7 +307,7 @@ fn kind(record: &LogRecord) -> u8 {
 /// Computes the CRC-32 of a whole record, skipping its checksum field.
 fn checksum(record: &[u8]) -> u32 {
     let mut sum = crc32fast::Hasher::new();
-    sum.update(&record[..23]);
+    sum.update(&record[..CHECKSUM_FIELD.start]);
     sum.update(&record[RECORD_HEADER..]);
     sum.finalize()
 }
@@ -307,14 +316,23 @@ fn checksum(record: &[u8]) -> u32 {
 /// is invalid.
 fn read_record(bytes: &[u8]) -> Option<(SequencedRecord, usize)> {
     let mut head = LittleEndian::new(bytes.strip_prefix(&MARK.to_le_bytes())?);
-    let (kind, length) = (head.u8().ok()?, head.u32().ok()? as usize);
-    let (epoch, sequence, sum) = (head.u64().ok()?, head.u64().ok()?, head.u32().ok()?);
+    let kind = head.u8().ok()?;
+    let length = head.u32().ok()? as usize;
+    let epoch = head.u64().ok()?;
+    let sequence = head.u64().ok()?;
+    let sum = head.u32().ok()?;
     let mut body = LittleEndian::new(head.take(length).ok()?);
-    let whole = Some(&bytes[..RECORD_HEADER + length]).filter(|whole| checksum(whole) == sum)?;
+    let whole = &bytes[..RECORD_HEADER + length];
+    if checksum(whole) != sum {
+        return None;
+    }
+
     let record = match kind {
         1 => LogRecord::Change { number: body.u64().ok()?, body: body.rest().to_vec() },
         2 => {
-            let (number, flags) = (body.u32().ok()?, body.u8().ok().filter(|flags| *flags < 4)?);
+            let number = body.u32().ok()?;
+            let flags = body.u8().ok().filter(|flags| *flags < 4)?;
+            // The field is present even if the flag says that there is no checksum.
             let checksum = (flags & 2 != 0).then_some(body.u32().ok()?);
             let owner = NodeId(body.u8().ok()?);
             LogRecord::Checkpoint(LogCheckpoint {

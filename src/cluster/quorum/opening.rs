@@ -13,7 +13,7 @@ use crate::context::{Context, Notice};
 use crate::wire::{Wire, errors};
 use crate::{
     BadLogPolicy, CLUSDB, ClusterError, ClusterEvent, ClusterObservation, Database, FileLocation,
-    FileOperation, FileResult, HaltReason, Part, StartSwitches, Ticket, Update,
+    FileOperation, FileResult, HaltReason, Part, RegistryCheckpoint, StartSwitches, Ticket, Update,
 };
 use std::sync::Arc;
 use winstorm_registry::Checks;
@@ -87,7 +87,7 @@ impl QuorumOpening {
     /// Returns the numbers of all checkpoint files except `number`.
     pub(crate) fn other_checkpoints(&self, number: u32) -> Vec<u32> {
         let numbers = self.names.iter().filter_map(|name| log::checkpoint_number(name));
-        numbers.filter(|n| *n != number).collect()
+        numbers.filter(|other| *other != number).collect()
     }
 
     /// Classifies the log from its contents. `bytes` is `None` if the file is missing.
@@ -178,7 +178,7 @@ pub(super) fn load(
     let profile = &cx.config.profile;
     let sum = replay.checkpoint.and_then(|checkpoint| checkpoint.checksum);
     let is_checked = profile.checkpoint_checksum;
-    let sound = |bytes: &&[u8]| !is_checked || sum.is_none_or(|s| s == crc32fast::hash(bytes));
+    let sound = |bytes: &&[u8]| !is_checked || sum.is_none_or(|sum| sum == crc32fast::hash(bytes));
     let checks = if is_checked { Checks::All } else { Checks::None };
     let loaded = bytes.filter(sound).map(|bytes| Database::load_with(bytes, checks));
     let mut database = match loaded {
@@ -400,7 +400,9 @@ impl Quorum {
         cx: &mut Context<'_>,
     ) {
         let newest = opening.newest_checkpoint().unwrap_or(0);
-        let (mut continues, mut length, mut number) = (false, 0, newest);
+        let mut continues = false;
+        let mut length = 0;
+        let mut number = newest;
         if let FoundLog::Good(log) = found {
             length = log.length;
             let is_whole = !log.torn;
@@ -461,9 +463,11 @@ impl Quorum {
             return;
         }
         let all = database.all_checkpoints().into_iter();
-        let file = |(resource, number, _)| database.checkpoint_file(resource, number);
+        let file = |checkpoint: RegistryCheckpoint| {
+            database.checkpoint_file(checkpoint.resource, checkpoint.number)
+        };
         let listed: Vec<String> = all.map(file).collect();
-        for name in files.filter(|name| !listed.iter().any(|it| it.eq_ignore_ascii_case(name))) {
+        for name in files.filter(|name| !listed.iter().any(|own| own.eq_ignore_ascii_case(name))) {
             self.volume.begin(FilePurpose::Nothing, name, FileOperation::Delete, cx);
         }
     }

@@ -180,7 +180,8 @@ impl Replicas {
         let Some(request) = share.in_flight.take() else { return };
         match response {
             ShareResponse::Failed => {
-                let (failures, retry_at) = (share.failures + 1, Some(cx.now.time + RETRY_DELAY));
+                let failures = share.failures + 1;
+                let retry_at = Some(cx.now.time + RETRY_DELAY);
                 *share = Share { failures, retry_at, ..Share::default() };
                 if !self.is_majority(|share| share.failures < FAILURES_MAX) {
                     return cx.notice(Notice::Halt(HaltReason::LostReplicas));
@@ -384,7 +385,8 @@ impl Replica {
 impl Share {
     /// Returns the request that makes this share equal to `copy`.
     fn catch_up(&mut self, copy: &Replica) -> ShareRequest {
-        let (stamp, changes) = (copy.stamp, std::mem::take(&mut self.backlog));
+        let stamp = copy.stamp;
+        let changes = std::mem::take(&mut self.backlog);
         match self.base.replace(stamp) {
             Some(base) => ShareRequest::Update { base, stamp, changes },
             None => ShareRequest::Install { stamp, files: copy.files.values().cloned().collect() },

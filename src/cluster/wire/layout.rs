@@ -231,7 +231,9 @@ impl<'a, A: Wire<'a>, B: Wire<'a>> Wire<'a> for (A, B) {
 /// Appends `list` in the encoding of a `Vec`.
 pub(super) fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
     (list.len() as u32).encode(out);
-    list.iter().for_each(|entry| entry.encode(out));
+    for entry in list {
+        entry.encode(out);
+    }
 }
 
 fn read_list<'a, T: Wire<'a>>(
@@ -264,7 +266,9 @@ pub(super) struct ShortList;
 impl ShortList {
     pub(super) fn encode<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
         out.push(u8::try_from(list.len()).expect("no more entries than a cluster has nodes"));
-        list.iter().for_each(|entry| entry.encode(out));
+        for entry in list {
+            entry.encode(out);
+        }
     }
     pub(super) fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<Vec<T>> {
         read_list(usize::from(reader.u8()?), reader)

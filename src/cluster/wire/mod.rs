@@ -240,7 +240,9 @@ impl<'a> Wire<'a> for Packet<'a> {
             return Err(ClusterWireError::Version(version));
         }
         let [code, from, to] = reader.array()?;
-        let (instance, incarnation, to_incarnation) = (reader.u32()?, reader.u64()?, reader.u64()?);
+        let instance = reader.u32()?;
+        let incarnation = reader.u64()?;
+        let to_incarnation = reader.u64()?;
         let header = ClusterHeader { from, to, instance, incarnation, to_incarnation };
         let body = ClusterBody::read_fields(code, reader)?;
         let covered = &content[..content.len() - reader.remaining()];

@@ -135,6 +135,8 @@ impl Wire<'_> for Regroup {
         }
         self.proposal.encode(out);
         self.row_nodes.encode(out);
-        self.rows.iter().for_each(|row| row.encode(out));
+        for row in &self.rows {
+            row.encode(out);
+        }
     }
 }

@@ -42,7 +42,9 @@ impl Segment<'_> {
 impl<'a> Wire<'a> for Segment<'a> {
     #[inline]
     fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
-        let (sequence, ack, selective_ack) = (reader.u64()?, reader.u64()?, reader.u64()?);
+        let sequence = reader.u64()?;
+        let ack = reader.u64()?;
+        let selective_ack = reader.u64()?;
         let [kind, flags, low, high] = reader.array()?;
         let bytes = reader.take(usize::from(u16::from_le_bytes([low, high])))?;
         Ok(Segment { sequence, ack, selective_ack, kind, flags, bytes })

@@ -115,7 +115,8 @@ pub fn take_frame<T: for<'a> Wire<'a>>(received: &mut Vec<u8>) -> DecodeResult<O
     }
     let Some(frame) = rest.get(..length as usize) else { return Ok(None) };
     let mut reader = ClusterReader::new(frame);
-    let (checksum, body) = (reader.u32()?, reader.rest());
+    let checksum = reader.u32()?;
+    let body = reader.rest();
     if checksum != crc32fast::hash(body) {
         return Err(ClusterWireError::Checksum);
     }

@@ -31,11 +31,13 @@ impl Failover {
     /// A resource that is part of a cycle or depends on a missing resource is left out of the order
     /// and never starts.
     pub(in crate::failover) fn resolve_dependencies(&mut self, quorum: Option<ResourceId>) {
-        let quorum_group = quorum.and_then(|id| self.resource_config(id)).map(|it| it.group);
+        let quorum_group =
+            quorum.and_then(|id| self.resource_config(id)).map(|config| config.group);
         let ids: Vec<ResourceId> = self.resources.keys().copied().collect();
         for &id in &ids {
             let resource = &self.resources[&id];
-            let (group, is_busy) = (resource.config.group, resource.phase() != Phase::Idle);
+            let group = resource.config.group;
+            let is_busy = resource.phase() != Phase::Idle;
             let mut needs = resource.config.depends_on.clone();
             // The quorum resource starts first and stops last in its group, because it stores the
             // checkpoints of the others.
@@ -100,7 +102,8 @@ impl Failover {
         let was_busy = std::mem::replace(&mut resource.progress.phase, phase) != Phase::Idle;
         let is_busy = phase != Phase::Idle;
         if is_busy != was_busy {
-            let (group, rank) = (resource.config.group, resource.progress.rank);
+            let group = resource.config.group;
+            let rank = resource.progress.rank;
             let needs = std::mem::take(&mut resource.needs);
             for &on in &needs {
                 if let Some(resource) = self.resources.get_mut(&on)
@@ -142,17 +145,18 @@ impl Failover {
             changed.push(id);
             let resource = self.resources.get_mut(&id).expect("the resource exists");
             let is_wanted = group.wants(resource);
-            let it = &mut resource.progress;
-            it.is_runnable = is_wanted && it.hold == Hold::Free && it.unavailable_needs == 0;
-            let is_available = it.is_runnable && it.phase == Phase::Online;
-            if std::mem::replace(&mut it.is_available, is_available) == is_available {
+            let progress = &mut resource.progress;
+            progress.is_runnable =
+                is_wanted && progress.hold == Hold::Free && progress.unavailable_needs == 0;
+            let is_available = progress.is_runnable && progress.phase == Phase::Online;
+            if std::mem::replace(&mut progress.is_available, is_available) == is_available {
                 continue;
             }
             for dependent in resource.needed_by.clone() {
-                let it = &mut self.resources.get_mut(&dependent).expect("it exists").progress;
-                count(&mut it.unavailable_needs, !is_available);
+                let progress = &mut self.resources.get_mut(&dependent).expect("it exists").progress;
+                count(&mut progress.unavailable_needs, !is_available);
                 // A dependent in another group has no rank.
-                group.progress.changed.extend(it.rank);
+                group.progress.changed.extend(progress.rank);
             }
         }
         changed
@@ -185,13 +189,15 @@ impl Failover {
         let mut available = Vec::new();
         for id in &group.resources {
             let resource = &self.resources[id];
-            let it = &resource.progress;
+            let progress = &resource.progress;
             let is_runnable = group.wants(resource)
-                && it.hold == Hold::Free
+                && progress.hold == Hold::Free
                 && resource.needs.iter().all(|on| available.contains(on));
-            assert_eq!(it.is_runnable, is_runnable, "{id:?}");
-            assert_eq!(it.busy_dependents, resource.needed_by.iter().filter(is_busy).count());
-            available.extend((is_runnable && it.phase == Phase::Online).then_some(*id));
+            assert_eq!(progress.is_runnable, is_runnable, "{id:?}");
+            assert_eq!(progress.busy_dependents, resource.needed_by.iter().filter(is_busy).count());
+            if is_runnable && progress.phase == Phase::Online {
+                available.push(*id);
+            }
         }
     }
 }

@@ -204,26 +204,12 @@ impl CheckpointChecker {
 
     /// Processes an event on a key in a node's registry.
     pub(super) fn key(&mut self, cx: &mut CheckContext, key: u64, event: KeyEvent, digest: u64) {
-        let CheckContext { at, node, cluster, .. } = *cx;
+        let CheckContext { node, cluster, .. } = *cx;
         let of = (node, key);
         let before = self.content.insert(of, digest);
         match event {
             KeyEvent::Changed if before.is_some_and(|before| before != digest) => {
-                let due = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
-                let unsaved = self.unsaved.entry(node).or_default();
-                if !unsaved.due.contains_key(&key) {
-                    unsaved.due.insert(key, due);
-                    cx.out.checked(invariant::CHANGES_ARE_SAVED);
-                    cx.out.set_deadline(due.max(unsaved.postponed));
-                }
-                unsaved.earliest = unsaved.earliest.min(due);
-                let is_void = |it: &StartPrecondition| match *it {
-                    StartPrecondition::Kept { key: kept, .. } => kept == key,
-                    StartPrecondition::Restored => false,
-                };
-                for (_, all) in self.starting.iter_mut().filter(|((on, _), _)| *on == node) {
-                    all.retain(|_, it| !is_void(it));
-                }
+                self.key_changed(cx, key);
             }
             KeyEvent::Saved => {
                 self.forget_change(of);
@@ -246,20 +232,7 @@ impl CheckpointChecker {
             }
             KeyEvent::Restored => {
                 self.forget_change(of);
-                let saved = self.saved.get(&key);
-                let known =
-                    saved.is_none_or(|saved| saved.len() == SAVES_MAX || saved.contains(&digest));
-                if saved.is_some() {
-                    cx.out.checked(invariant::RESTORED_WAS_SAVED);
-                }
-                if !known {
-                    let key = cluster.key(node, key);
-                    let action = format!("restored {key} to a state that was never saved");
-                    let mut violation = cx.blame(invariant::RESTORED_WAS_SAVED, &action);
-                    violation.excuse =
-                        self.has_undone_removal.then_some(Excuse::Rule("log/all-up"));
-                    cx.report(violation.with_object(key), torn_write_quirk(cx.profile()));
-                }
+                self.check_was_saved(cx, key, digest);
             }
             KeyEvent::Spoilt => {
                 let key = cluster.key(node, key);
@@ -270,6 +243,43 @@ impl CheckpointChecker {
             KeyEvent::NotRestored => cx.out.checked(invariant::FAILED_RESTORE_CHANGES_NOTHING),
             KeyEvent::Changed | KeyEvent::Watched => {}
         }
+    }
+
+    /// Expects the node to save a key that has changed, and no longer to keep the key's content.
+    fn key_changed(&mut self, cx: &mut CheckContext, key: u64) {
+        let CheckContext { at, node, .. } = *cx;
+        let due = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+        let unsaved = self.unsaved.entry(node).or_default();
+        if !unsaved.due.contains_key(&key) {
+            unsaved.due.insert(key, due);
+            cx.out.checked(invariant::CHANGES_ARE_SAVED);
+            cx.out.set_deadline(due.max(unsaved.postponed));
+        }
+        unsaved.earliest = unsaved.earliest.min(due);
+
+        let is_void = |precondition: &StartPrecondition| match *precondition {
+            StartPrecondition::Kept { key: kept, .. } => kept == key,
+            StartPrecondition::Restored => false,
+        };
+        for (_, all) in self.starting.iter_mut().filter(|((on, _), _)| *on == node) {
+            all.retain(|_, precondition| !is_void(precondition));
+        }
+    }
+
+    /// Checks that a key was restored to a content that has been saved.
+    fn check_was_saved(&self, cx: &mut CheckContext, key: u64, digest: u64) {
+        let Some(saved) = self.saved.get(&key) else { return };
+        cx.out.checked(invariant::RESTORED_WAS_SAVED);
+        // A full set may lack the digest of a later save.
+        if saved.len() == SAVES_MAX || saved.contains(&digest) {
+            return;
+        }
+
+        let key = cx.cluster.key(cx.node, key);
+        let action = format!("restored {key} to a state that was never saved");
+        let mut violation = cx.blame(invariant::RESTORED_WAS_SAVED, &action);
+        violation.excuse = self.has_undone_removal.then_some(Excuse::Rule("log/all-up"));
+        cx.report(violation.with_object(key), torn_write_quirk(cx.profile()));
     }
 
     /// Processes an observation from a node's service.
@@ -287,26 +297,7 @@ impl CheckpointChecker {
                 }
             }
             ClusterObservation::CheckpointSaved { resource, number, digest } => {
-                let began = self.writing.remove(&(node, resource, number)).unwrap_or(at);
-                let until = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
-                self.postpone_saves(cx, until);
-                let file = self.files.entry((resource, number)).or_default();
-                // A node that was hung learns of its write after its successor has replaced the file.
-                if began < file.completed_began {
-                    return;
-                }
-                file.completed = Some(digest);
-                file.completed_began = began;
-                file.excuse = None;
-                let is_overtaken = |&other: &NodeId| {
-                    self.starting.contains_key(&(other, resource)) && !cluster.is_up(other, cx.at)
-                };
-                file.overtaken_readers = cx.plan.config.node_ids().filter(is_overtaken).collect();
-                file.final_save = file.closed.then_some((node, digest));
-                if let Some(open) = file.open.get_mut(&node) {
-                    let upto = open.iter().position(|of| *of == digest).map_or(0, |at| at + 1);
-                    open.drain(..upto);
-                }
+                self.write_completed(cx, resource, number, digest);
             }
             // What the node has read was right when it stopped running.
             ClusterObservation::CheckpointRestored { resource, number, .. }
@@ -348,7 +339,8 @@ impl CheckpointChecker {
             }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let file = self.files.entry((resource, number)).or_default();
-                (file.closed, file.final_save) = (!watched, None);
+                file.closed = !watched;
+                file.final_save = None;
             }
             ClusterObservation::Resource { resource, state: ResourceState::OnlinePending } => {
                 self.exempt.insert((node, resource));
@@ -362,12 +354,44 @@ impl CheckpointChecker {
                 self.stopping.remove(&(node, resource));
                 match state {
                     ResourceState::OfflinePending => _ = self.stopping.insert((node, resource)),
-                    ResourceState::Failed => drop(self.exempt.insert((node, resource))),
+                    ResourceState::Failed => _ = self.exempt.insert((node, resource)),
                     ResourceState::Offline => self.went_offline(cx, resource),
                     _ => {}
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Records that the node has written the content `digest` to the file of a checkpoint.
+    fn write_completed(
+        &mut self,
+        cx: &mut CheckContext,
+        resource: ResourceId,
+        number: u32,
+        digest: u64,
+    ) {
+        let CheckContext { at, node, cluster, .. } = *cx;
+        let began = self.writing.remove(&(node, resource, number)).unwrap_or(at);
+        let until = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+        self.postpone_saves(cx, until);
+
+        let file = self.files.entry((resource, number)).or_default();
+        // A node that was hung learns of its write after its successor has replaced the file.
+        if began < file.completed_began {
+            return;
+        }
+        file.completed = Some(digest);
+        file.completed_began = began;
+        file.excuse = None;
+        let is_overtaken = |&other: &NodeId| {
+            self.starting.contains_key(&(other, resource)) && !cluster.is_up(other, cx.at)
+        };
+        file.overtaken_readers = cx.plan.config.node_ids().filter(is_overtaken).collect();
+        file.final_save = file.closed.then_some((node, digest));
+        if let Some(open) = file.open.get_mut(&node) {
+            let upto = open.iter().position(|of| *of == digest).map_or(0, |at| at + 1);
+            open.drain(..upto);
         }
     }
 
@@ -479,7 +503,8 @@ impl CheckpointChecker {
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
         for (number, before) in before {
             let Some(checkpoint) = cluster.checkpoint(node, resource, number) else { continue };
-            let (name, key) = (cluster.resource(node, resource), cluster.key(node, checkpoint.key));
+            let name = cluster.resource(node, resource);
+            let key = cluster.key(node, checkpoint.key);
             let violation = match before {
                 _ if is_being_removed(cx, resource, number) => continue,
                 StartPrecondition::Restored => {
@@ -509,7 +534,8 @@ impl CheckpointChecker {
     /// explains a file that a second cluster has left.
     pub(super) fn end(cx: &mut CheckContext, two_writers: Quirk) {
         let CheckContext { node, cluster, .. } = *cx;
-        let (listed, files) = (cluster.listed(node), cluster.files(node));
+        let listed = cluster.listed(node);
+        let files = cluster.files(node);
         if listed.is_empty() && files.is_empty() {
             return;
         }

@@ -87,7 +87,8 @@ impl ObservedCluster {
         run: &mut Recording<'_>,
     ) {
         use ClusterObservation::{GroupGiven, GroupTaken, Reloaded, Resource};
-        let (kind, site) = (event.kind, now.site);
+        let kind = event.kind;
+        let site = now.site;
         let group_of = |id: ResourceId| resource(id, site, now.world).map(|config| config.group);
         match kind.protocol_event() {
             Some(&Observed(GroupTaken(group))) => {

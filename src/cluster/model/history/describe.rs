@@ -110,7 +110,8 @@ pub(crate) fn describe_inaction(
 /// Describes an event as the cause of a condition becoming true or false.
 pub(super) fn cause(event: &ClusterProtocolEvent, host: &str, config: &ClusterConfig) -> String {
     use ClusterProtocolEvent::{Down, Key, Observed, Up};
-    let group = |id: GroupId| config.groups.get(usize::from(id.0)).map_or("a group", |it| &it.name);
+    let group =
+        |id: GroupId| config.groups.get(usize::from(id.0)).map_or("a group", |group| &group.name);
     match *event {
         Key { event: KeyEvent::Restored, .. } => format!("a key was restored on {host}"),
         Key { .. } => format!("a checkpointed key was accessed on {host}"),

@@ -1,9 +1,9 @@
 //! Exports the registry checkpoints of a cluster as `.reg` files.
 
-use crate::Database;
 use crate::model::ClusterWorld;
 use crate::model::current::service;
 use crate::model::plan::ClusterPlanExt;
+use crate::{Database, RegistryCheckpoint};
 use winstorm_registry::{Caller, Checks, Registry, RestoreOptions};
 use winstorm_scenario::{ExportedFile, Plan};
 use winstorm_sim::World;
@@ -25,14 +25,15 @@ pub(in crate::model) fn exports(plan: &Plan, world: &World) -> Vec<ExportedFile>
 /// Returns the file name and content of each checkpoint of the cluster at `index`.
 fn checkpoints(plan: &Plan, world: &World, index: usize) -> Vec<(String, Vec<u8>)> {
     let mut files = Vec::new();
-    let (cluster, site) = (&plan.clusters()[index], &world.clusters()[index]);
+    let cluster = &plan.clusters()[index];
+    let site = &world.clusters()[index];
     let Some(disk) = site.spec().quorum_signature() else { return files };
     let running = site.spec().hosts.iter().find_map(|&host| service(host, world));
     let database = match running {
         Some(service) => service.database(),
         None => &Database::initial(&cluster.config),
     };
-    for (resource, number, key) in database.all_checkpoints() {
+    for RegistryCheckpoint { resource, number, key } in database.all_checkpoints() {
         let bytes = site.bus(world).file_bytes(disk, &database.checkpoint_file(resource, number));
         if bytes.is_empty() {
             continue;

@@ -229,7 +229,8 @@ impl GroupHistory {
         stopped: NodeSet,
         now: &ClusterStateView,
     ) {
-        let (before, state) = (self.state(), group_state(self.id, now.site, now.world));
+        let before = self.state();
+        let state = group_state(self.id, now.site, now.world);
         if state != before {
             self.changes.push(StateChange { at: now.at, state });
         }

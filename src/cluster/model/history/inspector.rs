@@ -195,7 +195,7 @@ impl ClusterInspector for ClusterStateView<'_> {
         let knows = |since: SimTime| at > since + removal_detection_time(&self.plan.config.profile);
         let is_on = |host: &&Host| matches!(host.state(), HostState::On | HostState::ShuttingDown);
         let service = self.host(node).filter(is_on).and_then(|host| host.cluster());
-        service.is_some_and(|it| it.is_awake() && it.resumed_at().is_none_or(knows))
+        service.is_some_and(|service| service.is_awake() && service.resumed_at().is_none_or(knows))
     }
 
     fn is_hung(&self, node: NodeId) -> bool {
@@ -239,11 +239,14 @@ impl ClusterInspector for ClusterStateView<'_> {
 
     fn listed(&self, node: NodeId) -> Vec<SeenCheckpoint> {
         let all = self.database(node).map(Database::all_checkpoints).unwrap_or_default();
-        all.iter().filter_map(|(resource, n, key)| self.seen(node, *resource, *n, key)).collect()
+        all.iter()
+            .filter_map(|listed| self.seen(node, listed.resource, listed.number, &listed.key))
+            .collect()
     }
 
     fn listed_for(&self, node: NodeId, resource: ResourceId) -> Vec<SeenCheckpoint> {
-        let all = self.database(node).map(|it| it.checkpoints(resource)).unwrap_or_default();
+        let all =
+            self.database(node).map(|database| database.checkpoints(resource)).unwrap_or_default();
         all.iter().filter_map(|(number, key)| self.seen(node, resource, *number, key)).collect()
     }
 
@@ -326,13 +329,16 @@ impl ClusterInspector for ClusterStateView<'_> {
         let service = self.service(node);
         let config = service
             .and_then(|service| service.database().resource_config(resource, service.config()));
-        config.map_or_else(|| name_of(resource, self.site, self.world), |c| c.name.to_string())
+        config.map_or_else(
+            || name_of(resource, self.site, self.world),
+            |config| config.name.to_string(),
+        )
     }
 
     fn key(&self, node: NodeId, key: u64) -> String {
         let found =
             self.database(node).and_then(|database| database.checkpoints_of_key(key).first());
-        found.map_or_else(|| "a key".to_string(), |(_, _, path)| path.to_string())
+        found.map_or_else(|| "a key".to_string(), |checkpoint| checkpoint.key.to_string())
     }
 }
 

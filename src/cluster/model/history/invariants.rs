@@ -188,7 +188,9 @@ impl Invariants {
             (HostEventKind::BusReset { is_fault, .. }, _) => {
                 let by = (!is_fault).then_some(node);
                 self.unaware_until.insert(by, at + profile.reservation_renewal);
-                self.resets.values_mut().for_each(|resets| *resets += 1);
+                for resets in self.resets.values_mut() {
+                    *resets += 1;
+                }
             }
             (HostEventKind::Logged(entry), _) => {
                 self.was_log_unusable |= DAMAGED_LOG.contains(&entry.id);
@@ -309,7 +311,13 @@ impl Invariants {
     /// after an arbitration in a Windows version that arbitrates unsafely, or `"Q257901"` after a hang.
     fn dispute(&self, profile: &ClusterProfile) -> Option<&'static str> {
         let is_unsafe = self.disputed && profile.arbitration_min.is_zero();
-        is_unsafe.then_some("Q289863").or(self.is_split_by_hang.then_some("Q257901"))
+        if is_unsafe {
+            Some("Q289863")
+        } else if self.is_split_by_hang {
+            Some("Q257901")
+        } else {
+            None
+        }
     }
 
     /// Marks the dispute over the quorum as over, if every node is in the cluster and sees all
@@ -334,7 +342,9 @@ impl Invariants {
         }
         self.last_applied.remove(&node);
         let has_replayed = self.replayed.remove(&node).is_some();
-        if let Some(sequence) = self.forming_restored.remove(&node).filter(|_| !has_replayed) {
+        if let Some(sequence) = self.forming_restored.remove(&node)
+            && !has_replayed
+        {
             self.outdated_log = Some(sequence);
         }
         self.holders.remove(node);
@@ -344,7 +354,9 @@ impl Invariants {
         self.reused.retain(|reuse| reuse.node != node);
         // If the node is removed again, it gets a new time to find out.
         self.release_deadlines.retain(|deadline| deadline.removed != node);
-        self.watchers.values_mut().for_each(|nodes| nodes.remove(node));
+        for nodes in self.watchers.values_mut() {
+            nodes.remove(node);
+        }
         self.checkpoints.down(node);
     }
 
@@ -398,10 +410,15 @@ impl Invariants {
         let other = others.iter().find(|&other| {
             self.has_member(node, other) && self.has_member(other, node) && cluster.is_up(other, at)
         });
-        if let Some(other) = other.filter(|_| cluster.is_up(node, at)) {
-            let (a, b, resource) =
-                (cluster.node(other), cluster.node(node), cluster.resource(node, of.0));
-            let detail = format!("{a} and {b} both watch checkpoint {} of {resource}", of.1);
+        if let Some(other) = other
+            && cluster.is_up(node, at)
+        {
+            let (resource, number) = of;
+            let first = cluster.node(other);
+            let second = cluster.node(node);
+            let resource = cluster.resource(node, resource);
+            let detail =
+                format!("{first} and {second} both watch checkpoint {number} of {resource}");
             let violation = cx.violation(invariant::ONE_WATCHER, detail).with_object(resource);
             cx.report(violation.with_hosts([plan.host(other)]), self.dispute(cx.profile()));
         }
@@ -459,14 +476,7 @@ impl Invariants {
             ClusterObservation::Committed { sequence, digest, .. }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
             {
-                let mut switches = plan.config.node_ids().map(|node| cx.cluster.switches(node));
-                if switches.any(|own| own.no_quorum_logging || own.fix_quorum) {
-                    self.unlogged = Some("Q258078");
-                }
-                self.committed.insert(sequence, Commit { digest, at: cx.at });
-                while self.committed.len() > UPDATES_MAX {
-                    self.committed.pop_first();
-                }
+                self.record_commit(cx, sequence, digest);
             }
             ClusterObservation::UpdateSent { sequence } => {
                 let members = self.members.get(&node).copied().unwrap_or_default();
@@ -539,6 +549,18 @@ impl Invariants {
         }
     }
 
+    /// Remembers a committed update that the quorum log should hold.
+    fn record_commit(&mut self, cx: &CheckContext, sequence: u64, digest: u64) {
+        let mut switches = cx.plan.config.node_ids().map(|node| cx.cluster.switches(node));
+        if switches.any(|own| own.no_quorum_logging || own.fix_quorum) {
+            self.unlogged = Some("Q258078");
+        }
+        self.committed.insert(sequence, Commit { digest, at: cx.at });
+        while self.committed.len() > UPDATES_MAX {
+            self.committed.pop_first();
+        }
+    }
+
     /// Checks that no other node holds the quorum disk, which the current node has just reserved.
     fn one_holder(&mut self, cx: &mut CheckContext) {
         let CheckContext { at, node, plan, cluster, .. } = *cx;
@@ -554,7 +576,7 @@ impl Invariants {
         let action = format!("takes the quorum disk while {} holds it", cluster.node(other));
         // A starting NT 4.0 node does not wait for a defender.
         let boots = !self.in_cluster.contains(node) && cx.profile().booting_node_takes_quorum;
-        let quirk = boots.then_some("Q248663").or(self.dispute(cx.profile()));
+        let quirk = if boots { Some("Q248663") } else { self.dispute(cx.profile()) };
         let violation = cx.blame(invariant::ONE_HOLDER, &action).with_hosts([plan.host(other)]);
         cx.report(violation.with_object(QUORUM), quirk);
     }
@@ -634,11 +656,14 @@ impl Invariants {
             let is_lost = |(sequence, commit): &(&u64, &Commit)| {
                 changes.get(sequence) != Some(&commit.digest)
             };
-            let lost = self.committed.range(from + 1..).find(is_lost).filter(|_| !is_excused);
-            if let Some((&sequence, _)) = lost {
-                let instead = match changes.contains_key(&sequence) {
-                    true => ": its log has a different change with that sequence number",
-                    false => "",
+            let lost = self.committed.range(from + 1..).find(is_lost);
+            if let Some((&sequence, _)) = lost
+                && !is_excused
+            {
+                let instead = if changes.contains_key(&sequence) {
+                    ": its log has a different change with that sequence number"
+                } else {
+                    ""
                 };
                 let action =
                     format!("forms the cluster without committed update {sequence}{instead}");

@@ -23,13 +23,20 @@ use winstorm_sim::HostState;
 /// Returns a reader of the key `text`, or `None` if no cluster checkpoints that key.
 pub(in crate::model) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
     let key = KeyPath::parse(text).ok()?.in_current_control_set();
-    let clusters = (0..plan.clusters().len() as u32).map(ClusterRef);
-    let clusters = clusters.filter(|&it| checkpointed_keys(plan, it).contains(&key));
-    let readers = Vec::from_iter(clusters.map(|it| RefCell::new(KeyReader::new(plan, it, &key))));
+    let mut readers = Vec::new();
+    for cluster in (0..plan.clusters().len() as u32).map(ClusterRef) {
+        if checkpointed_keys(plan, cluster).contains(&key) {
+            readers.push(RefCell::new(KeyReader::new(plan, cluster, &key)));
+        }
+    }
     if readers.is_empty() {
         return None;
     }
-    Some(Box::new(move |view, out| readers.iter().for_each(|it| it.borrow_mut().read(view, out))))
+    Some(Box::new(move |view, out| {
+        for reader in &readers {
+            reader.borrow_mut().read(view, out);
+        }
+    }))
 }
 
 /// Returns the display name of the holder of the checkpoint files that a node uses: the quorum disk
@@ -111,7 +118,7 @@ impl KeyReader {
 
     fn read(&mut self, view: &HostView<'_>, out: &mut NameEntries) {
         let site = &view.world.clusters()[self.cluster.index()];
-        let Some(node) = site.spec().hosts.iter().position(|&it| it == view.me) else {
+        let Some(node) = site.spec().hosts.iter().position(|&host| host == view.me) else {
             return;
         };
         self.read_registry(node, view, out);
@@ -122,11 +129,13 @@ impl KeyReader {
     fn read_registry(&mut self, node: usize, view: &HostView<'_>, out: &mut NameEntries) {
         // A host loads its registry at the end of its boot.
         let is_loaded = !matches!(view.host().state(), HostState::Off | HostState::Booting);
-        let now =
-            view.host().system().filter(|_| is_loaded).map_or(RegistryReading::HostDown, |it| {
-                let key = it.registry().root().shared(&self.key).cloned();
+        let now = match view.host().system() {
+            Some(system) if is_loaded => {
+                let key = system.registry().root().shared(&self.key).cloned();
                 key.map_or(RegistryReading::Missing, RegistryReading::Key)
-            });
+            }
+            _ => RegistryReading::HostDown,
+        };
         if now != self.registries[node] {
             let entries = match &now {
                 RegistryReading::HostDown => None,
@@ -148,9 +157,9 @@ impl KeyReader {
         };
         self.sequence = Some(database.sequence);
         let listed = database.checkpoints_of_key(self.key.digest()).iter();
-        let files = Vec::from_iter(listed.map(|&(resource, number, _)| CheckpointFile {
-            resource: name_of(resource, site, view.world),
-            path: database.checkpoint_file(resource, number),
+        let files = Vec::from_iter(listed.map(|checkpoint| CheckpointFile {
+            resource: name_of(checkpoint.resource, site, view.world),
+            path: database.checkpoint_file(checkpoint.resource, checkpoint.number),
         }));
         if files != self.files {
             self.files = files;

@@ -130,9 +130,11 @@ pub(super) fn differences(
             None => deleted.push(name),
         }
     }
-    deleted.into_iter().for_each(|name| add(KeyPart::Value(name.into()), PartContent::Nothing));
+    for name in deleted {
+        add(KeyPart::Value(name.into()), PartContent::Nothing);
+    }
     let (present, deleted): (Vec<_>, Vec<_>) =
-        old.unshared_keys(new).partition(|it| it.2.is_some());
+        old.unshared_keys(new).partition(|(_, _, new)| new.is_some());
     for (name, old, new) in present.into_iter().chain(deleted) {
         // Only a hive that was restored from a damaged file can hold an invalid name.
         if let Ok(key) = below.join(name) {

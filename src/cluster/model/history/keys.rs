@@ -319,9 +319,12 @@ impl KeyTracker {
     /// Records the registry changes made at the instant that has just ended.
     pub(super) fn record_changes(&mut self, now: &ClusterStateView) {
         for node in std::mem::take(&mut self.changed_nodes).iter() {
-            let (keys, root) = (self.listed.keys(), now.registry(node).map(Registry::root));
-            let kept = root.filter(|_| keys.len() > FEW_KEYS);
-            let before = kept.and_then(|root| self.registries.insert(node, root.clone()));
+            let keys = self.listed.keys();
+            let root = now.registry(node).map(Registry::root);
+            let before = match root {
+                Some(root) if keys.len() > FEW_KEYS => self.registries.insert(node, root.clone()),
+                _ => None,
+            };
             visit_changed(keys, 0, (before.as_ref(), root), &mut |key| {
                 let has = content(node, key, now);
                 let copy = self.copies.entry((node, key.clone())).or_default();
@@ -424,8 +427,10 @@ impl KeyTracker {
         for loss in new {
             self.notes.push((key.clone(), format!("loses {}", loss.text(now.node(loss.node)))));
         }
-        let first = new.iter().map(|loss| loss.changed.0).min();
-        if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
+        let periods = new.iter().map(|loss| loss.changed);
+        let first = periods.clone().map(|(first, _)| first).min();
+        let last = periods.map(|(_, last)| last).max();
+        if let (Some(first), Some(last)) = (first, last) {
             self.recovery_points.record_duration(last.since(first));
         }
     }

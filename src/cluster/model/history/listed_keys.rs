@@ -1,6 +1,6 @@
 //! The checkpoints that a cluster's database lists, indexed by checkpoint and by registry key.
 
-use crate::ResourceId;
+use crate::{RegistryCheckpoint, ResourceId};
 use std::cmp::Ordering;
 use winstorm_base::{SortedMap, sorted_by_key};
 use winstorm_registry::{KeyPath, RegKey, cmp_names};
@@ -22,10 +22,11 @@ pub(super) struct ListedKeys {
 }
 
 impl ListedKeys {
-    pub(super) fn new(checkpoints: &[(ResourceId, u32, KeyPath)]) -> ListedKeys {
-        let all = checkpoints.iter().map(|(resource, n, key)| ((*resource, *n), key.clone()));
+    pub(super) fn new(checkpoints: &[RegistryCheckpoint]) -> ListedKeys {
+        let all = checkpoints.iter().map(|checkpoint| (checkpoint.id(), checkpoint.key.clone()));
         let by_id = SortedMap::from_iter(all);
-        let by_digest = sorted_by_key(by_id.iter().map(|(id, key)| (key.digest(), *id)), |it| it.0);
+        let by_digest =
+            sorted_by_key(by_id.iter().map(|(id, key)| (key.digest(), *id)), |&(digest, _)| digest);
         let mut keys = sorted_by_key(by_id.values().cloned(), KeyPath::clone);
         keys.dedup();
         ListedKeys { by_id, by_digest, keys }
@@ -42,8 +43,11 @@ impl ListedKeys {
 
     /// Returns the checkpoints of the key whose path has this digest, in ascending order.
     pub(super) fn ids_of(&self, digest: u64) -> impl Iterator<Item = CheckpointId> {
-        let first = self.by_digest.partition_point(|it| it.0 < digest);
-        self.by_digest[first..].iter().map_while(move |it| (it.0 == digest).then_some(it.1))
+        let first = self.by_digest.partition_point(|&(own, _)| own < digest);
+        self.by_digest[first..]
+            .iter()
+            .take_while(move |&&(own, _)| own == digest)
+            .map(|&(_, id)| id)
     }
 
     /// Returns the distinct keys, sorted.
@@ -78,8 +82,9 @@ pub(super) fn visit_changed(
         visit(&keys[0]);
     }
     for (name, old, new) in old.unshared_keys(new) {
-        let order =
-            |key: &KeyPath| key.names().nth(depth).map_or(Ordering::Less, |it| cmp_names(it, name));
+        let order = |key: &KeyPath| {
+            key.names().nth(depth).map_or(Ordering::Less, |own| cmp_names(own, name))
+        };
         let rest = &keys[keys.partition_point(|key| order(key).is_lt())..];
         let below = &rest[..rest.partition_point(|key| order(key).is_eq())];
         visit_changed(below, depth + 1, (old, new), visit);
@@ -96,9 +101,11 @@ mod tests {
     const PATH: &str = r"[aB](\\[a-cA]{1,2}){0,2}";
 
     fn list(paths: impl Iterator<Item = String>) -> ListedKeys {
-        ListedKeys::new(&Vec::from_iter(
-            paths.zip(0..).map(|(it, n)| (ResourceId(0), n, path(&it))),
-        ))
+        ListedKeys::new(&Vec::from_iter(paths.zip(0..).map(|(text, number)| RegistryCheckpoint {
+            resource: ResourceId(0),
+            number,
+            key: path(&text),
+        })))
     }
 
     fn visited(listed: &ListedKeys, old: &Registry, new: &Registry) -> Vec<KeyPath> {

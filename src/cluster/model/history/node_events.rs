@@ -63,14 +63,15 @@ impl NodeEvents {
             (_, Some(&event)) => NodeEventKind::Service(event),
             _ => return,
         };
-        let (mut group, mut disk) = (None, site.spec().config.quorum_disk());
+        let mut group = None;
+        let mut disk = site.spec().config.quorum_disk();
         match kind.observed() {
             Some(GroupTaken(id) | GroupGiven(id) | Declined { group: id, .. }) => group = Some(id),
             Some(Resource { resource: id, .. } | GaveUp { resource: id, .. }) => {
                 let config = resource(id, site, world);
                 group = config.map(|config| config.group);
                 if let Some(&ResourceKind::PhysicalDisk { disk: own, .. }) =
-                    config.map(|it| &it.kind)
+                    config.map(|config| &config.kind)
                 {
                     disk = Some(own);
                 }
@@ -80,7 +81,8 @@ impl NodeEvents {
         let signature = disk.and_then(|disk| site.spec().signature(disk));
         let defect = signature.and_then(|disk| site.bus(world).defect(Initiator(node.0 - 1), disk));
         let needs_check = signature.is_some_and(|disk| site.bus(world).needs_check(disk, event.at));
-        let (index, has_member) = (self.events.len(), member(site, world).is_some());
+        let index = self.events.len();
+        let has_member = member(site, world).is_some();
         let event =
             NodeEvent { index, at: event.at, node, kind, group, has_member, defect, needs_check };
         self.events.push(event);
@@ -95,20 +97,22 @@ impl NodeEvents {
         &self,
         node: NodeId,
     ) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone {
-        self.events().filter(move |it| it.node == node)
+        self.events().filter(move |event| event.node == node)
     }
 
     /// Returns `true` if the node of `event` logged one of `ids` at the time of `event`.
     pub(in crate::model) fn logged_with(&self, event: NodeEvent, ids: &[u16]) -> bool {
-        let mut same = self.on(event.node).filter(|it| it.at == event.at);
-        same.any(|it| matches!(it.kind, NodeEventKind::Logged(id) if ids.contains(&id)))
+        let mut same = self.on(event.node).filter(|other| other.at == event.at);
+        same.any(|other| matches!(other.kind, NodeEventKind::Logged(id) if ids.contains(&id)))
     }
 }
 
 impl NodeEventKind {
     pub(in crate::model) fn observed(self) -> Option<ClusterObservation> {
         match self {
-            NodeEventKind::Service(ClusterProtocolEvent::Observed(it)) => Some(it),
+            NodeEventKind::Service(ClusterProtocolEvent::Observed(observation)) => {
+                Some(observation)
+            }
             _ => None,
         }
     }
@@ -131,7 +135,10 @@ impl NodeEvent {
 
     /// Returns the resource whose failure this event reports.
     pub(in crate::model) fn failed(self) -> Option<ResourceId> {
-        self.state().filter(|it| it.1 == ResourceState::Failed).map(|it| it.0)
+        match self.state()? {
+            (resource, ResourceState::Failed) => Some(resource),
+            _ => None,
+        }
     }
 
     /// Returns the decision not to act that this event reports.

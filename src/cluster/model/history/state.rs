@@ -7,7 +7,7 @@ use crate::model::current::{at_owner, group_online, member_service, name_of, ser
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::plan::ClusterPlanExt;
 use crate::model::{ClusterSite, ClusterWorld};
-use crate::{ClusterObservation, Database, NodeId};
+use crate::{ClusterObservation, Database, NodeId, RegistryCheckpoint};
 use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::HostView;
@@ -27,20 +27,23 @@ pub(in crate::model) fn state(view: &HostView<'_>, out: &mut StateTables) {
 }
 
 fn node_state(view: &HostView<'_>, out: &mut StateTables) {
-    let (world, me) = (view.world, view.me);
+    let world = view.world;
+    let me = view.me;
     let Some(site) = site_of(view) else { return };
     let Some(node) = service(me, world).filter(|node| node.is_member()) else {
         let is = if service(me, world).is_some() { "not a member" } else { "stopped" };
         return out.row(NODES, &[&is, &"-", &"-", &"-"]);
     };
     let name = |id: NodeId| site.host(id).map_or("?", |host| view.plan.name_of(host));
-    let (members, database) =
-        (Vec::from_iter(node.members().iter().map(name)).join(" "), node.database());
+    let members = Vec::from_iter(node.members().iter().map(name)).join(" ");
+    let database = node.database();
     let quorum_owner = node.quorum_owner().map_or("none", name);
     out.row(NODES, &[&"member", &members, &quorum_owner, &database.sequence]);
     for (id, group) in database.groups() {
-        let is_mine = site.owner(id) == Some(node.id());
-        let Some(owner) = at_owner(id, site, world).filter(|_| is_mine) else { continue };
+        if site.owner(id) != Some(node.id()) {
+            continue;
+        }
+        let Some(owner) = at_owner(id, site, world) else { continue };
         let state = if group_online(id, site, world) { "online" } else { "not online" };
         out.row(GROUPS, &[&group.name, &state]);
         for resource in node.resources_of(id) {
@@ -48,7 +51,7 @@ fn node_state(view: &HostView<'_>, out: &mut StateTables) {
             out.row(RESOURCES, &[&group.name, &name_of(resource, site, world), &state]);
         }
     }
-    for (resource, _, key) in database.all_checkpoints() {
+    for RegistryCheckpoint { resource, key, .. } in database.all_checkpoints() {
         let content = view.host().system().and_then(|system| system.registry().key(&key));
         let content = content.map_or("missing".into(), describe_key);
         out.row(KEYS, &[&name_of(resource, site, world), &key, &content]);
@@ -59,7 +62,11 @@ fn node_state(view: &HostView<'_>, out: &mut StateTables) {
 fn checkpoint_files(view: &HostView<'_>, out: &mut StateTables) {
     let Some((site, plan)) = site_of(view).zip(view.plan.cluster_of(view.me)) else { return };
     let holder = file_holder(view, plan);
-    if out.tables.iter().any(|it| it.head == FILES && it.rows.iter().any(|row| row[0] == holder)) {
+    if out
+        .tables
+        .iter()
+        .any(|table| table.head == FILES && table.rows.iter().any(|row| row[0] == holder))
+    {
         return;
     }
     let database = match member_service(site, view.world) {
@@ -67,9 +74,9 @@ fn checkpoint_files(view: &HostView<'_>, out: &mut StateTables) {
         None => &Database::initial(&plan.config),
     };
     let host = std::mem::replace(&mut out.host, holder);
-    for (resource, number, key) in database.all_checkpoints() {
+    for RegistryCheckpoint { resource, number, key } in database.all_checkpoints() {
         let bytes = file_bytes(view, site, &database.checkpoint_file(resource, number));
-        let content = decode(&key, &bytes).map_or_else(String::from, |it| describe_key(&it));
+        let content = decode(&key, &bytes).map_or_else(String::from, |saved| describe_key(&saved));
         out.row(FILES, &[&name_of(resource, site, view.world), &key, &content]);
     }
     out.host = host;

@@ -9,7 +9,7 @@ use super::node_events::NodeEventKind;
 use crate::model::current::resource;
 use crate::model::events::{ClusterProtocolEvent, KeyEvent};
 use crate::model::explain::group_phrase;
-use crate::{ClusterObservation, NodeId, NodeSet, ResourceId, ResourceState};
+use crate::{ClusterObservation, NodeId, NodeSet, RegistryCheckpoint, ResourceId, ResourceState};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::Annotation;
@@ -79,12 +79,14 @@ impl ObservedCluster {
         node: NodeId,
         now: &ClusterStateView<'_>,
     ) -> Option<Annotation> {
-        let (resource, checkpoint, key) = now.database(node)?.checkpoints_of_key(number).first()?;
+        let RegistryCheckpoint { resource, number: checkpoint, key } =
+            now.database(node)?.checkpoints_of_key(number).first()?;
         let registry = now.registry(node)?;
         let (kind, description) = match event {
             // Several changes at once are described together, by the last of their events.
             KeyEvent::Changed if digest == registry.digest(key) => {
-                let (empty, mut changes) = (RegKey::default(), Vec::new());
+                let empty = RegKey::default();
+                let mut changes = Vec::new();
                 let before = self.keys.previous_content(node, key).unwrap_or(&empty);
                 differences(Some(before), registry.key(key), &KeyPath::root(), &mut changes);
                 changes.first()?;
@@ -133,11 +135,10 @@ impl ObservedCluster {
                 update(Decision, "commits", sequence, digest)
             }
             ClusterObservation::Repairs { newest, oldest } => {
-                let has = match newest == oldest {
-                    true => format!("all members have update {newest}"),
-                    false => {
-                        format!("some members have update {newest}, others only update {oldest}")
-                    }
+                let has = if newest == oldest {
+                    format!("all members have update {newest}")
+                } else {
+                    format!("some members have update {newest}, others only update {oldest}")
                 };
                 let updates = (oldest..=newest.saturating_add(1)).take(4);
                 let subjects = updates.map(|n| format!("update {n}")).collect();
@@ -185,7 +186,8 @@ impl ObservedCluster {
                 )
             }
             ClusterObservation::Resource { resource, state } if state != ResourceState::Failed => {
-                let (name, is) = (now.resource(node, resource), describe_state(state));
+                let name = now.resource(node, resource);
+                let is = describe_state(state);
                 (Routine, format!("reports that {name} {is}"), about(resource, node, now))
             }
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
@@ -195,8 +197,13 @@ impl ObservedCluster {
             ClusterObservation::DiskHeld { disk, held } => {
                 let name = now.plan.config.disks.get(usize::from(disk.0))?.name.clone();
                 let is_quorum = now.plan.config.quorum_disk() == Some(disk);
-                let subjects = is_quorum.then(|| QUORUM.into()).into_iter().chain([name.clone()]);
-                let challenged = self.membership.challenge_start(node).filter(|_| is_quorum);
+                let mut subjects = Vec::new();
+                let mut challenged = None;
+                if is_quorum {
+                    subjects.push(QUORUM.into());
+                    challenged = self.membership.challenge_start(node);
+                }
+                subjects.push(name.clone());
                 let (kind, text) = match (held, challenged.map(|since| now.at.since(since))) {
                     (true, Some(time)) => (
                         Decision,
@@ -205,7 +212,7 @@ impl ObservedCluster {
                     (true, None) => (Change, format!("reserves disk {name}")),
                     (false, _) => (Change, format!("no longer holds disk {name}")),
                 };
-                (kind, text, subjects.collect())
+                (kind, text, subjects)
             }
             ClusterObservation::ArbitrationBegan { challenge } => {
                 let role = if challenge { "challenger" } else { "defender" };
@@ -232,6 +239,6 @@ impl ObservedCluster {
 /// Returns the trace subjects for a resource: its group and the resource itself.
 fn about(id: ResourceId, node: NodeId, now: &ClusterStateView<'_>) -> Vec<String> {
     let group = resource(id, now.site, now.world)
-        .and_then(|it| now.plan.config.groups.get(usize::from(it.group.0)));
+        .and_then(|config| now.plan.config.groups.get(usize::from(config.group.0)));
     group.map(|group| group.name.clone()).into_iter().chain([now.resource(node, id)]).collect()
 }

@@ -36,11 +36,10 @@ impl<'a, 'i> Case<'a, 'i> {
         inquiry: &'i mut Inquiry<'a>,
     ) -> Self {
         let View { plan, world, .. } = inquiry.view;
-        let (plan, site) = (plan.cluster(cluster), &world.clusters()[cluster.index()]);
         Case {
             cluster,
-            plan,
-            site,
+            plan: plan.cluster(cluster),
+            site: &world.clusters()[cluster.index()],
             world,
             observed,
             history: &observed.events,
@@ -124,7 +123,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     pub(super) fn is_member(&self, node: NodeId) -> bool {
         let service = service(self.plan.host(node), self.world);
-        self.is_on(node) && service.is_some_and(|it| it.is_member())
+        self.is_on(node) && service.is_some_and(|service| service.is_member())
     }
 
     pub(super) fn state(&self, id: ResourceId) -> ResourceState {
@@ -133,10 +132,15 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the current configuration of a group.
     pub(super) fn group(&self, group: GroupId) -> GroupConfig {
-        let mut services = self.plan.hosts.iter().filter_map(|it| service(*it, self.world));
-        let groups = services.find(|it| it.is_member()).map(|it| it.database().groups());
-        let current = groups.into_iter().flatten().find(|it| it.0 == group).map(|it| it.1);
-        current.unwrap_or_else(|| self.plan.config.groups[usize::from(group.0)].clone())
+        let mut services = self.plan.hosts.iter().filter_map(|&host| service(host, self.world));
+        if let Some(member) = services.find(|service| service.is_member()) {
+            for (id, config) in member.database().groups() {
+                if id == group {
+                    return config;
+                }
+            }
+        }
+        self.plan.config.groups[usize::from(group.0)].clone()
     }
 
     /// Returns the resources that the scenario declares and that still exist, with their current
@@ -144,7 +148,8 @@ impl<'a, 'i> Case<'a, 'i> {
     pub(super) fn resources(
         &self,
     ) -> impl Iterator<Item = (ResourceId, &'a ResourceConfig)> + use<'a> {
-        let (site, world) = (self.site, self.world);
+        let site = self.site;
+        let world = self.world;
         let ids = (0..self.plan.config.resources.len() as u16).map(ResourceId);
         ids.filter_map(move |id| Some((id, resource(id, site, world)?)))
     }
@@ -153,7 +158,7 @@ impl<'a, 'i> Case<'a, 'i> {
     pub(super) fn program(&self, id: ResourceId, node: NodeId) -> Option<&'a ProgramSpec> {
         let name = program_of(&resource(id, self.site, self.world)?.kind)?;
         let programs = &self.inquiry.view.plan.group_of(self.plan.host(node)).programs;
-        programs.iter().find(|it| same_program(&it.name, &name))
+        programs.iter().find(|program| same_program(&program.name, &name))
     }
 
     /// Formats nodes as a scenario value.
@@ -215,7 +220,7 @@ impl<'a, 'i> Case<'a, 'i> {
         value: impl Display,
         remedy: &str,
     ) -> Suspect {
-        let own = self.resource_key(id, key, &value, remedy).filter(|it| self.is_set(it));
+        let own = self.resource_key(id, key, &value, remedy).filter(|own| self.is_set(own));
         own.unwrap_or_else(|| self.parameter(key, value, remedy))
     }
 

@@ -11,7 +11,10 @@ use crate::model::grammar::ResourceKeys;
 use crate::model::history::{NodeEvent, NodeEventKind};
 use crate::model::registry::CALLER;
 use crate::model::{CLUSTER_KEY, KeyEvent};
-use crate::{ClusterObservation, ClusterProfile, Database, NodeId, ResourceId, ResourceState};
+use crate::{
+    ClusterObservation, ClusterProfile, Database, GroupId, NodeId, RegistryCheckpoint, ResourceId,
+    ResourceState,
+};
 use winstorm_base::SimTime;
 use winstorm_language::document::quoted_list;
 use winstorm_language::tables::ServiceKeys;
@@ -35,17 +38,20 @@ struct Change<'c> {
 }
 
 impl Case<'_, '_> {
+    /// Explains why a value that was written on one node is missing on another.
     pub(super) fn unreplicated(&mut self, value: &UnreplicatedValue) -> Option<()> {
-        let (target, source) = (self.node_of(value.host)?, self.node_of(value.written_on)?);
-        let (what, name, history) = (&value.description, self.name(target), self.history);
+        let target = self.node_of(value.host)?;
+        let source = self.node_of(value.written_on)?;
+        let what = &value.description;
+        let name = self.name(target);
+        let history = self.history;
         // The cluster database has its own replication.
-        value.key.names().next().filter(|hive| !hive.eq_ignore_ascii_case(CLUSTER_KEY))?;
-        let mut covering = self.checkpoints();
-        covering.retain(|(_, _, key)| value.key.is_within(key));
-        let is_here = |it: &&(ResourceId, u32, KeyPath)| {
-            owner_of(it.0, self.site, self.world) == Some(target)
-        };
-        let Some((id, number, key)) = covering.iter().find(is_here).or(covering.first()).cloned()
+        if value.key.names().next()?.eq_ignore_ascii_case(CLUSTER_KEY) {
+            return None;
+        }
+
+        let Some(RegistryCheckpoint { resource: id, number, key }) =
+            self.covering_checkpoint(&value.key, target)
         else {
             return self.no_checkpoint(value, source, target);
         };
@@ -57,8 +63,8 @@ impl Case<'_, '_> {
         );
 
         let since = value.written_at.unwrap_or(SimTime::ZERO);
-        let later = history.on(target).filter(|it| it.at >= since);
-        let restore = later.clone().rfind(|it| match it.kind.observed() {
+        let later = history.on(target).filter(|event| event.at >= since);
+        let restore = later.clone().rfind(|event| match event.kind.observed() {
             Some(ClusterObservation::CheckpointRestored { resource, number: own, .. }) => {
                 (resource, own) == (id, number)
             }
@@ -74,11 +80,14 @@ impl Case<'_, '_> {
                 format!("{} saved the change to the checkpoint", self.name(source)),
             );
         }
+
+        let came_online = |event: NodeEvent| event.state() == Some((id, ResourceState::Online));
         match restore {
             Some(restore) if restore.is_failed_restore() => self.failed_restore(restore),
             Some(restore) => {
-                let saved =
-                    history.events().rfind(|it| it.index < restore.index && it.read(&key))?;
+                let saved = history
+                    .events()
+                    .rfind(|event| event.index < restore.index && event.read(&key))?;
                 let summary = format!(
                     "{name} restored {key} at {} from a checkpoint that {} saved at {}, and that \
                      node's registry did not have the expected {what}.",
@@ -88,7 +97,7 @@ impl Case<'_, '_> {
                 );
                 self.event(saved.node, "cluster.checkpoint-from-other-node", summary)
             }
-            None if later.clone().any(|it| it.state() == Some((id, ResourceState::Online))) => {
+            None if later.clone().any(came_online) => {
                 let summary = format!(
                     "{name} restored nothing before {} came online: the checkpoint file of {key} \
                      does not exist on the quorum resource.",
@@ -114,21 +123,33 @@ impl Case<'_, '_> {
         }
     }
 
+    /// Returns a checkpoint that covers `key`, preferably of a resource that `node` owns.
+    fn covering_checkpoint(&self, key: &KeyPath, node: NodeId) -> Option<RegistryCheckpoint> {
+        let mut covering = self.checkpoints();
+        covering.retain(|checkpoint| key.is_within(&checkpoint.key));
+        let owned = covering
+            .iter()
+            .find(|checkpoint| owner_of(checkpoint.resource, self.site, self.world) == Some(node));
+        owned.or(covering.first()).cloned()
+    }
+
+    /// Reports that no checkpoint carries `value` from `source` to `target`.
     fn no_checkpoint(
         &mut self,
         value: &UnreplicatedValue,
         source: NodeId,
         target: NodeId,
     ) -> Option<()> {
+        if source == target {
+            return None;
+        }
         let changed = match value.written_at {
-            _ if source == target => return None,
             Some(at) => format!("was changed on {} at {at}", self.name(source)),
             None => format!("was set up only on {}", self.name(source)),
         };
         let user = self.user_of(&value.key, target);
         let has = user.map_or(String::new(), |id| {
-            let keys = self.checkpoints().into_iter().filter(|it| it.0 == id);
-            let keys = Vec::from_iter(keys.map(|it| it.2.to_string())).join(", ");
+            let keys = Vec::from_iter(self.keys_of(id).iter().map(KeyPath::to_string)).join(", ");
             let keys =
                 if keys.is_empty() { "no `checkpoints`".into() } else { format!("only {keys}") };
             format!(": {} has {keys}", self.resource_name(id))
@@ -144,29 +165,14 @@ impl Case<'_, '_> {
         &mut self,
         &Change { node, at, what, resource: id, key }: &Change<'_>,
     ) -> Option<()> {
-        let (name, config) = (self.name(node), resource(id, self.site, self.world)?);
+        let name = self.name(node);
+        let config = resource(id, self.site, self.world)?;
         let changed = format!("{what} was changed on {name} at {at}");
-        let events = self.history.on(node);
-        let watches = |it: NodeEvent| match it.kind.observed() {
-            Some(ClusterObservation::CheckpointWatched { resource, watched, .. }) => {
-                (resource == id).then_some(watched)
-            }
-            _ => it.ends_service().then_some(false),
-        };
-        let earlier = events.clone().rev().skip_while(|it| it.at > at);
-        if earlier.clone().find_map(watches) != Some(true) {
-            let owns = |it: NodeEvent| match it.kind.observed() {
-                Some(ClusterObservation::GroupTaken(group)) => {
-                    (group == config.group).then_some(true)
-                }
-                Some(ClusterObservation::GroupGiven(group)) => {
-                    (group == config.group).then_some(false)
-                }
-                _ => it.ends_service().then_some(false),
-            };
-            let (code, state) = match earlier.clone().find_map(owns) {
-                Some(true) => ("cluster.edit-while-offline", "was offline".to_string()),
-                _ => ("cluster.edit-on-standby", format!("was not on {name}")),
+        if !self.was_watching(node, id, at) {
+            let (code, state) = if self.was_owner(node, config.group, at) {
+                ("cluster.edit-while-offline", "was offline".to_string())
+            } else {
+                ("cluster.edit-on-standby", format!("was not on {name}"))
             };
             let summary = format!(
                 "{changed}, while {} {state}. Only changes made where the resource is online are \
@@ -176,8 +182,11 @@ impl Case<'_, '_> {
             return self.event(node, code, summary);
         }
 
-        let (mut was_read, mut problem, mut end) = (false, None, None);
-        for event in events.filter(|it| it.at >= at) {
+        // Follow the change until it is saved, the resource fails or the cluster service ends.
+        let mut was_read = false;
+        let mut problem = None;
+        let mut end = None;
+        for event in self.history.on(node).filter(|event| event.at >= at) {
             was_read |= event.read(key);
             match event.kind {
                 NodeEventKind::Service(Observed(CheckpointSaved { resource, .. }))
@@ -186,7 +195,8 @@ impl Case<'_, '_> {
                     return None;
                 }
                 NodeEventKind::Logged(WRITE_FAILED) => {
-                    let is = event.defect.map_or("could not be written", |it| it.description());
+                    let is =
+                        event.defect.map_or("could not be written", |defect| defect.description());
                     problem =
                         Some(("cluster.checkpoint-write-failed", format!("the quorum disk {is}")));
                 }
@@ -205,6 +215,7 @@ impl Case<'_, '_> {
         if let Some((code, reason)) = problem {
             return self.event(node, code, format!("{changed}, but could not be saved: {reason}."));
         }
+
         let delay = self.plan.config.profile.checkpoint_save_delay;
         let outcome = match end {
             Some(end) if end.failed().is_some() => {
@@ -227,6 +238,35 @@ impl Case<'_, '_> {
         self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect])
     }
 
+    /// Returns `true` if `node` was watching the keys of the resource `id` at the time `at`.
+    fn was_watching(&self, node: NodeId, id: ResourceId, at: SimTime) -> bool {
+        for event in self.history.on(node).rev().skip_while(|event| event.at > at) {
+            match event.kind.observed() {
+                Some(ClusterObservation::CheckpointWatched { resource, watched, .. })
+                    if resource == id =>
+                {
+                    return watched;
+                }
+                _ if event.ends_service() => return false,
+                _ => {}
+            }
+        }
+        false
+    }
+
+    /// Returns `true` if `node` owned `group` at the time `at`.
+    fn was_owner(&self, node: NodeId, group: GroupId, at: SimTime) -> bool {
+        for event in self.history.on(node).rev().skip_while(|event| event.at > at) {
+            if event.is(ClusterObservation::GroupTaken(group)) {
+                return true;
+            }
+            if event.is(ClusterObservation::GroupGiven(group)) || event.ends_service() {
+                return false;
+            }
+        }
+        false
+    }
+
     /// Explains a restore that failed with event 1024.
     pub(super) fn failed_restore(&mut self, event: NodeEvent) -> Option<()> {
         let ClusterObservation::CheckpointRestored { resource, number, .. } =
@@ -234,30 +274,30 @@ impl Case<'_, '_> {
         else {
             return None;
         };
-        let (.., key) =
-            self.checkpoints().into_iter().find(|it| (it.0, it.1) == (resource, number))?;
-        let (node, host) = (event.node, self.plan.host(event.node));
+        let mut checkpoints = self.checkpoints().into_iter();
+        let key = checkpoints.find(|checkpoint| checkpoint.id() == (resource, number))?.key;
+        let node = event.node;
+        let host = self.plan.host(node);
         let failed =
             format!("{} could not restore {key} at {} (event 1024)", self.name(node), event.at);
+
         let registry = self.world.host(host).system()?.registry();
         let mut programs = self.inquiry.view.plan.group_of(host).programs.iter();
         if !registry.allows(&key, CALLER.account, Rights::FULL) {
             let summary = format!("{failed}: the key's permissions exclude the cluster service.");
             self.event(node, "cluster.restore-denied", summary)
         } else if let Some(program) =
-            programs.find(|it| it.keeps_open.iter().any(|open| open.is_within(&key)))
+            programs.find(|program| program.keeps_open.iter().any(|open| open.is_within(&key)))
         {
-            let (name, open) =
-                (&program.name, quoted_list(program.keeps_open.iter().map(KeyPath::as_str)));
-            let (reason, suspect) = match program.leaks_handles {
-                true => (
-                    "leaves the key open when it stops",
-                    self.program_key(node, program, ServiceKeys::LEAKS_HANDLES, true, "false"),
-                ),
-                false => (
-                    "keeps the key open",
-                    self.program_key(node, program, ServiceKeys::KEEPS_OPEN, open, "[]"),
-                ),
+            let name = &program.name;
+            let open = quoted_list(program.keeps_open.iter().map(KeyPath::as_str));
+            let (reason, suspect) = if program.leaks_handles {
+                let suspect =
+                    self.program_key(node, program, ServiceKeys::LEAKS_HANDLES, true, "false");
+                ("leaves the key open when it stops", suspect)
+            } else {
+                let suspect = self.program_key(node, program, ServiceKeys::KEEPS_OPEN, open, "[]");
+                ("keeps the key open", suspect)
             };
             let summary = format!("{failed}: the service {name} {reason} (Q316772).");
             self.report(node, Setting, "cluster.key-held-open", summary, [suspect])
@@ -270,13 +310,20 @@ impl Case<'_, '_> {
     /// Explains the most recent loss of a change, in the keys of the resource `of` if one is given.
     pub(super) fn lost_change(&mut self, of: Option<ResourceId>) -> Option<()> {
         let observed = self.observed;
-        let unsaved = observed.keys.lost(of, (SimTime::ZERO, self.now)).rev().find_map(|loss| {
-            let (node, at, what) = (loss.node, loss.changed.1, &loss.subject());
-            self.unsaved(&Change { node, at, what, resource: loss.resource, key: &loss.key })
-        });
-        unsaved.or_else(|| {
-            self.failed_restore(self.history.events().rfind(|it| it.is_failed_restore())?)
-        })
+        for loss in observed.keys.lost(of, (SimTime::ZERO, self.now)).rev() {
+            let (_, last_changed) = loss.changed;
+            let change = Change {
+                node: loss.node,
+                at: last_changed,
+                what: &loss.subject(),
+                resource: loss.resource,
+                key: &loss.key,
+            };
+            if self.unsaved(&change).is_some() {
+                return Some(());
+            }
+        }
+        self.failed_restore(self.history.events().rfind(|event| event.is_failed_restore())?)
     }
 
     /// Explains why the checkpoints of a resource differ from the registry of its owner.
@@ -286,40 +333,42 @@ impl Case<'_, '_> {
             return self.group_offline(config.group, None);
         };
         let registry = self.world.host(self.plan.host(node)).system()?.registry();
-        let keys = self.checkpoints().into_iter().filter(|it| it.0 == id).map(|it| it.2);
-        let keys = Vec::from_iter(keys);
+        let keys = self.keys_of(id);
         if keys.is_empty() {
             let summary = format!("{} has no `checkpoints`, so nothing is saved.", config.name);
             return self.report(node, Setting, "cluster.no-checkpoint", summary, []);
         }
         if let Some(key) = keys.iter().find(|key| !registry.exists(key)) {
-            let (name, resource) = (self.name(node), &config.name);
+            let name = self.name(node);
+            let resource = &config.name;
             let summary = format!(
                 "{key} is in the `checkpoints` of {resource}, but does not exist on {name}."
             );
             return self.report(node, Setting, "cluster.checkpoint-key-missing", summary, []);
         }
-        let history = self.history;
-        keys.iter()
-            .find_map(|key| {
-                let changed =
-                    history.on(node).rfind(|it| it.key_event(key) == Some(KeyEvent::Changed))?;
-                self.unsaved(&Change {
-                    node,
-                    at: changed.at,
-                    what: key.as_str(),
-                    resource: id,
-                    key,
-                })
-            })
-            .or_else(|| {
-                (self.state(id) != ResourceState::Online)
-                    .then(|| self.group_offline(config.group, Some(id)))?
-            })
+
+        for key in &keys {
+            let is_change = |event: &NodeEvent| event.key_event(key) == Some(KeyEvent::Changed);
+            let Some(changed) = self.history.on(node).rfind(is_change) else { continue };
+            let change = Change { node, at: changed.at, what: key.as_str(), resource: id, key };
+            if self.unsaved(&change).is_some() {
+                return Some(());
+            }
+        }
+        if self.state(id) == ResourceState::Online {
+            return None;
+        }
+        self.group_offline(config.group, Some(id))
     }
 
-    /// Returns the resource, number and key of each checkpoint that the cluster has now.
-    pub(super) fn checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
+    /// Returns the keys that the cluster now checkpoints for a resource.
+    pub(super) fn keys_of(&self, id: ResourceId) -> Vec<KeyPath> {
+        let own = self.checkpoints().into_iter().filter(|checkpoint| checkpoint.resource == id);
+        own.map(|checkpoint| checkpoint.key).collect()
+    }
+
+    /// Returns the checkpoints that the cluster has now.
+    fn checkpoints(&self) -> Vec<RegistryCheckpoint> {
         match member(self.site, self.world).and_then(|host| service(host, self.world)) {
             Some(service) => service.database().all_checkpoints(),
             None => Database::initial_checkpoints(&self.plan.config),
@@ -330,10 +379,11 @@ impl Case<'_, '_> {
     fn user_of(&self, key: &KeyPath, node: NodeId) -> Option<ResourceId> {
         let evidence = self.resources().filter_map(|(id, config)| {
             let program = self.program(id, node)?;
-            let uses = program.writes.iter().any(|it| it.key == *key)
-                || program.needs.iter().any(|it| it.0 == *key);
+            let uses = program.writes.iter().any(|write| write.key == *key)
+                || program.needs.iter().any(|(needed, ..)| needed == key);
             let is_namesake = key.names().any(|name| name.eq_ignore_ascii_case(&program.name));
             let is_here = self.site.owner(config.group) == Some(node);
+            // The strongest evidence comes first.
             Some(((uses, is_namesake, is_here, !config.checkpoints.is_empty()), id))
         });
         evidence.max().map(|(_, id)| id)
@@ -344,13 +394,14 @@ impl Case<'_, '_> {
     fn with_checkpoint(&self, id: ResourceId, key: &KeyPath) -> Option<Suspect> {
         let keys = || self.plan.resource(id).checkpoints.iter().map(String::as_str);
         let exists = |key: &KeyPath| {
-            let mut systems = self.plan.hosts.iter().filter_map(|it| self.world.host(*it).system());
-            systems.any(|it| it.registry().exists(key))
+            let mut systems =
+                self.plan.hosts.iter().filter_map(|host| self.world.host(*host).system());
+            systems.any(|system| system.registry().exists(key))
         };
-        let all = self.checkpoints();
-        let absent = all.iter().filter(|it| it.0 == id && !exists(&it.2)).map(|it| it.2.as_str());
+        let checkpointed = self.keys_of(id);
+        let absent = checkpointed.iter().filter(|key| !exists(key)).map(KeyPath::as_str);
         let misspelled = nearest(key.as_str(), absent);
-        let wanted = keys().filter(|&it| Some(it) != misspelled).chain([key.as_str()]);
+        let wanted = keys().filter(|&listed| Some(listed) != misspelled).chain([key.as_str()]);
         self.resource_key(id, ResourceKeys::CHECKPOINTS, quoted_list(keys()), quoted_list(wanted))
     }
 }

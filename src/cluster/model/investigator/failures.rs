@@ -8,8 +8,9 @@ use crate::model::current::resource;
 use crate::model::grammar::{GroupKeys, PropertyKeys, ResourceKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::model::questions::FailsResource;
-use crate::{GiveUpReason, ResourceId, ResourceKind, ResourceState};
-use winstorm_base::SimTime;
+use crate::model::resources::codes;
+use crate::{GiveUpReason, NodeId, ResourceId, ResourceKind, ResourceState};
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::ServiceKeys;
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::NameState;
@@ -25,36 +26,30 @@ impl Case<'_, '_> {
     pub(super) fn started_at(&self, failure: NodeEvent) -> Option<SimTime> {
         let id = failure.failed()?;
         let earlier =
-            self.history.on(failure.node).rev().skip_while(|it| it.index >= failure.index);
-        let mut states =
-            earlier.filter_map(|it| Some((it.at, it.state().filter(|it| it.0 == id)?.1)));
-        states.next().filter(|it| it.1 == ResourceState::OnlinePending).map(|it| it.0)
+            self.history.on(failure.node).rev().skip_while(|event| event.index >= failure.index);
+        for event in earlier {
+            if let Some((resource, state)) = event.state()
+                && resource == id
+            {
+                return (state == ResourceState::OnlinePending).then_some(event.at);
+            }
+        }
+        None
     }
 
     /// Explains the failure of a resource.
     pub(super) fn failure(&mut self, event: NodeEvent) -> Option<()> {
-        let (NodeEvent { node, at, .. }, id, plan) =
-            (event, event.failed()?, self.inquiry.view.plan);
-        let (config, started) = (resource(id, self.site, self.world)?, self.started_at(event));
-        let error = self.history.on(node).filter(|it| it.at == at).find_map(|it| match it.kind {
-            NodeEventKind::Service(ResourceError { resource, error }) if resource == id => {
-                Some(error)
-            }
-            _ => None,
-        });
+        let NodeEvent { node, at, .. } = event;
+        let id = event.failed()?;
+        let plan = self.inquiry.view.plan;
+        let config = resource(id, self.site, self.world)?;
+        let started = self.started_at(event);
+        let error = self.error_of(id, node, at);
         let failed = format!("{} failed on {} at {at}", config.name, self.name(node));
         let timeout = config.pending_timeout.unwrap_or(self.plan.config.profile.pending_timeout);
-        let forced = plan.steps.iter().find(|step| {
-            step.at <= at
-                && at.since(step.at) <= REQUEST_TIME
-                && step
-                    .action
-                    .facts
-                    .of()
-                    .any(|it: &FailsResource| (it.0, it.1) == (self.cluster, id))
-        });
+
         let (code, reason) = match (&config.kind, error) {
-            _ if forced.is_some() && started.is_none() => {
+            _ if self.was_forced_to_fail(id, at) && started.is_none() => {
                 ("cluster.forced-failure", "a step forced it to fail".into())
             }
             _ if self.history.logged_with(event, &[MONITOR_DIED]) => {
@@ -77,118 +72,144 @@ impl Case<'_, '_> {
                 }
             },
             (_, None) if started.is_some_and(|started| at.since(started) >= timeout) => {
-                let program = self.program(id, node);
-                let takes = program.map_or(String::new(), |it| {
-                    format!(
-                        ", and the service {} takes {} to start",
-                        it.name,
-                        amounts::between(it.starts_in)
-                    )
-                });
-                let summary = format!(
-                    "{failed}: it must come online within {timeout} (`pending_timeout`){takes}."
-                );
-                let enough =
-                    (timeout + program.map_or(timeout, |it| it.starts_in.1)).to_exact_string();
-                let timeout = self.policy(
-                    id,
-                    ResourceKeys::PENDING_TIMEOUT,
-                    timeout.to_exact_string(),
-                    &enough,
-                );
-                let start = program.map(|it| {
-                    self.program_key(
-                        node,
-                        it,
-                        ServiceKeys::STARTS_IN,
-                        it.starts_in.1.to_exact_string(),
-                        "1s",
-                    )
-                });
-                return self.report(
-                    node,
-                    Setting,
-                    "cluster.pending-timeout",
-                    summary,
-                    [timeout].into_iter().chain(start),
-                );
+                return self.start_timed_out(id, node, timeout, &failed);
             }
-            (&ResourceKind::IpAddress { address, .. }, Some(5057)) => {
-                let holder = self
-                    .world
-                    .net
-                    .interface_at(address)
-                    .map(|_| host_name_at(plan, self.world, address));
-                let holder = holder.unwrap_or_else(|| "another host".into());
+            (&ResourceKind::IpAddress { address, .. }, Some(codes::ADDRESS_IN_USE)) => {
+                let holder = match self.world.net.interface_at(address) {
+                    Some(_) => host_name_at(plan, self.world, address),
+                    None => "another host".into(),
+                };
                 (
                     "cluster.address-in-use",
                     format!("{holder} has its address {address} (error 5057)"),
                 )
             }
-            (ResourceKind::IpAddress { .. }, Some(1450)) => (
+            (ResourceKind::IpAddress { .. }, Some(codes::NO_SYSTEM_RESOURCES)) => (
                 "cluster.too-many-addresses",
                 "the node already has 64 addresses with NetBIOS enabled (Q248605)".into(),
             ),
             (ResourceKind::IpAddress { network, .. }, _) => {
                 let network = &self.plan.config.networks[usize::from(network.0)].name;
-                let is = if error == Some(5054) {
+                let is = if error == Some(codes::INVALID_NETWORK) {
                     "no longer has its configured address"
                 } else {
                     "is disconnected"
                 };
                 ("cluster.adapter-down", format!("the node's adapter on network {network} {is}"))
             }
-            (ResourceKind::NetworkName { name }, None | Some(52)) => {
-                let holder = plan.host_refs().find(|host| {
-                    let mut names =
-                        self.world.host(*host).nbt().into_iter().flat_map(|it| it.owned_names());
-                    names.any(|it| {
-                        it.name.text() == *name && matches!(it.state, NameState::Registered { .. })
-                    })
-                });
-                let holder = holder
-                    .map_or("another host or a static WINS mapping", |host| plan.name_of(host));
+            (ResourceKind::NetworkName { name }, None | Some(codes::DUPLICATE_NAME)) => {
+                let holder =
+                    self.holder_of(name).unwrap_or("another host or a static WINS mapping");
                 ("cluster.name-in-use", format!("{holder} holds the name {name} (error 52)"))
             }
-            (ResourceKind::FileShare { path, .. }, Some(3)) => {
+            (ResourceKind::FileShare { path, .. }, Some(codes::PATH_NOT_FOUND)) => {
                 let reason = format!(
                     "the disk of {path} is not online on the node; `depends_on` must include the \
                      disk"
                 );
                 ("cluster.share-without-disk", reason)
             }
-            (_, Some(126)) => {
+            (_, Some(codes::MODULE_NOT_FOUND)) => {
                 ("cluster.dll-missing", "the node cannot find its resource DLL (Q176522)".into())
             }
-            (ResourceKind::NetworkName { .. }, Some(5007)) => {
-                let needed = self.plan.dependency_closure(id);
-                let without = self.resources().find(|(id, it)| {
-                    needed.contains(id)
-                        && matches!(it.kind, ResourceKind::IpAddress { netbios: false, .. })
-                });
-                let reason = match without {
-                    Some((_, it)) => format!(
-                        "NetBIOS is disabled on {}, the address that it depends on \
-                         (`EnableNetBIOS`, Q217057)",
-                        it.name
-                    ),
-                    None => "it depends on no IP address that is online with NetBIOS".into(),
-                };
-                ("cluster.name-without-address", reason)
+            (ResourceKind::NetworkName { .. }, Some(codes::RESOURCE_NOT_FOUND)) => {
+                ("cluster.name-without-address", self.describe_missing_address(id))
             }
-            (_, Some(5007)) => (
+            (_, Some(codes::RESOURCE_NOT_FOUND)) => (
                 "cluster.missing-dependency",
                 "a disk, address or name that it needs is not online".into(),
             ),
             _ => {
-                let (host, service) = (self.plan.host(node), self.program(id, node)?.name.clone());
-                return self
-                    .inquiry
-                    .ask(&FailedService { host, service, at_start: started.is_some() })
-                    .map(drop);
+                let question = FailedService {
+                    host: self.plan.host(node),
+                    service: self.program(id, node)?.name.clone(),
+                    at_start: started.is_some(),
+                };
+                return self.inquiry.ask(&question).map(drop);
             }
         };
         self.event(node, code, format!("{failed}: {reason}."))
+    }
+
+    /// Returns the error code that a resource reported on `node` at the time `at`.
+    fn error_of(&self, id: ResourceId, node: NodeId, at: SimTime) -> Option<u32> {
+        for event in self.history.on(node).filter(|event| event.at == at) {
+            if let NodeEventKind::Service(ResourceError { resource, error }) = event.kind
+                && resource == id
+            {
+                return Some(error);
+            }
+        }
+        None
+    }
+
+    /// Returns `true` if a step forced a resource to fail at the time `at` or just before.
+    fn was_forced_to_fail(&self, id: ResourceId, at: SimTime) -> bool {
+        let fails = |&FailsResource(cluster, failed)| cluster == self.cluster && failed == id;
+        self.inquiry.view.plan.steps.iter().any(|step| {
+            step.at <= at && at.since(step.at) <= REQUEST_TIME && step.action.facts.of().any(fails)
+        })
+    }
+
+    /// Reports that a resource did not come online within `timeout`. `failed` is a sentence without
+    /// a period that states the failure.
+    fn start_timed_out(
+        &mut self,
+        id: ResourceId,
+        node: NodeId,
+        timeout: SimDuration,
+        failed: &str,
+    ) -> Option<()> {
+        let mut summary =
+            format!("{failed}: it must come online within {timeout} (`pending_timeout`)");
+        let mut extension = timeout;
+        let mut slow_start = None;
+        if let Some(program) = self.program(id, node) {
+            let takes = amounts::between(program.starts_in);
+            summary += &format!(", and the service {} takes {takes} to start", program.name);
+            let (_, longest) = program.starts_in;
+            extension = longest;
+            let value = longest.to_exact_string();
+            slow_start = Some(self.program_key(node, program, ServiceKeys::STARTS_IN, value, "1s"));
+        }
+
+        let enough = (timeout + extension).to_exact_string();
+        let short_timeout =
+            self.policy(id, ResourceKeys::PENDING_TIMEOUT, timeout.to_exact_string(), &enough);
+        let suspects = [short_timeout].into_iter().chain(slow_start);
+        self.report(node, Setting, "cluster.pending-timeout", summary + ".", suspects)
+    }
+
+    /// Returns the name of the first host that has registered the NetBIOS name `name`.
+    fn holder_of(&self, name: &str) -> Option<&str> {
+        let plan = self.inquiry.view.plan;
+        for host in plan.host_refs() {
+            let Some(nbt) = self.world.host(host).nbt() else { continue };
+            for owned in nbt.owned_names() {
+                if owned.name.text() == name && matches!(owned.state, NameState::Registered { .. })
+                {
+                    return Some(plan.name_of(host));
+                }
+            }
+        }
+        None
+    }
+
+    /// Returns a clause that says why the Network Name resource `id` has no address to register.
+    fn describe_missing_address(&self, id: ResourceId) -> String {
+        let needed = self.plan.dependency_closure(id);
+        for (other, config) in self.resources() {
+            if needed.contains(&other)
+                && matches!(config.kind, ResourceKind::IpAddress { netbios: false, .. })
+            {
+                return format!(
+                    "NetBIOS is disabled on {}, the address that it depends on (`EnableNetBIOS`, \
+                     Q217057)",
+                    config.name
+                );
+            }
+        }
+        "it depends on no IP address that is online with NetBIOS".into()
     }
 
     /// Explains why a node stopped restarting the resource `id`.
@@ -198,7 +219,8 @@ impl Case<'_, '_> {
         id: ResourceId,
         why: GiveUpReason,
     ) -> Option<()> {
-        let (node, group) = (event.node, event.group?);
+        let node = event.node;
+        let group = event.group?;
         let restart = |value| self.resource_key(id, ResourceKeys::RESTART, value, "affect-group");
         let (code, detail, suspect) = match why {
             GiveUpReason::NeverRestarted => {
@@ -241,7 +263,8 @@ impl Case<'_, '_> {
         id: ResourceId,
         why: GiveUpReason,
     ) -> String {
-        let (name, resource) = (self.name(event.node), self.resource_name(id));
+        let name = self.name(event.node);
+        let resource = self.resource_name(id);
         format!("{name} left {resource} failed at {}: {}", event.at, describe_give_up(why))
     }
 }

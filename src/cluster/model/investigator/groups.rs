@@ -7,13 +7,16 @@ use crate::model::current::{GroupState, resource, service};
 use crate::model::grammar::{GroupKeys, PropertyKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, Outage, OutageCause, describe_outage_cause};
 use crate::{
-    ClusterObservation, Failback, GiveUpReason, GroupId, Inaction, NodeId, QuorumKind, ResourceId,
-    ResourceKind, ResourceState,
+    ClusterObservation, Failback, GiveUpReason, GroupId, Inaction, NodeId, QuorumKind,
+    ResourceConfig, ResourceId, ResourceKind, ResourceState,
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_language::tables::ServiceKeys;
 use winstorm_scenario::amounts;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+
+/// The delay that the timers of a regroup account for, in stage timeouts.
+const REGROUP_TIMEOUTS: u64 = 4;
 
 /// A part of an outage. The phases of different resources may overlap.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,6 +34,31 @@ enum Phase {
     AddressTaken,
     Unreachable,
     Paused,
+}
+
+impl Phase {
+    /// Returns the code under which the phase is listed if it is not the cause of the delay.
+    fn passed_code(self) -> &'static str {
+        match self {
+            Phase::NoCluster => "cluster.formed",
+            Phase::Detection => "cluster.failure-detected",
+            Phase::Regroup => "cluster.regrouped",
+            Phase::Arbitration => "cluster.quorum-arbitrated",
+            Phase::Declined(_) => "cluster.group-kept-offline",
+            Phase::Resource(_, ResourceState::OnlinePending) => "cluster.resource-started",
+            Phase::Resource(_, ResourceState::OfflinePending) => "cluster.resource-stopped",
+            Phase::Resource(..) => "cluster.resource-restarted",
+            Phase::Crashed(_) => "cluster.crash-noticed",
+            Phase::AddressTaken | Phase::Unreachable | Phase::Paused => "cluster.owner-unusable",
+        }
+    }
+}
+
+/// A phase that has begun and not yet ended.
+struct OpenPhase {
+    phase: Phase,
+    since: SimTime,
+    node: NodeId,
 }
 
 /// The time that an outage spent in one phase.
@@ -77,12 +105,14 @@ impl Case<'_, '_> {
         focus: Option<ResourceId>,
     ) -> Option<()> {
         let outage = self.outages(group).pop()?;
-        let given = self.history.events().rfind(|it| it.is(ClusterObservation::GroupGiven(group)));
-        if outage.from == self.now || given.is_some_and(|it| it.at == self.now) {
+        let given =
+            self.history.events().rfind(|event| event.is(ClusterObservation::GroupGiven(group)));
+        if outage.from == self.now || given.is_some_and(|event| event.at == self.now) {
             return self.trigger(outage);
         }
         if let Some(owner) = self.site.owner(group) {
-            let (name, what) = (self.name(owner), self.group_name(group));
+            let name = self.name(owner);
+            let what = self.group_name(group);
             if self.is_on(owner) && self.unavailable(owner).is_some() {
                 return Some(());
             }
@@ -106,14 +136,15 @@ impl Case<'_, '_> {
             }
             _ => {}
         }
-        let (name, what) = (self.name(node), self.group_name(group));
-        let instant = self.history.on(node).filter(|it| it.at == at);
-        let own = instant.clone().filter(|it| it.group == Some(group));
-        if let Some(departure) = instant.clone().find(|it| it.is_departure()) {
+        let name = self.name(node);
+        let what = self.group_name(group);
+        let instant = self.history.on(node).filter(|event| event.at == at);
+        let own = instant.clone().filter(|event| event.group == Some(group));
+        if let Some(departure) = instant.clone().find(|event| event.is_departure()) {
             self.departure(departure)
-        } else if let Some(failure) = own.clone().find(|it| it.failed().is_some()) {
+        } else if let Some(failure) = own.clone().find(|event| event.failed().is_some()) {
             self.failure(failure)
-        } else if let Some(decision) = own.clone().find(|it| it.declined().is_some()) {
+        } else if let Some(decision) = own.clone().find(|event| event.declined().is_some()) {
             self.inaction(decision)
         } else if let Some(step) = self.move_that_began(outage) {
             let summary = format!("A step moved {what} away from {name} at {}.", step.at);
@@ -121,30 +152,36 @@ impl Case<'_, '_> {
         } else if !self.is_on(node) {
             self.unavailable(node)
         } else {
-            let config = self.group(group);
-            let mut preferred = config.preferred_owners.iter().take_while(|&&it| it != node);
-            let to = self.name(*preferred.find(|&&node| self.is_on(node))?);
-            let policy = match config.failback {
-                Failback::Prevent => return None,
-                Failback::Immediate => "immediate".to_string(),
-                Failback::Window { start, end } => format!("{start:02}:00-{end:02}:00"),
-            };
-            let summary = format!(
-                "{name} took {what} offline at {at} to fail it back to {to} (`failback` is \
-                 {policy})."
-            );
-            let suspect = self.group_key(group, GroupKeys::FAILBACK, policy, "never");
-            self.report(node, Setting, "cluster.failed-back", summary, [suspect])
+            self.failed_back(outage)
         }
+    }
+
+    /// Reports that a failback began an outage, if the group has a running node to fail back to.
+    fn failed_back(&mut self, outage: Outage) -> Option<()> {
+        let Outage { group, node, from: at, .. } = outage;
+        let name = self.name(node);
+        let what = self.group_name(group);
+        let config = self.group(group);
+        let mut preferred = config.preferred_owners.iter().take_while(|&&owner| owner != node);
+        let to = self.name(*preferred.find(|&&node| self.is_on(node))?);
+        let policy = match config.failback {
+            Failback::Prevent => return None,
+            Failback::Immediate => "immediate".to_string(),
+            Failback::Window { start, end } => format!("{start:02}:00-{end:02}:00"),
+        };
+        let summary = format!(
+            "{name} took {what} offline at {at} to fail it back to {to} (`failback` is {policy})."
+        );
+        let suspect = self.group_key(group, GroupKeys::FAILBACK, policy, "never");
+        self.report(node, Setting, "cluster.failed-back", summary, [suspect])
     }
 
     /// Explains why an outage lasted as long as it did.
     pub(super) fn outage(&mut self, outage: Outage, focus: Option<ResourceId>) -> Option<()> {
-        let (group, history) = (outage.group, self.history);
         let needed = focus.map(|id| self.plan.dependency_closure(id));
         let matters = |id| needed.as_ref().is_none_or(|all| all.contains(&id));
-        let during = history.events().filter(|&it| outage.contains(it.at));
-        let own = during.clone().filter(|it| it.group == Some(group));
+        let during = self.history.events().filter(|&event| outage.contains(event.at));
+        let own = during.clone().filter(|event| event.group == Some(outage.group));
         if outage.until.is_none() && !self.plan.config.node_ids().any(|node| self.is_member(node)) {
             // The owner's departure is what changed. The others explain why no node took over.
             let mut departures = during.clone().filter(|event| event.is_departure());
@@ -154,10 +191,12 @@ impl Case<'_, '_> {
         }
 
         // A resource that cannot start, or that the cluster has given up on, outweighs any delay.
-        if let Some(failure) = own.clone().rfind(|it| it.failed().is_some_and(matters)) {
+        if let Some(failure) = own.clone().rfind(|event| event.failed().is_some_and(matters)) {
             let id = failure.failed()?;
-            let gave_up = own.clone().rev().find_map(|it| match it.kind.observed()? {
-                ClusterObservation::GaveUp { resource, why } if resource == id => Some((it, why)),
+            let gave_up = own.clone().rev().find_map(|event| match event.kind.observed()? {
+                ClusterObservation::GaveUp { resource, why } if resource == id => {
+                    Some((event, why))
+                }
                 _ => None,
             });
             if self.started_at(failure).is_some() {
@@ -180,9 +219,15 @@ impl Case<'_, '_> {
             }
         }
 
-        let Phases(phases) = self.phases(outage, &matters);
-        let longest = phases.iter().max_by_key(|(phase, it)| {
-            (matches!(phase, Phase::Declined(_)) && it.is_ongoing, it.time)
+        let phases = self.phases(outage, &matters);
+        self.longest_phase(outage, phases)
+    }
+
+    /// Explains the longest phase of an outage, and lists the other phases as passed.
+    fn longest_phase(&mut self, outage: Outage, Phases(phases): Phases) -> Option<()> {
+        // A decision to keep the group offline that still stands outweighs any length.
+        let longest = phases.iter().max_by_key(|(phase, spent)| {
+            (matches!(phase, Phase::Declined(_)) && spent.is_ongoing, spent.time)
         });
         let (&longest, &spent) = longest?;
         let node = spent.node;
@@ -193,8 +238,9 @@ impl Case<'_, '_> {
         // after the arbitration was won, the arbitration timers are not the cause.
         if longest == Phase::Arbitration && outage.served_before.is_some() {
             let won = ClusterObservation::ArbitrationEnded { won: true };
-            let win = history.on(node).rfind(|it| outage.contains(it.at) && it.is(won));
-            if win.is_some_and(|it| it.at.since(outage.from) * 2 < spent.time) {
+            let win =
+                self.history.on(node).rfind(|event| outage.contains(event.at) && event.is(won));
+            if win.is_some_and(|event| event.at.since(outage.from) * 2 < spent.time) {
                 return None;
             }
         }
@@ -202,21 +248,7 @@ impl Case<'_, '_> {
         let is_stuck = matches!(longest, Phase::Declined(_) | Phase::Unreachable | Phase::Paused);
         for (&phase, &spent) in &phases {
             if phase != longest && !spent.time.is_zero() && !is_stuck {
-                let code = match phase {
-                    Phase::NoCluster => "cluster.formed",
-                    Phase::Detection => "cluster.failure-detected",
-                    Phase::Regroup => "cluster.regrouped",
-                    Phase::Arbitration => "cluster.quorum-arbitrated",
-                    Phase::Declined(_) => "cluster.group-kept-offline",
-                    Phase::Resource(_, ResourceState::OnlinePending) => "cluster.resource-started",
-                    Phase::Resource(_, ResourceState::OfflinePending) => "cluster.resource-stopped",
-                    Phase::Resource(..) => "cluster.resource-restarted",
-                    Phase::Crashed(_) => "cluster.crash-noticed",
-                    Phase::AddressTaken | Phase::Unreachable | Phase::Paused => {
-                        "cluster.owner-unusable"
-                    }
-                };
-                self.passed(spent.node, code, self.describe_phase(phase, spent));
+                self.passed(spent.node, phase.passed_code(), self.describe_phase(phase, spent));
             }
         }
         let found = self.slow_phase(outage, longest, spent);
@@ -230,7 +262,7 @@ impl Case<'_, '_> {
     /// explain the delay. A new owner is set by a global update, which waits for those before it.
     fn slow_handover(&mut self, outage: Outage, phase: Phase, spent: Spent) -> Option<()> {
         let profile = &self.plan.config.profile;
-        let timers = profile.regroup_stage_timeout * 4 + profile.arbitration_min;
+        let timers = profile.regroup_stage_timeout * REGROUP_TIMEOUTS + profile.arbitration_min;
         if !matches!(phase, Phase::Regroup | Phase::Arbitration) || spent.is_explained_by(timers) {
             return None;
         }
@@ -251,8 +283,10 @@ impl Case<'_, '_> {
 
     /// Explains the time that an outage spent in its longest phase.
     fn slow_phase(&mut self, outage: Outage, phase: Phase, spent: Spent) -> Option<()> {
-        let (history, profile, node) = (self.history, &self.plan.config.profile, spent.node);
-        let during = history.events().filter(|it| outage.contains(it.at));
+        let history = self.history;
+        let profile = &self.plan.config.profile;
+        let node = spent.node;
+        let during = history.events().filter(|event| outage.contains(event.at));
         let delay = self.describe_phase(phase, spent);
         let effect = match outage.served_before {
             Some(_) => format!("{} {delay}", self.beginning(outage)),
@@ -261,7 +295,11 @@ impl Case<'_, '_> {
         let timeout = profile.heartbeat * u64::from(profile.node_lost_after + 1);
         match phase {
             Phase::Detection if !spent.is_explained_by(timeout) => None,
-            Phase::Regroup if !spent.is_explained_by(profile.regroup_stage_timeout * 4) => None,
+            Phase::Regroup
+                if !spent.is_explained_by(profile.regroup_stage_timeout * REGROUP_TIMEOUTS) =>
+            {
+                None
+            }
             Phase::Crashed(id) => self.slow_poll(id, node, &effect),
             Phase::AddressTaken => self.event(node, "cluster.address-taken", effect + "."),
             Phase::Unreachable => {
@@ -270,28 +308,30 @@ impl Case<'_, '_> {
                 self.cut_off(node, at, &format!("{delay}."))
             }
             Phase::Paused => {
-                let mut earlier = history.on(node).filter(|it| it.at <= spent.since);
-                self.departure(earlier.rfind(|it| it.kind == NodeEventKind::Paused)?)
+                let mut earlier = history.on(node).filter(|event| event.at <= spent.since);
+                self.departure(earlier.rfind(|event| event.kind == NodeEventKind::Paused)?)
             }
             Phase::NoCluster => {
                 let mut earlier =
-                    history.on(node).filter(|it| outage.until.is_none_or(|end| it.at <= end));
-                let booted = earlier.rfind(|it| it.kind == NodeEventKind::Booted)?;
+                    history.on(node).filter(|event| outage.until.is_none_or(|end| event.at <= end));
+                let booted = earlier.rfind(|event| event.kind == NodeEventKind::Booted)?;
                 let mut departures =
-                    during.clone().filter(|it| it.is_departure() && !it.has_member);
+                    during.clone().filter(|event| event.is_departure() && !event.has_member);
                 match departures.next_back() {
                     Some(departure) => self.departure(departure),
                     None => {
-                        let started =
-                            history.on(node).rfind(|it| it.kind == NodeEventKind::Service(Up));
-                        self.late_start(node, booted.at, started.map(|it| it.at))
+                        let started = history
+                            .on(node)
+                            .rfind(|event| event.kind == NodeEventKind::Service(Up));
+                        self.late_start(node, booted.at, started.map(|event| event.at))
                     }
                 }
             }
             Phase::Detection => self.slow_detection(node, &effect),
             Phase::Arbitration => self.slow_arbitration(node, &effect),
             Phase::Regroup => {
-                let (tick, stage) = (profile.regroup_tick, profile.regroup_stage_timeout);
+                let tick = profile.regroup_tick;
+                let stage = profile.regroup_stage_timeout;
                 let summary = format!(
                     "{effect}: `regroup_tick` is {tick}, and `regroup_stage_timeout` is {stage}."
                 );
@@ -329,16 +369,16 @@ impl Case<'_, '_> {
     fn phases(&self, outage: Outage, matters: &dyn Fn(ResourceId) -> bool) -> Phases {
         use ClusterObservation::{ArbitrationBegan, Formed, GroupGiven, GroupTaken, RegroupBegan};
         let mut phases = self.unusable_phases(outage);
-        let mut open = Vec::from_iter(outage.served_before.is_none().then_some((
-            Phase::NoCluster,
-            SimTime::ZERO,
-            NodeId(1),
-        )));
+        let mut open = Vec::new();
+        if outage.served_before.is_none() {
+            open.push(OpenPhase { phase: Phase::NoCluster, since: SimTime::ZERO, node: NodeId(1) });
+        }
+
         let mut owner = outage.served_before;
-        for event in self.history.events().filter(|&it| outage.contains(it.at)) {
+        for event in self.history.events().filter(|&event| outage.contains(event.at)) {
             let is_own = event.group == Some(outage.group);
-            let is_in = |phase| open.iter().any(|it| it.0 == phase);
-            let mut only = None;
+            let is_in = |phase| open.iter().any(|begun| begun.phase == phase);
+            let mut state_change = None;
             let next = match event.kind.observed() {
                 _ if event.is_departure() && !event.has_member => Some(Phase::NoCluster),
                 // The first departure of the owner has already been detected.
@@ -358,7 +398,7 @@ impl Case<'_, '_> {
                 }
                 _ if is_own => match (event.state(), event.declined()) {
                     (Some((id, state)), _) if matters(id) => {
-                        only = Some((id, state));
+                        state_change = Some((id, state));
                         let is_settled =
                             matches!(state, ResourceState::Online | ResourceState::Offline);
                         (!is_settled).then_some(Phase::Resource(id, state))
@@ -371,65 +411,86 @@ impl Case<'_, '_> {
                 },
                 _ => continue,
             };
-            // A resource's change of state ends only its own phase, and a decision not to start it.
-            let ends = |&mut (phase, ..): &mut (Phase, SimTime, NodeId)| match (only, phase) {
-                (Some((id, _)), Phase::Resource(other, _)) => id == other,
-                (Some(change), Phase::Declined(index)) => {
-                    let decision = self.history.events().nth(index).and_then(NodeEvent::declined);
-                    decision == Some(Inaction::SetOffline(change.0))
-                        && change.1 == ResourceState::OnlinePending
-                }
-                _ => true,
+
+            let ends = |begun: &mut OpenPhase| {
+                state_change.is_none_or(|(id, state)| self.is_ended_by(begun.phase, id, state))
             };
-            for (phase, since, node) in open.extract_if(.., ends) {
+            for OpenPhase { phase, since, node } in open.extract_if(.., ends) {
                 let node = if phase == Phase::NoCluster { event.node } else { node };
                 phases.add(phase, node, since, event.at);
             }
-            open.extend(next.map(|phase| (phase, event.at, event.node)));
-        }
-        if outage.until.is_some() {
-            return phases;
-        }
-        for (phase, since, node) in open {
-            phases.add(phase, node, since, self.now).is_ongoing = true;
-        }
-        // An expectation can fail before the slowest phase has run its course, or even begun.
-        let mut members = self.plan.config.node_ids().filter(|&node| self.is_member(node));
-        let Some(node) = self.site.owner(outage.group).or_else(|| members.next()) else {
-            return phases;
-        };
-        for (id, config) in
-            self.resources().filter(|&(id, it)| it.group == outage.group && matters(id))
-        {
-            let expected = match config.kind {
-                ResourceKind::PhysicalDisk { disk, .. } => {
-                    let signature = self.site.spec().signature(disk);
-                    let is_dirty = signature
-                        .is_some_and(|it| self.site.bus(self.world).needs_check(it, self.now));
-                    self.plan.disks[usize::from(disk.0)].chkdsk.filter(|_| is_dirty)
-                }
-                _ => self.program(id, node).map(|program| program.starts_in.0),
-            };
-            if let Some(expected) = expected.filter(|_| self.state(id) != ResourceState::Online) {
-                let phase = Phase::Resource(id, ResourceState::OnlinePending);
-                if phases.0.get(&phase).is_none_or(|it| it.time < expected) {
-                    let spent = Spent {
-                        time: expected,
-                        count: 1,
-                        since: self.now,
-                        node,
-                        is_ongoing: false,
-                    };
-                    phases.0.insert(phase, spent);
-                }
+            if let Some(phase) = next {
+                open.push(OpenPhase { phase, since: event.at, node: event.node });
             }
+        }
+
+        if outage.until.is_none() {
+            for OpenPhase { phase, since, node } in open {
+                phases.add(phase, node, since, self.now).is_ongoing = true;
+            }
+            self.add_expected_starts(outage.group, matters, &mut phases);
         }
         phases
     }
 
+    /// Returns `true` if `phase` ends when the resource `id` enters `state`. The phases of other
+    /// resources go on, and so does a decision not to start, unless that resource starts.
+    fn is_ended_by(&self, phase: Phase, id: ResourceId, state: ResourceState) -> bool {
+        match phase {
+            Phase::Resource(other, _) => id == other,
+            Phase::Declined(index) => {
+                let decision = self.history.events().nth(index).and_then(NodeEvent::declined);
+                decision == Some(Inaction::SetOffline(id)) && state == ResourceState::OnlinePending
+            }
+            _ => true,
+        }
+    }
+
+    /// Extends the start of each resource that is not yet online to its expected length. An
+    /// expectation can fail before the slowest phase has run its course, or even begun.
+    fn add_expected_starts(
+        &self,
+        group: GroupId,
+        matters: &dyn Fn(ResourceId) -> bool,
+        Phases(phases): &mut Phases,
+    ) {
+        let mut members = self.plan.config.node_ids().filter(|&node| self.is_member(node));
+        let Some(node) = self.site.owner(group).or_else(|| members.next()) else { return };
+        for (id, config) in self.resources() {
+            if config.group != group || !matters(id) {
+                continue;
+            }
+            let Some(time) = self.expected_start_time(id, config, node) else { continue };
+            let phase = Phase::Resource(id, ResourceState::OnlinePending);
+            if self.state(id) != ResourceState::Online
+                && phases.get(&phase).is_none_or(|spent| spent.time < time)
+            {
+                let spent = Spent { time, count: 1, since: self.now, node, is_ongoing: false };
+                phases.insert(phase, spent);
+            }
+        }
+    }
+
+    /// Returns the least time that a resource takes to start on `node`, if the scenario says so.
+    fn expected_start_time(
+        &self,
+        id: ResourceId,
+        config: &ResourceConfig,
+        node: NodeId,
+    ) -> Option<SimDuration> {
+        if let ResourceKind::PhysicalDisk { disk, .. } = config.kind {
+            let signature = self.site.spec().signature(disk)?;
+            let is_dirty = self.site.bus(self.world).needs_check(signature, self.now);
+            return if is_dirty { self.plan.disks[usize::from(disk.0)].chkdsk } else { None };
+        }
+        let (shortest, _) = self.program(id, node)?.starts_in;
+        Some(shortest)
+    }
+
     /// Returns the phases of an outage in which the group had an owner that clients could not use.
     fn unusable_phases(&self, outage: Outage) -> Phases {
-        let (mut phases, changes) = (Phases::default(), &self.observed.group(outage.group).changes);
+        let mut phases = Phases::default();
+        let changes = &self.observed.group(outage.group).changes;
         for (index, change) in changes.iter().enumerate() {
             let next = changes.get(index + 1);
             let until = next.map_or(self.now, |next| next.at);
@@ -489,7 +550,8 @@ impl Case<'_, '_> {
         spent: Spent,
         effect: String,
     ) -> Option<()> {
-        let (kind, node) = (&resource(id, self.site, self.world)?.kind, spent.node);
+        let kind = &resource(id, self.site, self.world)?.kind;
+        let node = spent.node;
         if state == ResourceState::OnlinePending && self.slow_restore(id, spent, &effect).is_some()
         {
             return Some(());
@@ -510,7 +572,8 @@ impl Case<'_, '_> {
                     }
                     _ => ("cluster.slow-stop", ServiceKeys::STOPS_IN, program.stops_in),
                 };
-                if !spent.is_explained_by(takes.1) {
+                let (_, longest) = takes;
+                if !spent.is_explained_by(longest) {
                     return None;
                 }
                 let reason = format!(
@@ -518,31 +581,23 @@ impl Case<'_, '_> {
                     program.name,
                     amounts::between(takes)
                 );
-                (
-                    code,
-                    reason,
-                    vec![self.program_key(node, program, key, takes.1.to_exact_string(), "1s")],
-                )
+                let suspect = self.program_key(node, program, key, longest.to_exact_string(), "1s");
+                (code, reason, vec![suspect])
             }
             (ResourceState::OnlinePending, _, ResourceKind::PhysicalDisk { .. }) => {
-                let phase = self.history.on(node).rfind(|it| it.state() == Some((id, state)))?;
+                let phase =
+                    self.history.on(node).rfind(|event| event.state() == Some((id, state)))?;
                 let wait = self.plan.config.profile.data_disk_wait;
-                match phase.needs_check {
-                    true => {
-                        let skip = self.resource_key(id, PropertyKeys::SKIP_CHKDSK, false, true);
-                        let reason = ": its volume is dirty, so chkdsk runs first".to_string();
-                        ("cluster.chkdsk", reason, Vec::from_iter(skip))
-                    }
-                    false => {
-                        let reason = format!(
-                            ": the node reserves and mounts the disk (`data_disk_wait` is {wait})"
-                        );
-                        (
-                            "cluster.slow-disk",
-                            reason,
-                            vec![self.timer(ClusterProfile::DATA_DISK_WAIT, wait, "1s")],
-                        )
-                    }
+                if phase.needs_check {
+                    let skip = self.resource_key(id, PropertyKeys::SKIP_CHKDSK, false, true);
+                    let reason = ": its volume is dirty, so chkdsk runs first".to_string();
+                    ("cluster.chkdsk", reason, Vec::from_iter(skip))
+                } else {
+                    let reason = format!(
+                        ": the node reserves and mounts the disk (`data_disk_wait` is {wait})"
+                    );
+                    let suspect = self.timer(ClusterProfile::DATA_DISK_WAIT, wait, "1s");
+                    ("cluster.slow-disk", reason, vec![suspect])
                 }
             }
             _ => ("cluster.slow-resource", String::new(), Vec::new()),
@@ -553,7 +608,9 @@ impl Case<'_, '_> {
     /// Reports that a starting resource spent most of the time waiting for its registry
     /// checkpoints, if that is so. Its code starts only after they are restored.
     fn slow_restore(&mut self, id: ResourceId, spent: Spent, effect: &str) -> Option<()> {
-        self.checkpoints().iter().find(|(resource, ..)| *resource == id)?;
+        if self.keys_of(id).is_empty() {
+            return None;
+        }
         let mut events = self.history.on(spent.node).filter(|event| event.at >= spent.since);
         let start =
             events.find(|event| event.state() == Some((id, ResourceState::OnlinePending)))?;

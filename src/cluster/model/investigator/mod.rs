@@ -46,20 +46,23 @@ pub(super) fn answer(
 
 impl Case<'_, '_> {
     fn answer(&mut self, question: &dyn Any) -> Option<()> {
-        let (config, mut groups) =
-            (&self.plan.config, (0..).map(GroupId).zip(&self.plan.config.groups));
+        let config = &self.plan.config;
         if let Some(ClusterCheck(cluster, subject)) = question.downcast_ref() {
-            (*cluster == self.cluster).then(|| self.check(subject))?
+            if *cluster == self.cluster { self.check(subject) } else { None }
         } else if let Some(MissingName(name)) = question.downcast_ref() {
-            let (_, id, _) = self.plan.network_names().find(|it| it.0.base() == name.base())?;
+            let (_, id, _) =
+                self.plan.network_names().find(|(own, ..)| own.base() == name.base())?;
             self.resource_offline(id)
         } else if let Some(value) = question.downcast_ref::<UnreplicatedValue>() {
             self.unreplicated(value)
         } else if let Some(UnstartedService { host, service }) = question.downcast_ref() {
-            let runs_it = |kind| program_of(kind).is_some_and(|own| same_program(&own, service));
-            let group = config.resources.iter().find(|it| runs_it(&it.kind))?.group;
+            let runs_service =
+                |kind| program_of(kind).is_some_and(|own| same_program(&own, service));
+            let group =
+                config.resources.iter().find(|resource| runs_service(&resource.kind))?.group;
             self.group_online(group, Some(self.node_of(*host)?))
         } else if let Some(VacantRole(role)) = question.downcast_ref() {
+            let mut groups = (0..).map(GroupId).zip(&config.groups);
             let (group, _) = groups.find(|(id, _)| role.ends_with(&self.group_name(*id)))?;
             self.group_offline(group, None)
         } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
@@ -68,13 +71,14 @@ impl Case<'_, '_> {
             let splits = [invariant::ONE_OWNER, invariant::ONE_HOLDER, invariant::ONE_WRITER];
             let scope = self.inquiry.violation.as_ref().and_then(|failed| failed.scope.as_ref());
             let is_own = scope.is_none_or(|scope| *scope == self.plan.name);
-            (is_own && splits.iter().any(|split| split.name == *name))
-                .then(|| self.split_brain())?
+            let is_split = splits.iter().any(|split| split.name == *name);
+            if is_own && is_split { self.split_brain() } else { None }
         } else {
             self.metric(&question.downcast_ref::<FailedMetric>()?.0)
         }
     }
 
+    /// Explains why a condition about `subject` did not have the wanted outcome.
     fn check(&mut self, subject: &Subject) -> Option<()> {
         match (subject, self.inquiry.is_wanted) {
             (Subject::Online(groups, on), true) => {
@@ -84,28 +88,30 @@ impl Case<'_, '_> {
             (Subject::Online(groups, Some(node)), false) => self.arrival(*groups.first()?, *node),
             (&Subject::Owner(group, node), false) => self.arrival(group, node),
             (&Subject::State(id, state), is_wanted) => {
-                match (state == ResourceState::Online) == is_wanted {
-                    true => self.resource_offline(id),
-                    false => self.still_online(resource(id, self.site, self.world)?.group),
+                if (state == ResourceState::Online) == is_wanted {
+                    self.resource_offline(id)
+                } else {
+                    self.still_online(resource(id, self.site, self.world)?.group)
                 }
             }
             (Subject::Members(nodes, range), true) => {
                 let members =
                     self.plan.config.node_ids().filter(|&node| self.is_member(node)).count();
-                range
-                    .at_most
-                    .is_none_or(|most| members as u64 <= most)
-                    .then(|| self.missing_members(nodes))?
+                if range.at_most.is_some_and(|most| members as u64 > most) {
+                    return None;
+                }
+                self.missing_members(nodes)
             }
             (&Subject::Resources(group, range), true) => {
-                let online =
-                    at_owner(group, self.site, self.world).map_or(0, |it| it.online_in(group));
-                (range.at_least > Some(online as u64)).then(|| self.group_online(group, None))?
+                let online = at_owner(group, self.site, self.world)
+                    .map_or(0, |owner| owner.online_in(group));
+                let are_too_few = range.at_least.is_some_and(|least| (online as u64) < least);
+                if are_too_few { self.group_online(group, None) } else { None }
             }
             (Subject::OneOwner, true) => self.split_brain(),
             (&Subject::Checkpoint(id), true) => self.stale_checkpoint(id),
             (&Subject::LostChanges(id, range), is_wanted) => {
-                (range.at_most.is_some() == is_wanted).then(|| self.lost_change(id))?
+                if range.at_most.is_some() == is_wanted { self.lost_change(id) } else { None }
             }
             (&Subject::Downtime(group, range), _) => {
                 self.outage(self.failed_outage(group, range)?, None)
@@ -131,13 +137,20 @@ impl Case<'_, '_> {
 
     /// Explains the event `id` by the failure that accompanies it, if `node` has just logged it.
     fn logged(&mut self, node: NodeId, id: u16) -> Option<()> {
-        let (history, now) = (self.history, self.now);
-        let mut instant = history.on(node).filter(|it| it.at == now);
-        instant.clone().find(|it| it.kind == NodeEventKind::Logged(id))?;
-        instant.find_map(|it| match it {
-            _ if it.is_failed_restore() => self.failed_restore(it),
-            _ if it.ends_service() => self.departure(it),
-            _ => self.failure(it),
+        let history = self.history;
+        let now = self.now;
+        let mut instant = history.on(node).filter(|event| event.at == now);
+        if !instant.clone().any(|event| event.kind == NodeEventKind::Logged(id)) {
+            return None;
+        }
+        instant.find_map(|event| {
+            if event.is_failed_restore() {
+                self.failed_restore(event)
+            } else if event.ends_service() {
+                self.departure(event)
+            } else {
+                self.failure(event)
+            }
         })
     }
 
@@ -146,8 +159,10 @@ impl Case<'_, '_> {
             let summary = format!("A step has deleted {}.", name_of(id, self.site, self.world));
             return self.event(NodeId(1), "cluster.resource-deleted", summary);
         };
-        (self.state(id) != ResourceState::Online)
-            .then(|| self.group_offline(config.group, Some(id)))?
+        if self.state(id) == ResourceState::Online {
+            return None;
+        }
+        self.group_offline(config.group, Some(id))
     }
 
     /// Returns the longest failover that exceeds the limit of `metric`, if that is a failover time.
@@ -164,18 +179,24 @@ impl Case<'_, '_> {
     fn metric(&mut self, name: &str) -> Option<()> {
         let mut expects = self.inquiry.view.plan.expects.iter();
         let is_wanted = self.inquiry.is_wanted;
-        expects.find(|expect| {
-            matches!(&expect.condition.evaluation, ConditionEvaluation::Metric(it)
-                if it.name == name && it.limit.at_most.is_some() == is_wanted)
-        })?;
+        let has_upper_limit = expects.any(|expect| match &expect.condition.evaluation {
+            ConditionEvaluation::Metric(metric) => {
+                metric.name == name && metric.limit.at_most.is_some() == is_wanted
+            }
+            _ => false,
+        });
+        if !has_upper_limit {
+            return None;
+        }
+
         let own = if self.inquiry.view.plan.clusters().len() > 1 { &self.plan.name } else { "" };
         let is = |metric: &MetricDefinition| metric.named(&[own]) == name;
         if is(&metrics::LOST_CHANGES) || is(&metrics::RECOVERY_POINT) {
             self.lost_change(None)
         } else if is(&metrics::CHECKPOINT_FAILURES) {
-            self.failed_restore(self.history.events().rfind(|it| it.is_failed_restore())?)
+            self.failed_restore(self.history.events().rfind(|event| event.is_failed_restore())?)
         } else if is(&metrics::RESOURCE_FAILURES) {
-            self.failure(self.history.events().rfind(|it| it.failed().is_some())?)
+            self.failure(self.history.events().rfind(|event| event.failed().is_some())?)
         } else if is(&metrics::DETECT) {
             self.slow_detection(NodeId(1), "The cluster is slow to detect a node failure")
         } else if is(&metrics::ARBITRATE) {

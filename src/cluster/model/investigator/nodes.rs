@@ -32,17 +32,22 @@ const BEFORE_HALT: SimDuration = SimDuration::from_secs(30);
 impl Case<'_, '_> {
     /// Explains why some of `nodes`, or of all nodes if it is empty, are not members.
     pub(super) fn missing_members(&mut self, nodes: &[NodeId]) -> Option<()> {
-        let all = self.plan.config.node_ids().filter(|it| nodes.is_empty() || nodes.contains(it));
+        let all =
+            self.plan.config.node_ids().filter(|node| nodes.is_empty() || nodes.contains(node));
         let missing = Vec::from_iter(all.filter(|&node| !self.is_member(node)));
         // A node that runs and still is no member says more than one that is switched off, and one
         // whose service has halted says more than one that is still starting.
         let mut running = missing.iter().copied().filter(|&node| self.is_on(node));
-        match running.clone().find(|&node| self.has_halted(node)).or(running.next()) {
-            Some(node) => self.unavailable(node),
-            None => {
-                missing.into_iter().rev().fold(None, |found, node| self.unavailable(node).or(found))
-            }
+        if let Some(node) = running.clone().find(|&node| self.has_halted(node)).or(running.next()) {
+            return self.unavailable(node);
         }
+
+        // None of the missing nodes runs, so each gets a cause of its own.
+        let mut found = None;
+        for node in missing.into_iter().rev() {
+            found = self.unavailable(node).or(found);
+        }
+        found
     }
 
     /// Returns `true` if the cluster service of `node` has halted since the node last booted.
@@ -54,14 +59,16 @@ impl Case<'_, '_> {
 
     /// Explains why a node is not working for the cluster now.
     pub(super) fn unavailable(&mut self, node: NodeId) -> Option<()> {
-        let (host, name, history) = (self.plan.host(node), self.name(node), self.history);
+        let host = self.plan.host(node);
+        let name = self.name(node);
+        let history = self.history;
         let member = current::member_service(self.site, self.world);
         if member.is_some_and(|service| service.evicted().contains(node)) {
             let summary = format!("A step evicted {name}, so it can no longer join the cluster.");
             return self.event(node, "cluster.node-evicted", summary);
         }
         if let Some(is) = unavailable_reason(host, self.world) {
-            return match history.on(node).rfind(|it| it.is_departure()) {
+            return match history.on(node).rfind(|event| event.is_departure()) {
                 Some(event) => self.departure(event),
                 None if self.inquiry.ask(&HostUnavailable(host)).is_some() => Some(()),
                 None => self.event(node, "cluster.node-not-started", format!("{name} {is}.")),
@@ -77,12 +84,20 @@ impl Case<'_, '_> {
         if self.is_member(node) {
             return None;
         }
+        self.not_joined(node)
+    }
+
+    /// Explains why a node whose host is running is not a member.
+    fn not_joined(&mut self, node: NodeId) -> Option<()> {
+        let name = self.name(node);
+        let history = self.history;
         let profile = &self.plan.config.profile;
-        let (wait, most) = (profile.challenge_wait, profile.arbitration_max);
+        let wait = profile.challenge_wait;
+        let most = profile.arbitration_max;
         if wait >= most
             && history
                 .on(node)
-                .any(|it| it.is(ClusterObservation::ArbitrationBegan { challenge: true }))
+                .any(|event| event.is(ClusterObservation::ArbitrationBegan { challenge: true }))
         {
             let summary = format!(
                 "{name} cannot win the quorum disk: it must wait {wait} (`challenge_wait`), but an \
@@ -94,14 +109,15 @@ impl Case<'_, '_> {
             ];
             return self.report(node, Setting, "cluster.arbitration-too-short", summary, suspects);
         }
-        let booted = history.on(node).rfind(|it| it.kind == NodeEventKind::Booted)?;
-        let since = history.on(node).filter(|it| it.index > booted.index);
-        if let Some(event) = since.clone().rfind(|it| it.ends_service()) {
+
+        let booted = history.on(node).rfind(|event| event.kind == NodeEventKind::Booted)?;
+        let since = history.on(node).filter(|event| event.index > booted.index);
+        if let Some(event) = since.clone().rfind(|event| event.ends_service()) {
             let found = self.departure(event);
             return self.not_restarted(event).or(found);
         }
         if let Some(event) =
-            since.clone().rfind(|it| it.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
+            since.clone().rfind(|event| event.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
         {
             let summary = format!(
                 "The cluster service on {name} could not start at {}, because all of the node's \
@@ -113,8 +129,8 @@ impl Case<'_, '_> {
         if self.no_majority(node, &format!("{name} cannot form the cluster")).is_some() {
             return Some(());
         }
-        let started = since.clone().rfind(|it| it.kind == NodeEventKind::Service(Up));
-        self.late_start(node, booted.at, started.map(|it| it.at))
+        let started = since.clone().rfind(|event| event.kind == NodeEventKind::Service(Up));
+        self.late_start(node, booted.at, started.map(|event| event.at))
     }
 
     /// Reports that Windows leaves a service stopped after the halt `end`, if that is so.
@@ -139,8 +155,10 @@ impl Case<'_, '_> {
         booted: SimTime,
         started: Option<SimTime>,
     ) -> Option<()> {
-        let (delay, wait) = (self.plan.starts_after, self.plan.config.profile.join_wait);
-        if let Some(started) = started.filter(|_| !self.is_member(node))
+        let delay = self.plan.starts_after;
+        let wait = self.plan.config.profile.join_wait;
+        if let Some(started) = started
+            && !self.is_member(node)
             && self.isolation(node, started, self.now, "has not joined the cluster").is_some()
         {
             return Some(());
@@ -151,24 +169,22 @@ impl Case<'_, '_> {
             self.name(node),
             amounts::drawn(delay)
         );
-        let delay = self.key(ClusterKeys::STARTS_AFTER, delay.high.to_exact_string(), "1s");
-        let wait =
-            Some(self.timer(ClusterProfile::JOIN_WAIT, wait, "5s")).filter(|it| self.is_set(it));
-        self.report(
-            node,
-            Timer,
-            "cluster.service-starting",
-            summary,
-            [delay].into_iter().chain(wait),
-        )
+        let mut suspects =
+            vec![self.key(ClusterKeys::STARTS_AFTER, delay.high.to_exact_string(), "1s")];
+        let join_wait = self.timer(ClusterProfile::JOIN_WAIT, wait, "5s");
+        if self.is_set(&join_wait) {
+            suspects.push(join_wait);
+        }
+        self.report(node, Timer, "cluster.service-starting", summary, suspects)
     }
 
     /// Explains an event by which a node ceased to work for the cluster.
     pub(super) fn departure(&mut self, event: NodeEvent) -> Option<()> {
         let NodeEvent { node, at, .. } = event;
-        let (host, name) = (self.plan.host(node), self.name(node));
-        let stop = self.history.on(node).find_map(|it| match it.kind {
-            NodeEventKind::Stopped(how) if it.at == at => Some(how),
+        let host = self.plan.host(node);
+        let name = self.name(node);
+        let stop = self.history.on(node).find_map(|other| match other.kind {
+            NodeEventKind::Stopped(how) if other.at == at => Some(how),
             _ => None,
         });
         let does = match (event.kind, stop) {
@@ -192,10 +208,14 @@ impl Case<'_, '_> {
         self.event(node, "cluster.node-down", format!("{name} {does} at {at}."))
     }
 
+    /// Explains why the cluster service halted in `event`.
     fn halt(&mut self, event: NodeEvent, why: HaltReason) -> Option<()> {
-        let (NodeEvent { node, at, .. }, config) = (event, &self.plan.config);
+        let NodeEvent { node, at, .. } = event;
+        let config = &self.plan.config;
         let halted = format!("The cluster service on {} halted at {at}", self.name(node));
-        if let Some(defect) = event.defect.filter(|_| why != HaltReason::Evicted) {
+        if let Some(defect) = event.defect
+            && why != HaltReason::Evicted
+        {
             let summary = format!("{halted}, because the quorum disk {}.", defect.description());
             return self.event(node, "cluster.quorum-disk", summary);
         }
@@ -226,6 +246,7 @@ impl Case<'_, '_> {
             );
             return self.event(node, "cluster.join-denied", summary);
         }
+
         if self.no_majority(node, &halted).is_some() {
             return Some(());
         }
@@ -237,19 +258,26 @@ impl Case<'_, '_> {
         if why != HaltReason::Evicted && self.isolation(node, since, at, &outcome).is_some() {
             return Some(());
         }
-        let profile = &config.profile;
+        self.other_halt(node, why, &halted)
+    }
+
+    /// Reports a halt without a more specific cause, and suspects the timers that the scenario
+    /// sets. `halted` is a sentence without a period.
+    fn other_halt(&mut self, node: NodeId, why: HaltReason, halted: &str) -> Option<()> {
+        let profile = &self.plan.config.profile;
         let timers = [
             self.timer(ClusterProfile::RESERVATION_RENEWAL, profile.reservation_renewal, "3s"),
             self.timer(ClusterProfile::CHALLENGE_WAIT, profile.challenge_wait, "7s"),
             self.timer(ClusterProfile::HEARTBEAT, profile.heartbeat, "1200ms"),
             self.parameter(ClusterProfile::NODE_LOST_AFTER, profile.node_lost_after, "6"),
         ];
-        let timers = Vec::from_iter(timers.into_iter().filter(|it| self.is_set(it)));
-        let set = timers
-            .iter()
-            .filter_map(|it| Some(format!("; `{}` is {}", it.path.rsplit('.').next()?, it.value)));
-        let summary = format!("{halted}: {}{}.", describe_halt(why), String::from_iter(set));
-        self.report(node, Event, "cluster.service-halted", summary, timers)
+        let timers = Vec::from_iter(timers.into_iter().filter(|timer| self.is_set(timer)));
+        let mut summary = format!("{halted}: {}", describe_halt(why));
+        for timer in &timers {
+            let key = timer.path.rsplit('.').next().unwrap_or_default();
+            summary += &format!("; `{key}` is {}", timer.value);
+        }
+        self.report(node, Event, "cluster.service-halted", summary + ".", timers)
     }
 
     /// Reports that too few voters run, if that is so. `outcome` is a sentence without a period.
@@ -281,7 +309,8 @@ impl Case<'_, '_> {
     /// Explains why the quorum owner `node` could not write to enough shares by the time `until`.
     fn lost_replicas(&mut self, node: NodeId, until: SimTime, outcome: &str) -> Option<()> {
         let mut summary = format!("{outcome}: {}.", describe_halt(HaltReason::LostReplicas));
-        let (from, port) = (self.plan.host(node), Port::Tcp(SHARE_PORT));
+        let from = self.plan.host(node);
+        let port = Port::Tcp(SHARE_PORT);
         let since = SimTime(until.0.saturating_sub(BEFORE_HALT.0));
         for peer in self.plan.config.node_ids().filter(|&peer| peer != node) {
             let &to = self.plan.config.node(peer)?.addresses.iter().flatten().next()?;
@@ -312,16 +341,13 @@ impl Case<'_, '_> {
         until: SimTime,
         outcome: &str,
     ) -> Option<()> {
-        let (config, history) = (&self.plan.config, self.history);
-        let was_running = |peer: &NodeId| {
-            let mut earlier = history.on(*peer).filter(|it| it.at < until);
-            let last = earlier.rfind(|it| it.is_departure() || it.kind == NodeEventKind::Booted);
-            last.is_some_and(|it| {
-                !matches!(it.kind, NodeEventKind::Stopped(_) | NodeEventKind::Paused)
-            })
-        };
-        let peer = config.node_ids().filter(|&peer| peer != node).find(was_running)?;
-        let (name, other) = (self.name(node), self.name(peer));
+        let config = &self.plan.config;
+        let history = self.history;
+        let peer = config.node_ids().find(|&peer| peer != node && self.was_running(peer, until))?;
+        let name = self.name(node);
+        let other = self.name(peer);
+
+        // A network whose role excludes heartbeats could have kept the nodes in contact.
         let spare = config.networks.iter().find_map(|network| {
             let role = match network.role {
                 NetworkRole::Client => "client",
@@ -334,11 +360,13 @@ impl Case<'_, '_> {
                 format!("Network {} carries no heartbeats: its role is {role}. ", network.name);
             Some((self.inquiry.setting(key.path, Some(key.value), key.otherwise), fix, text))
         });
+
         let to = config.node(peer)?.addresses[usize::from(config.internal_networks().next()?.0)]?;
-        let (from, port) = (self.plan.host(node), Port::Udp(PORT));
-        let lost_contact = |it: NodeEvent| match it.kind.observed() {
+        let from = self.plan.host(node);
+        let port = Port::Udp(PORT);
+        let lost_contact = |event: NodeEvent| match event.kind.observed() {
             Some(ClusterObservation::Silent(silent)) => {
-                silent.contains(peer) && (since..=until).contains(&it.at)
+                silent.contains(peer) && (since..=until).contains(&event.at)
             }
             _ => false,
         };
@@ -360,10 +388,20 @@ impl Case<'_, '_> {
         Some(())
     }
 
+    /// Returns `true` if the host of `node` was running just before the time `at`.
+    fn was_running(&self, node: NodeId, at: SimTime) -> bool {
+        let mut earlier = self.history.on(node).filter(|event| event.at < at);
+        let last =
+            earlier.rfind(|event| event.is_departure() || event.kind == NodeEventKind::Booted);
+        last.is_some_and(|event| {
+            !matches!(event.kind, NodeEventKind::Stopped(_) | NodeEventKind::Paused)
+        })
+    }
+
     /// Blames the heartbeat timers. `effect` is a sentence without a period that states the delay.
     pub(super) fn slow_detection(&mut self, node: NodeId, effect: &str) -> Option<()> {
-        let (every, missed) =
-            (self.plan.config.profile.heartbeat, self.plan.config.profile.node_lost_after);
+        let every = self.plan.config.profile.heartbeat;
+        let missed = self.plan.config.profile.node_lost_after;
         let summary = format!(
             "{effect}: a node counts as down only after {missed} missed heartbeats \
              (`node_lost_after`), which are sent every {every} (`heartbeat`)."
@@ -379,7 +417,8 @@ impl Case<'_, '_> {
     /// delay.
     pub(super) fn slow_arbitration(&mut self, node: NodeId, effect: &str) -> Option<()> {
         let profile = &self.plan.config.profile;
-        let (wait, least) = (profile.challenge_wait, profile.arbitration_min);
+        let wait = profile.challenge_wait;
+        let least = profile.arbitration_min;
         let summary = format!(
             "{effect}. That includes {wait} in which the node waits for the owner to defend the quorum \
              disk (`challenge_wait`). No arbitration is shorter than {least} (`arbitration_min`)."
@@ -393,11 +432,14 @@ impl Case<'_, '_> {
 
     /// Reports a setting that lets two nodes believe that they have the quorum.
     pub(super) fn split_brain(&mut self) -> Option<()> {
-        let (profile, switches) = (&self.plan.config.profile, self.plan.switches);
-        let (wait, renewal) = (profile.challenge_wait, profile.reservation_renewal);
+        let profile = &self.plan.config.profile;
+        let switches = self.plan.switches;
+        let wait = profile.challenge_wait;
+        let renewal = profile.reservation_renewal;
         let mut events = self.history.events();
-        let taken = events
-            .rfind(|it| matches!(it.kind.observed(), Some(ClusterObservation::GroupTaken(_))))?;
+        let taken = events.rfind(|event| {
+            matches!(event.kind.observed(), Some(ClusterObservation::GroupTaken(_)))
+        })?;
         let (code, reason, suspects) = if switches.fix_quorum {
             let reason = "the switch `fixquorum` lets a node form a cluster without the quorum";
             let suspect = self.key(ClusterKeys::SWITCHES, r#"["fixquorum"]"#, "[]");
@@ -414,7 +456,8 @@ impl Case<'_, '_> {
         } else {
             return None;
         };
-        let (name, at) = (self.name(taken.node), taken.at);
+        let name = self.name(taken.node);
+        let at = taken.at;
         let summary = format!("{name} took over at {at} although the owner was running: {reason}.");
         self.report(taken.node, Setting, code, summary, suspects)
     }

@@ -8,8 +8,8 @@ use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, Outage, describe_inaction};
 use crate::model::questions::MovesGroup;
 use crate::{
-    ClusterError, ClusterObservation, Failback, GroupId, Inaction, NodeId, ResourceId,
-    ResourceState, RestartAction,
+    ClusterError, ClusterObservation, Failback, GroupId, Inaction, NodeId, ResourceConfig,
+    ResourceId, ResourceState, RestartAction,
 };
 use winstorm_base::SimTime;
 use winstorm_scenario::StepPlan;
@@ -19,12 +19,14 @@ use winstorm_sim::ProgramState;
 impl<'a> Case<'a, '_> {
     /// Explains why a group is not online, on the node `on` if one is given.
     pub(super) fn group_online(&mut self, group: GroupId, on: Option<NodeId>) -> Option<()> {
-        match on.filter(|&node| self.site.owner(group) != Some(node)) {
-            Some(node) => self.wrong_owner(group, node),
-            None => match group_state(group, self.site, self.world) {
-                GroupState::Serving(_) | GroupState::Crashed(_) => self.unnoticed_crash(group),
-                _ => self.group_offline(group, None),
-            },
+        if let Some(node) = on
+            && self.site.owner(group) != Some(node)
+        {
+            return self.wrong_owner(group, node);
+        }
+        match group_state(group, self.site, self.world) {
+            GroupState::Serving(_) | GroupState::Crashed(_) => self.unnoticed_crash(group),
+            _ => self.group_offline(group, None),
         }
     }
 
@@ -33,34 +35,33 @@ impl<'a> Case<'a, '_> {
         if self.cannot_take(group, wanted).is_some() {
             return Some(());
         }
-        let (name, what) = (self.name(wanted), self.group_name(group));
+        let name = self.name(wanted);
+        let what = self.group_name(group);
         self.passed(
             wanted,
             "cluster.possible-owner",
             format!("{name} is a member and a possible owner of {what}"),
         );
-        let Some(owner) =
-            self.site.owner(group).filter(|_| group_online(group, self.site, self.world))
-        else {
-            return self.group_offline(group, None);
+        let owner = match self.site.owner(group) {
+            Some(owner) if group_online(group, self.site, self.world) => owner,
+            _ => return self.group_offline(group, None),
         };
+
         let history = self.history;
-        let taken = history.on(owner).rfind(|it| it.is(ClusterObservation::GroupTaken(group)))?;
-        if let Some(step) = self.last_move(group, self.now).filter(|step| step.at >= taken.at) {
-            let mut answers = history.events().filter(|it| it.at >= step.at);
-            let answer = answers.find_map(|it| match it.kind {
-                NodeEventKind::Service(Answer { error, .. }) => Some(error),
-                _ => None,
-            });
-            if let Some(error) = answer.flatten() {
-                let (at, error) = (step.at, ClusterError(error));
-                let summary = format!("The request to move {what} at {at} failed: {error}.");
-                return self.event(owner, "cluster.move-refused", summary);
-            }
+        let taken =
+            history.on(owner).rfind(|event| event.is(ClusterObservation::GroupTaken(group)))?;
+        if let Some(step) = self.last_move(group, self.now)
+            && step.at >= taken.at
+            && let Some(error) = self.refusal_of(step)
+        {
+            let summary = format!("The request to move {what} at {} failed: {error}.", step.at);
+            return self.event(owner, "cluster.move-refused", summary);
         }
-        let mut since =
-            history.on(owner).filter(|it| it.index > taken.index && it.group == Some(group));
-        let failback = since.rfind(|it| match it.declined() {
+
+        let mut since = history
+            .on(owner)
+            .filter(|event| event.index > taken.index && event.group == Some(group));
+        let failback = since.rfind(|event| match event.declined() {
             Some(Inaction::FailbackPrevented(to) | Inaction::FailbackWaits(to, _)) => to == wanted,
             _ => false,
         });
@@ -72,22 +73,34 @@ impl<'a> Case<'a, '_> {
             .or_else(|| self.not_preferred(group, taken, wanted))
     }
 
+    /// Returns the error in the cluster's first answer since `step`, if there is one.
+    fn refusal_of(&self, step: &StepPlan) -> Option<ClusterError> {
+        for event in self.history.events().filter(|event| event.at >= step.at) {
+            if let NodeEventKind::Service(Answer { error, .. }) = event.kind {
+                return error.map(ClusterError);
+            }
+        }
+        None
+    }
+
     /// Explains why a group stays online on its owner although one of its resources has failed.
     pub(super) fn still_online(&mut self, group: GroupId) -> Option<()> {
         let owner = self.site.owner(group)?;
         if self.unavailable(owner).or_else(|| self.unnoticed_crash(group)).is_some() {
             return Some(());
         }
-        let events = self.history.on(owner).rev().filter(|it| it.group == Some(group));
-        let mut events = events.take_while(|it| !it.is(ClusterObservation::GroupTaken(group)));
-        let (at, id) = events.find_map(|it| Some((it.at, it.failed()?)))?;
-        let (config, profile) = (resource(id, self.site, self.world)?, &self.plan.config.profile);
+        let events = self.history.on(owner).rev().filter(|event| event.group == Some(group));
+        let mut events =
+            events.take_while(|event| !event.is(ClusterObservation::GroupTaken(group)));
+        let (at, id) = events.find_map(|event| Some((event.at, event.failed()?)))?;
+        let config = resource(id, self.site, self.world)?;
+        let profile = &self.plan.config.profile;
         let allowed = config.restart_threshold.unwrap_or(profile.restart_threshold);
         let period = config.restart_period.unwrap_or(profile.restart_period);
         let restarted =
             format!("{} restarted {} after its failure at {at}", self.name(owner), config.name);
         let threshold = self.policy(id, ResourceKeys::RESTART_THRESHOLD, allowed, "0");
-        let (reason, suspects) = match config.restart_action {
+        let (reason, restart) = match config.restart_action {
             RestartAction::Restart => {
                 let restart = self.resource_key(id, ResourceKeys::RESTART, "alone", "affect-group");
                 ("its failures never move the group (`restart` is alone)".into(), restart)
@@ -100,8 +113,8 @@ impl<'a> Case<'a, '_> {
                 None,
             ),
         };
-        let (summary, suspects) =
-            (format!("{restarted}: {reason}."), suspects.into_iter().chain([threshold]));
+        let summary = format!("{restarted}: {reason}.");
+        let suspects = restart.into_iter().chain([threshold]);
         self.report(owner, Setting, "cluster.restarted-in-place", summary, suspects)
     }
 
@@ -110,13 +123,15 @@ impl<'a> Case<'a, '_> {
         let owner = self.site.owner(group)?;
         let system = self.world.host(self.plan.host(owner)).system()?;
         let (id, _) = self.resources().find(|&(id, config)| {
-            let has_ended =
-                |name: &str| system.programs().any(|it| it == (name, ProgramState::Stopped));
+            let has_ended = |name: &str| {
+                system.programs().any(|program| program == (name, ProgramState::Stopped))
+            };
             config.group == group
                 && self.state(id) == ResourceState::Online
                 && self.program(id, owner).is_some_and(|program| has_ended(&program.name))
         })?;
-        let (resource, name) = (self.resource_name(id), self.name(owner));
+        let resource = self.resource_name(id);
+        let name = self.name(owner);
         let effect = format!("The service of {resource} has crashed, but {name} has not noticed");
         self.slow_poll(id, owner, &effect)
     }
@@ -124,11 +139,12 @@ impl<'a> Case<'a, '_> {
     /// Blames the polling interval of a resource. `effect` is a sentence without a period that says
     /// what `owner` has missed.
     pub(super) fn slow_poll(&mut self, id: ResourceId, owner: NodeId, effect: &str) -> Option<()> {
-        let (config, profile) = (resource(id, self.site, self.world)?, &self.plan.config.profile);
+        let config = resource(id, self.site, self.world)?;
+        let profile = &self.plan.config.profile;
         let (key, every) = std::cmp::min_by_key(
             (ResourceKeys::LOOKS_ALIVE, config.looks_alive.unwrap_or(profile.looks_alive)),
             (ResourceKeys::IS_ALIVE, config.is_alive.unwrap_or(profile.is_alive)),
-            |poll| poll.1,
+            |&(_, interval)| interval,
         );
         let summary = format!("{effect}: it polls the resource only every {every} (`{key}`).");
         let poll = self.policy(id, key, every.to_exact_string(), "1s");
@@ -137,39 +153,42 @@ impl<'a> Case<'a, '_> {
 
     /// Reports what prevents `node` from taking a group.
     pub(super) fn cannot_take(&mut self, group: GroupId, node: NodeId) -> Option<()> {
-        let excludes = |owners: &[NodeId]| !owners.is_empty() && !owners.contains(&node);
         let mut resources = self.resources();
         if let Some((id, _)) =
-            resources.find(|(_, it)| it.group == group && excludes(&it.possible_owners))
+            resources.find(|(_, config)| config.group == group && excludes(config, node))
         {
             return self.not_possible_owner(id, node);
         }
         if !self.is_member(node) {
             return self.unavailable(node);
         }
-        service(self.plan.host(node), self.world).filter(|it| it.is_paused(node))?;
-        let (name, what) = (self.name(node), self.group_name(group));
+        if !service(self.plan.host(node), self.world)?.is_paused(node) {
+            return None;
+        }
+        let name = self.name(node);
+        let what = self.group_name(group);
         let summary = format!("{name} does not accept {what}: a step has paused the node.");
         self.event(node, "cluster.node-paused", summary)
     }
 
+    /// Reports that `node` is not a possible owner of the resource `id`.
     fn not_possible_owner(&mut self, id: ResourceId, node: NodeId) -> Option<()> {
         let config = resource(id, self.site, self.world)?;
-        let with_node = |owners: &[NodeId]| self.list(owners.iter().copied().chain([node]));
         // Every resource of the group must allow the node.
-        let suspects = self.resources().filter_map(|(id, other)| {
-            let owners = &other.possible_owners;
-            let excludes =
-                other.group == config.group && !owners.is_empty() && !owners.contains(&node);
-            self.resource_key(
-                id,
-                ResourceKeys::POSSIBLE_OWNERS,
-                self.list(owners.clone()),
-                with_node(owners),
-            )
-            .filter(|_| excludes)
-        });
-        let suspects = Vec::from_iter(suspects);
+        let mut suspects = Vec::new();
+        for (id, other) in self.resources() {
+            if other.group == config.group && excludes(other, node) {
+                let owners = other.possible_owners.iter().copied();
+                let value = self.list(owners.clone());
+                let remedy = self.list(owners.chain([node]));
+                suspects.extend(self.resource_key(
+                    id,
+                    ResourceKeys::POSSIBLE_OWNERS,
+                    value,
+                    remedy,
+                ));
+            }
+        }
         let summary = format!(
             "{} does not bring {} online: it is not a possible owner (`possible_owners` is {}).",
             self.name(node),
@@ -181,8 +200,11 @@ impl<'a> Case<'a, '_> {
 
     /// Explains a decision of a group's owner not to act.
     pub(super) fn inaction(&mut self, event: NodeEvent) -> Option<()> {
-        let (NodeEvent { node, at, .. }, group, why) = (event, event.group?, event.declined()?);
-        let (name, what) = (self.name(node), self.group_name(group));
+        let NodeEvent { node, at, .. } = event;
+        let group = event.group?;
+        let why = event.declined()?;
+        let name = self.name(node);
+        let what = self.group_name(group);
         let declines = describe_inaction(why, &what, &|id| self.resource_name(id), &|node| {
             self.name(node).into()
         });
@@ -197,12 +219,18 @@ impl<'a> Case<'a, '_> {
                 self.report(node, Setting, "cluster.offline-at-start", summary, [suspect])
             }
             (Inaction::SetOffline(id), _) => {
-                let mut events = self.history.events().filter(|it| it.index <= event.index).rev();
-                let first = events
-                    .by_ref()
-                    .take_while(|it| it.state() != Some((id, ResourceState::Online)));
-                let at =
-                    first.filter(|it| it.declined() == Some(why)).last().map_or(at, |it| it.at);
+                // Find the first such decision since the resource was last online.
+                let mut at = at;
+                for earlier in
+                    self.history.events().filter(|other| other.index <= event.index).rev()
+                {
+                    if earlier.state() == Some((id, ResourceState::Online)) {
+                        break;
+                    }
+                    if earlier.declined() == Some(why) {
+                        at = earlier.at;
+                    }
+                }
                 let summary = format!(
                     "A step took {} of {what} offline at {at}, and the cluster keeps it offline \
                      until an administrator brings it online.",
@@ -231,7 +259,7 @@ impl<'a> Case<'a, '_> {
     /// Explains why a group came to `node`, which should not own it.
     pub(super) fn arrival(&mut self, group: GroupId, node: NodeId) -> Option<()> {
         let taken =
-            self.history.on(node).rfind(|it| it.is(ClusterObservation::GroupTaken(group)))?;
+            self.history.on(node).rfind(|event| event.is(ClusterObservation::GroupTaken(group)))?;
         let outage = self.outages(group).into_iter().rfind(|outage| outage.contains(taken.at));
         if let Some(outage) = outage.filter(|outage| outage.served_before.is_some()) {
             return self.trigger(outage);
@@ -242,15 +270,19 @@ impl<'a> Case<'a, '_> {
 
     /// Reports that nothing moves a group from the node that took it to `wanted`.
     fn not_preferred(&mut self, group: GroupId, taken: NodeEvent, wanted: NodeId) -> Option<()> {
-        let (config, NodeEvent { node, at, .. }) = (self.group(group), taken);
-        let (name, other, what) = (self.name(node), self.name(wanted), self.group_name(group));
+        let config = self.group(group);
+        let NodeEvent { node, at, .. } = taken;
+        let name = self.name(node);
+        let other = self.name(wanted);
+        let what = self.group_name(group);
         let outage = self.outages(group).into_iter().rfind(|outage| outage.contains(taken.at));
-        if let Some(step) = outage.and_then(|it| self.move_that_began(it)) {
+        if let Some(step) = outage.and_then(|outage| self.move_that_began(outage)) {
             let summary = format!("A step moved {what} to {name} at {}.", step.at);
             return self.event(node, "cluster.moved", summary);
         }
+
         let preferred = &config.preferred_owners;
-        let first = preferred.iter().find(|&&it| it == node || it == wanted);
+        let first = preferred.iter().find(|&&owner| owner == node || owner == wanted);
         let list = self.list(preferred.clone());
         let reason = match first {
             None if preferred.is_empty() => "the group has no preferred owners".to_string(),
@@ -261,27 +293,19 @@ impl<'a> Case<'a, '_> {
         };
         let summary =
             format!("{name} took {what} at {at}, and nothing moves it to {other}: {reason}.");
-        let rest = preferred.iter().copied().filter(|&it| it != wanted);
-        let order = self.group_key(
-            group,
-            GroupKeys::PREFERRED,
-            list,
-            self.list([wanted].into_iter().chain(rest)),
-        );
-        let failback = (config.failback == Failback::Prevent)
-            .then(|| self.group_key(group, GroupKeys::FAILBACK, "never", "immediate"));
-        self.report(
-            node,
-            Setting,
-            "cluster.not-preferred",
-            summary,
-            [order].into_iter().chain(failback),
-        )
+
+        let rest = preferred.iter().copied().filter(|&owner| owner != wanted);
+        let wanted_first = self.list([wanted].into_iter().chain(rest));
+        let mut suspects = vec![self.group_key(group, GroupKeys::PREFERRED, list, wanted_first)];
+        if config.failback == Failback::Prevent {
+            suspects.push(self.group_key(group, GroupKeys::FAILBACK, "never", "immediate"));
+        }
+        self.report(node, Setting, "cluster.not-preferred", summary, suspects)
     }
 
     /// Returns the last step up to the time `until` that moves a group.
     fn last_move(&self, group: GroupId, until: SimTime) -> Option<&'a StepPlan> {
-        let moves = |it: &MovesGroup| (it.0, it.1) == (self.cluster, group);
+        let moves = |&MovesGroup(cluster, moved)| cluster == self.cluster && moved == group;
         let steps = self.inquiry.view.plan.steps.iter().filter(|step| step.at <= until);
         steps.filter(|step| step.action.facts.of().any(moves)).max_by_key(|step| step.at)
     }
@@ -292,4 +316,9 @@ impl<'a> Case<'a, '_> {
         let step = self.last_move(outage.group, outage.from)?;
         (outage.from.since(step.at) <= REQUEST_TIME).then_some(step)
     }
+}
+
+/// Returns `true` if `node` is not a possible owner of a resource. An empty list allows every node.
+fn excludes(config: &ResourceConfig, node: NodeId) -> bool {
+    !config.possible_owners.is_empty() && !config.possible_owners.contains(&node)
 }

@@ -65,12 +65,13 @@ fn quorum_disk(
         matches!(r.kind, ResourceKind::PhysicalDisk { disk: own, .. } if Some(own) == disk)
     });
     let Some((id, resource)) = found else {
-        let known: Vec<&str> = config.disks.iter().map(|d| d.name.as_str()).collect();
-        let other = config.resources.iter().any(|r| r.name == name)
-            || config.networks.iter().any(|n| n.name == name);
-        let message = match other {
-            true => format!("the quorum `{name}` is not a disk"),
-            false => format!("unknown shared disk `{name}`"),
+        let known: Vec<&str> = config.disks.iter().map(|disk| disk.name.as_str()).collect();
+        let other = config.resources.iter().any(|resource| resource.name == name)
+            || config.networks.iter().any(|network| network.name == name);
+        let message = if other {
+            format!("the quorum `{name}` is not a disk")
+        } else {
+            format!("unknown shared disk `{name}`")
         };
         let words = known.iter().copied().chain(["local", "majority-node-set"]);
         let diagnostic = Diagnostic::new(node.span, message).suggest(nearest(name, words));
@@ -108,11 +109,15 @@ pub(super) fn check_cluster(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 /// Reports each dependency cycle once, as a path.
 fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
-    let (mut seen, mut finished) = (SortedSet::new(), SortedSet::new());
+    let mut seen = SortedSet::new();
+    let mut finished = SortedSet::new();
     for (start, own) in draft.numbered() {
         // Depth-first search: each stack entry is a resource and its dependencies that remain to be
         // visited.
-        let mut path = Vec::from_iter(seen.insert(start).then(|| (start, own.depends_on.iter())));
+        let mut path = Vec::new();
+        if seen.insert(start) {
+            path.push((start, own.depends_on.iter()));
+        }
         while let Some((at, next)) = path.last_mut().map(|(at, rest)| (*at, rest.next())) {
             let Some(&to) = next else {
                 finished.insert(at);
@@ -141,18 +146,21 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
     if !known(&id) || !resource.depends_on.iter().all(known) {
         return;
     }
+
     let direct = Vec::from_iter(resource.depends_on.iter().map(|&id| draft.plan.resource(id)));
-    let addresses = |netbios_only: bool| {
-        direct.iter().any(|r| match r.kind {
-            ResourceKind::IpAddress { netbios, .. } => netbios || !netbios_only,
-            _ => false,
-        })
-    };
-    let names = direct.iter().filter(|r| matches!(r.kind, ResourceKind::NetworkName { .. }));
+    let has_address =
+        direct.iter().any(|needed| matches!(needed.kind, ResourceKind::IpAddress { .. }));
+    let has_netbios = direct
+        .iter()
+        .any(|needed| matches!(needed.kind, ResourceKind::IpAddress { netbios: true, .. }));
+    let names =
+        direct.iter().filter(|needed| matches!(needed.kind, ResourceKind::NetworkName { .. }));
     let names = names.count();
-    let (name, span) = (&resource.name, draft.span_of(id, ResourceKeys::DEPENDS_ON));
+
+    let name = &resource.name;
+    let span = draft.span_of(id, ResourceKeys::DEPENDS_ON);
     match &resource.kind {
-        ResourceKind::NetworkName { .. } if !addresses(false) => {
+        ResourceKind::NetworkName { .. } if !has_address => {
             let message =
                 format!("the network name `{name}` does not depend on an IP Address resource");
             builder.out.refuse(
@@ -161,7 +169,7 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
                 "add such a resource from the same group to `depends_on`",
             );
         }
-        ResourceKind::NetworkName { .. } if !addresses(true) => {
+        ResourceKind::NetworkName { .. } if !has_netbios => {
             let message = format!("the network name `{name}` has no address with NetBIOS enabled");
             let diagnostic =
                 Diagnostic::new(span, message).hint("its IP Address resource has netbios = false");
@@ -190,11 +198,10 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
                 format!("the file share `{name}` does not depend on a Network Name resource");
             builder.out.refuse(span, message, "NT 4.0 requires this dependency (Q171791)");
         }
-        ResourceKind::Wins { .. } => {
-            check_database(builder, draft, id, "WINS", addresses(false), true)
-        }
+        ResourceKind::Wins { .. } => check_database(builder, draft, id, "WINS", has_address, true),
         ResourceKind::Dhcp { .. } => {
-            let (address, name) = (draft.plan.address_below(id), draft.plan.name_below(id));
+            let address = draft.plan.address_below(id);
+            let name = draft.plan.name_below(id);
             check_database(builder, draft, id, "DHCP", address.is_some(), name.is_some());
         }
         _ => {}
@@ -214,7 +221,8 @@ fn check_database(
     has_address: bool,
     has_name: bool,
 ) {
-    let (name, letters) = (draft.full_name(id), disk_letters(draft, id));
+    let name = draft.full_name(id);
+    let letters = disk_letters(draft, id);
     let needed = [
         ("Physical Disk", !letters.is_empty()),
         ("IP Address", has_address),
@@ -247,7 +255,7 @@ fn check_path(builder: &mut PlanBuilder<'_>, folder: Spanned<'_, Option<&str>>, 
     } else if !path.ends_with('\\') {
         (format!("`{key}` does not end with a backslash"), format!("write {path}\\"))
     } else if !letters.is_empty() && !letters.contains(&letter) {
-        let known = Vec::from_iter(letters.iter().map(|l| format!("{l}:"))).join(", ");
+        let known = Vec::from_iter(letters.iter().map(|letter| format!("{letter}:"))).join(", ");
         let message = format!("the resource does not depend on disk {letter}:");
         (message, format!("the resource depends on {known}"))
     } else {
@@ -263,7 +271,7 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
     let ResourceKind::IpAddress { network, .. } = resource.kind else { return };
     for node in owners(draft, resource).iter() {
         let there =
-            config.node(node).and_then(|n| n.addresses.get(usize::from(network.0)).copied());
+            config.node(node).and_then(|node| node.addresses.get(usize::from(network.0)).copied());
         if there.flatten().is_none() && draft.resources[usize::from(id.0)].table.is_some() {
             let network = &config.networks[usize::from(network.0)].name;
             let name = builder.plan.name_of(draft.plan.host(node));
@@ -330,8 +338,8 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
             }
             _ => continue,
         };
-        let (span, other) =
-            (draft.span_of(id, key), *first.entry((key, what)).or_insert(&resource.name));
+        let span = draft.span_of(id, key);
+        let other = *first.entry((key, what)).or_insert(&resource.name);
         if *other != resource.name && key == PropertyKeys::DISK {
             let message = format!("disk `{what}` is already used by resource `{other}`");
             builder.out.refuse(span, message, "a disk can belong to only one resource");
@@ -382,9 +390,10 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 
 /// Returns the nodes that can run a resource.
 fn owners(draft: &Draft<'_>, resource: &ResourceConfig) -> NodeSet {
-    match resource.possible_owners.is_empty() {
-        true => draft.config().node_ids().collect(),
-        false => resource.possible_owners.iter().copied().collect(),
+    if resource.possible_owners.is_empty() {
+        draft.config().node_ids().collect()
+    } else {
+        resource.possible_owners.iter().copied().collect()
     }
 }
 

@@ -7,8 +7,10 @@ use winstorm_base::SortedMap;
 use winstorm_language::document::{Span, Table};
 use winstorm_netbios::wins::model::plan::WinsPlan;
 
-/// The scenario key and the display name of the group that every cluster has.
-pub(crate) const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
+/// The scenario key of the group that every cluster has.
+pub(super) const CLUSTER_GROUP_KEY: &str = "cluster-group";
+/// The display name of the group that every cluster has.
+pub(crate) const CLUSTER_GROUP_NAME: &str = "Cluster Group";
 
 /// A cluster definition that is still being read from the scenario file. The draft keeps the file's
 /// tables so that errors can point to their source.
@@ -59,7 +61,7 @@ impl<'a> Draft<'a> {
     }
 
     pub(super) fn disk(&self, name: &str) -> Option<DiskId> {
-        let place = self.config().disks.iter().position(|d| d.name == name);
+        let place = self.config().disks.iter().position(|disk| disk.name == name);
         place.map(|place| DiskId(place as u16))
     }
 

@@ -1,12 +1,12 @@
 //! Lowers a cluster's groups and their placement policies, including the group that the setup
 //! program creates.
 
-use super::draft::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
+use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME, Draft, DraftGroup, DraftResource};
 use super::resources::ResourceType;
 use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::lowering::node_list;
 use crate::{Failback, GroupConfig, GroupId, ResourceId};
-use winstorm_base::SortedMap;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::Entry;
 use winstorm_language::{Keys, Spanned, values};
@@ -23,10 +23,10 @@ pub(super) const CLUSTER_NAME: &str = "cluster-name";
 /// Collects the names of all groups and resources, and reads the groups' settings.
 pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let entries = &draft.keys.group.entries;
-    let keys = GroupKeys::read(draft.keys.group.inner(CLUSTER_GROUP.0));
-    draft.groups.push(DraftGroup { key: CLUSTER_GROUP.0.to_string(), keys });
-    let mut by_slug = SortedMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
-    for entry in entries.iter().filter(|e| e.key != CLUSTER_GROUP.0) {
+    let keys = GroupKeys::read(draft.keys.group.inner(CLUSTER_GROUP_KEY));
+    draft.groups.push(DraftGroup { key: CLUSTER_GROUP_KEY.to_string(), keys });
+    let mut by_slug = SortedMap::from([(CLUSTER_GROUP_KEY.to_string(), CLUSTER_GROUP_NAME)]);
+    for entry in entries.iter().filter(|entry| entry.key != CLUSTER_GROUP_KEY) {
         if draft.groups.len() >= OBJECTS_MAX {
             let message = format!("a cluster can have at most {OBJECTS_MAX} groups");
             builder.report_error(entry.key_span, message);
@@ -79,14 +79,19 @@ fn add_resource<'d>(
         );
         builder.out.refuse(entry.key_span, message, "choose another name");
     } else {
-        let (key, span, table) = (entry.key.clone(), entry.key_span, Some(table));
-        draft.add_resource(DraftResource { key, group, span, table, known: true });
+        draft.add_resource(DraftResource {
+            key: entry.key.clone(),
+            group,
+            span: entry.key_span,
+            table: Some(table),
+            known: true,
+        });
     }
 }
 
 fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) -> GroupConfig {
     let group = &draft.groups[place];
-    let name = if group.key == CLUSTER_GROUP.0 { CLUSTER_GROUP.1 } else { &group.key };
+    let name = if group.key == CLUSTER_GROUP_KEY { CLUSTER_GROUP_NAME } else { &group.key };
     let keys = &group.keys;
     let preferred_owners = match keys.preferred {
         Some(nodes) => node_list(builder, &draft.plan, nodes),
@@ -117,9 +122,10 @@ fn read_failback(builder: &mut PlanBuilder<'_>, policy: &Spanned<'_, String>) ->
     let text = policy.value.trim();
     let hour = |text: &str| {
         let at = values::time_of_day(text).ok()?;
-        (at.0 % 3_600_000_000_000 == 0).then_some((at.0 / 3_600_000_000_000) as u8)
+        let hour_nanos = SimDuration::from_hours(1).nanos();
+        at.0.is_multiple_of(hour_nanos).then_some((at.0 / hour_nanos) as u8)
     };
-    let hours = text.split_once('-').and_then(|(a, b)| Some((hour(a)?, hour(b)?)));
+    let hours = text.split_once('-').and_then(|(start, end)| Some((hour(start)?, hour(end)?)));
     match (text, hours) {
         ("never", _) => return Failback::Prevent,
         ("immediate", _) => return Failback::Immediate,
@@ -157,8 +163,13 @@ fn add_setup_resources(draft: &mut Draft<'_>) {
         keys.extend([CLUSTER_IP, CLUSTER_NAME]);
     }
     for key in keys {
-        let (key, group, span) = (key.to_string(), GroupId(0), draft.span);
-        draft.add_resource(DraftResource { key, group, span, table: None, known: true });
+        draft.add_resource(DraftResource {
+            key: key.to_string(),
+            group: GroupId(0),
+            span: draft.span,
+            table: None,
+            known: true,
+        });
     }
 }
 
@@ -168,9 +179,10 @@ impl Draft<'_> {
     pub(super) fn full_name(&self, id: ResourceId) -> String {
         let own = &self.resources[usize::from(id.0)];
         let range = (own.key.clone(), GroupId(0))..=(own.key.clone(), GroupId(u16::MAX));
-        match self.by_key.range(range).any(|(_, other)| *other != id) {
-            true => format!("{}/{}", self.groups[usize::from(own.group.0)].key, own.key),
-            false => own.key.clone(),
+        if self.by_key.range(range).any(|(_, other)| *other != id) {
+            format!("{}/{}", self.groups[usize::from(own.group.0)].key, own.key)
+        } else {
+            own.key.clone()
         }
     }
 }

@@ -15,7 +15,7 @@ pub(super) mod refs;
 pub(super) mod resources;
 pub(super) mod servers;
 
-pub(crate) use draft::CLUSTER_GROUP;
+pub(crate) use draft::CLUSTER_GROUP_NAME;
 
 use super::CLUSTER_KEY;
 use super::explain::describe_profile;
@@ -104,7 +104,9 @@ fn mark_nodes(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan) {
         own.has_server |= cluster.wins.is_some();
         for (subnet, network) in cluster.subnets.iter().zip(&cluster.config.networks) {
             let there = own.interfaces.iter_mut().filter(|adapter| adapter.subnet == *subnet);
-            there.for_each(|adapter| adapter.bound = network.role != NetworkRole::Internal);
+            for adapter in there {
+                adapter.bound = network.role != NetworkRole::Internal;
+            }
         }
     }
 }
@@ -195,7 +197,8 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
 
 /// Checks that the version supports this many nodes, unless the scenario sets `study`.
 fn check_node_count(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
-    let (count, most) = (draft.plan.hosts.len(), usize::from(draft.plan.config.profile.nodes_max));
+    let count = draft.plan.hosts.len();
+    let most = usize::from(draft.plan.config.profile.nodes_max);
     let Some(node) = draft.keys.nodes.item() else { return };
     if count > most && !draft.keys.study {
         let version = describe_profile(&draft.plan.config.profile);
@@ -240,7 +243,8 @@ fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item)
         builder.out.add(diagnostic.based_on(Basis::Around));
         return;
     }
-    let hosts = Vec::from_iter(draft.plan.hosts.iter().map(|h| &builder.plan.hosts[h.index()]));
+    let hosts =
+        Vec::from_iter(draft.plan.hosts.iter().map(|host| &builder.plan.hosts[host.index()]));
     let subnets = || internal.iter().map(|network| draft.plan.subnets[usize::from(network.0)]);
     for (place, own) in hosts.iter().enumerate() {
         let both_on = |other: usize, on| own.address_on(on).and(hosts[other].address_on(on));
@@ -287,7 +291,7 @@ fn read_letter(
             return '?';
         }
     };
-    let other = draft.plan.config.disks.iter().find(|d| d.letter == letter);
+    let other = draft.plan.config.disks.iter().find(|disk| disk.letter == letter);
     if letter < 'D' {
         let message = format!("drive letter {letter} is reserved for each node's local drives");
         builder.out.refuse(node.span, message, "use a letter from D to Z for a shared disk");
@@ -307,7 +311,7 @@ fn read_signature(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, written: Opt
         return (first..).find(is_free).expect("disks are few");
     };
     let Some(signature) = signature_in(builder, node) else { return 0 };
-    if let Some(other) = draft.config().disks.iter().find(|d| d.signature == signature) {
+    if let Some(other) = draft.config().disks.iter().find(|disk| disk.signature == signature) {
         let message = format!("disk `{}` already has this signature", other.name);
         let diagnostic = Diagnostic::new(node.span, message);
         builder.out.add(
@@ -325,7 +329,7 @@ pub(crate) fn signature_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option
         let hint = "write eight hexadecimal digits, such as \"1A2B3C4D\"";
         builder.out.refuse(node.span, format!("`{text}` is not a valid disk signature"), hint);
     }
-    u32::from_str_radix(text, 16).ok().filter(|_| digits)
+    if digits { u32::from_str_radix(text, 16).ok() } else { None }
 }
 
 /// Combines the service's start switches with the nodes on which the quorum is `forced`.
@@ -336,7 +340,9 @@ pub(crate) fn start_switches(
     forced: Option<&Item>,
 ) -> StartSwitches {
     let force_quorum = forced.map(|node| node_list(builder, cluster, node).into_iter().collect());
-    if let Some(node) = forced.filter(|_| cluster.config.quorum != QuorumKind::MajorityNodeSet) {
+    if let Some(node) = forced
+        && cluster.config.quorum != QuorumKind::MajorityNodeSet
+    {
         let hint = "for a disk quorum, use the `fixquorum` switch (KB 258078)";
         builder.out.refuse(node.span, "`force_quorum` applies only to a majority node set", hint);
     }
@@ -376,7 +382,7 @@ pub(crate) fn node_of(
     host: HostId,
     span: Span,
 ) -> Option<NodeId> {
-    let place = cluster.hosts.iter().position(|&h| h == host);
+    let place = cluster.hosts.iter().position(|&own| own == host);
     if place.is_none() {
         let name = |h: &HostId| builder.plan.hosts[h.index()].name.as_str();
         let nodes: Vec<&str> = cluster.hosts.iter().map(name).collect();

@@ -33,7 +33,8 @@ fn warn_of_later_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 
 /// Returns the profile of the first node, and checks that all nodes have the same version.
 fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<ClusterProfile> {
-    let (span, mut first) = (draft.keys.nodes.span(), None);
+    let span = draft.keys.nodes.span();
+    let mut first = None;
     for &host in &draft.plan.hosts {
         let name = builder.plan.name_of(host);
         let refuse = |why| builder.out.refuse(span, format!("`{name}` cannot be a node"), why);
@@ -67,7 +68,8 @@ fn cluster_parameters(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     if profile.node_lost_after < profile.interface_lost_after {
         let span = at(ClusterProfile::NODE_LOST_AFTER, ClusterProfile::INTERFACE_LOST_AFTER);
         let message = "a node would be considered dead before its interfaces are reported as lost";
-        let (node, interface) = (profile.node_lost_after, profile.interface_lost_after);
+        let node = profile.node_lost_after;
+        let interface = profile.interface_lost_after;
         let hint = format!(
             "`node_lost_after` ({node}) must be at least `interface_lost_after` ({interface})"
         );

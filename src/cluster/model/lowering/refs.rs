@@ -4,7 +4,7 @@
 //! An unambiguous name needs no prefix. Otherwise it is qualified with its group or cluster:
 //! `files/disk`, `mars/files/disk`.
 
-use super::draft::CLUSTER_GROUP;
+use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME};
 use crate::model::current::{is_owned, owner_now};
 use crate::model::explain::{describe_group, describe_quorum_of};
 use crate::model::lowering::node_of;
@@ -62,7 +62,8 @@ fn resolve_object(
     name_of: NameOf,
     is_alias: IsAlias,
 ) -> InCluster<usize> {
-    let (text, span) = (node.text()?.trim(), node.span);
+    let text = node.text()?.trim();
+    let span = node.span;
     let mut found = Vec::new();
     let mut known = Vec::new();
     for (place, cluster) in builder.plan.clusters().iter().enumerate() {
@@ -81,19 +82,18 @@ fn resolve_object(
         return found.pop();
     }
     let near = nearest(text, known.iter().copied());
-    let diagnostic = match found.is_empty() {
-        true => Diagnostic::new(span, format!("unknown {what} `{text}`")).suggest(near),
-        false => Diagnostic::new(
-            span,
-            format!("`{text}` is ambiguous: it matches {} {what}s", found.len()),
-        )
-        .hint("prefix the name with its cluster or group, as in NAME/NAME"),
+    let diagnostic = if found.is_empty() {
+        Diagnostic::new(span, format!("unknown {what} `{text}`")).suggest(near)
+    } else {
+        Diagnostic::new(span, format!("`{text}` is ambiguous: it matches {} {what}s", found.len()))
+            .hint("prefix the name with its cluster or group, as in NAME/NAME")
     };
     // The subnet exists but is not a cluster network, so the error lies in the cluster's
     // definition.
-    let diagnostic = match what == "network" && builder.subnet_named(text).is_some() {
-        true => diagnostic.based_on(Basis::Scenario),
-        false => diagnostic,
+    let diagnostic = if what == "network" && builder.subnet_named(text).is_some() {
+        diagnostic.based_on(Basis::Scenario)
+    } else {
+        diagnostic
     };
     let note = if known.is_empty() {
         format!("no cluster in the scenario has a {what}")
@@ -169,7 +169,7 @@ pub(crate) fn node_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluste
 /// Finds the cluster that has `host` as a node, or reports an error.
 fn node_anywhere(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) -> InCluster<NodeId> {
     for (place, cluster) in builder.plan.clusters().iter().enumerate() {
-        if let Some(at) = cluster.hosts.iter().position(|h| *h == host) {
+        if let Some(at) = cluster.hosts.iter().position(|own| *own == host) {
             return Some((ClusterRef(place as u32), NodeId(at as u8 + 1)));
         }
     }
@@ -276,5 +276,5 @@ fn among(builder: &PlanBuilder<'_>, of: ClusterRef, selection: Selection) -> Opt
 
 /// Returns the scenario key of the group with this display name.
 pub(crate) fn group_key(name: &str) -> &str {
-    if name == CLUSTER_GROUP.1 { CLUSTER_GROUP.0 } else { name }
+    if name == CLUSTER_GROUP_NAME { CLUSTER_GROUP_KEY } else { name }
 }

@@ -290,7 +290,8 @@ fn disk_of(
     };
     let found = draft.disk(name);
     if found.is_none() {
-        let known: Vec<&str> = draft.plan.config.disks.iter().map(|d| d.name.as_str()).collect();
+        let known: Vec<&str> =
+            draft.plan.config.disks.iter().map(|disk| disk.name.as_str()).collect();
         let diagnostic = Diagnostic::new(span, format!("unknown shared disk `{name}`"));
         let diagnostic = match disk {
             Some(_) => diagnostic.suggest(nearest(name, known.iter().copied())),
@@ -314,15 +315,18 @@ fn virtual_address(
     let networks = &draft.plan.config.networks;
     let subnet =
         |n: NetworkId| builder.plan.subnets[draft.plan.subnets[usize::from(n.0)].index()].prefix;
-    let fits = (0..networks.len() as u8).map(NetworkId).find(|n| subnet(*n).contains(address));
+    let fits = (0..networks.len() as u8).map(NetworkId).find(|id| subnet(*id).contains(address));
     let text = properties.network;
     let network = match text.and_then(Item::text) {
-        Some(name) => networks.iter().position(|n| n.name == name).map(|i| NetworkId(i as u8)),
+        Some(name) => networks
+            .iter()
+            .position(|network| network.name == name)
+            .map(|index| NetworkId(index as u8)),
         None => fits,
     };
     let Some(network) = network else {
-        let known: Vec<&str> = networks.iter().map(|n| n.name.as_str()).collect();
-        let diagnostic = match text.and_then(|n| Some((n.span, n.text()?))) {
+        let known: Vec<&str> = networks.iter().map(|network| network.name.as_str()).collect();
+        let diagnostic = match text.and_then(|item| Some((item.span, item.text()?))) {
             Some((span, name)) => Diagnostic::new(span, format!("unknown network `{name}`"))
                 .suggest(nearest(name, known.iter().copied())),
             None => Diagnostic::new(
@@ -334,7 +338,8 @@ fn virtual_address(
         builder.out.add(diagnostic.based_on(Basis::Around));
         return None;
     };
-    let (place, name) = (subnet(network), &networks[usize::from(network.0)].name);
+    let place = subnet(network);
+    let name = &networks[usize::from(network.0)].name;
     if !place.contains(address) {
         let message = format!("{address} is not in network `{name}` ({place})");
         let diagnostic = Diagnostic::new(node.span, message);
@@ -402,7 +407,9 @@ fn read_dependencies(
 ) -> Vec<ResourceId> {
     let own = &draft.resources[usize::from(id.0)];
     let group = |r: &DraftResource<'_>| draft.groups[usize::from(r.group.0)].key.as_str();
-    let (here, mut found, mut seen) = (group(own), Vec::new(), SortedSet::new());
+    let here = group(own);
+    let mut found = Vec::new();
+    let mut seen = SortedSet::new();
     for node in depends_on {
         let Some(text) = node.text() else { continue };
         let is = |r: &DraftResource<'_>| {
@@ -411,7 +418,7 @@ fn read_dependencies(
         let qualified = text.split_once('/').filter(|(of, _)| *of == here).map(|(_, key)| key);
         let keys = [text].into_iter().chain(qualified);
         let in_group = keys.filter_map(|key| draft.resource_in(own.group, key)).min();
-        match in_group.ok_or_else(|| draft.resources.iter().find(|r| is(r)).map(group)) {
+        match in_group.ok_or_else(|| draft.resources.iter().find(|other| is(other)).map(group)) {
             Ok(on) if on == id => {
                 builder.report_error(node.span, format!("`{text}` cannot depend on itself"));
             }
@@ -428,7 +435,11 @@ fn read_dependencies(
                 );
             }
             Err(None) => {
-                let near = draft.resources.iter().filter(|r| r.group == own.group).map(|r| &r.key);
+                let near = draft
+                    .resources
+                    .iter()
+                    .filter(|other| other.group == own.group)
+                    .map(|other| &other.key);
                 let known = Vec::from_iter(near.filter(|key| **key != own.key));
                 let message = format!("group `{here}` has no resource `{text}`");
                 let diagnostic = Diagnostic::new(node.span, message);
@@ -461,7 +472,8 @@ fn setup_dependencies(draft: &Draft<'_>, id: ResourceId) -> Vec<ResourceId> {
     if draft.resources[usize::from(id.0)].key != CLUSTER_NAME {
         return Vec::new();
     }
-    let ip = draft.resources.iter().position(|r| r.table.is_none() && r.key == CLUSTER_IP);
+    let ip =
+        draft.resources.iter().position(|other| other.table.is_none() && other.key == CLUSTER_IP);
     ip.map(|place| ResourceId(place as u16)).into_iter().collect()
 }
 

@@ -16,7 +16,7 @@ pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
     for WinsResource { place, keys } in wins_resources(builder) {
         let cluster = &builder.plan.clusters()[place];
         let nodes = cluster.hosts.clone();
-        let own = nodes.iter().find(|h| builder.plan.own_wins(**h).is_some());
+        let own = nodes.iter().find(|host| builder.plan.own_wins(**host).is_some());
         if let Some((host, node)) = own.copied().zip(keys.r#type.item()) {
             let name = builder.plan.name_of(host);
             let message = format!("node `{name}` already runs its own WINS server");
@@ -52,7 +52,9 @@ pub(crate) fn check_ineffective_cluster_settings(builder: &mut PlanBuilder<'_>) 
     for WinsResource { place, keys } in wins_resources(builder) {
         let cluster = &builder.plan.clusters()[place];
         let is_fixed = !builder.is_varied(&format!("cluster.{}", cluster.name));
-        if let Some(&host) = cluster.hosts.first().filter(|_| is_fixed) {
+        if let Some(&host) = cluster.hosts.first()
+            && is_fixed
+        {
             warn_unused_partner_settings(builder, host, keys.properties.server);
         }
     }
@@ -112,6 +114,7 @@ pub(super) fn describe_clustered_server(plan: &mut WorldPlan, cluster: &ClusterP
         aliases.push(format!("{}/{alias}", cluster.name));
         aliases.push(alias);
     }
-    let (name, address) = (plan.server_name(host), plan.server_address(host));
+    let name = plan.server_name(host);
+    let address = plan.server_address(host);
     plan.name_servers.push(NameServer { host, name, address, network_names, aliases });
 }

@@ -4,7 +4,7 @@
 //! An answer to the probe is a conflict (error 5057). As on Windows, each address with NetBIOS gets
 //! its own NetBT instance.
 
-use super::{DllBehavior, DllPhase, HeldAddress, ResourceFailure};
+use super::{DllBehavior, DllPhase, HeldAddress, ResourceFailure, codes};
 use crate::model::service::ClusterHost;
 use crate::{FailureCause, GroupId, NetworkId, ResourceId, ResourceKind};
 use std::net::Ipv4Addr;
@@ -12,17 +12,19 @@ use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostContext, HostNotice};
 
 /// `ERROR_CLUSTER_IPADDR_IN_USE`: another host has the address.
-const ADDRESS_IN_USE: ResourceFailure = ResourceFailure::number(5057);
+const ADDRESS_IN_USE: ResourceFailure = ResourceFailure::number(codes::ADDRESS_IN_USE);
 /// `ERROR_CLUSTER_INVALID_NETWORK` (event 1048): the node has no adapter with its configured
 /// address on the resource's network.
-const NO_NETWORK: ResourceFailure = ResourceFailure::with(5054, FailureCause::AdapterParameter);
+const NO_NETWORK: ResourceFailure =
+    ResourceFailure::with(codes::INVALID_NETWORK, FailureCause::AdapterParameter);
 /// The `ERROR_CLUSTER_NETINTERFACE_NOT_FOUND` failure (event 1045): the address's interface cannot
 /// be created because the adapter's link is down.
 const NO_LINK: ResourceFailure = ResourceFailure::with(5047, FailureCause::TcpIpInterface);
 /// The maximum number of NetBIOS-enabled addresses on a node (Q248605).
 const NETBIOS_MAX: usize = 64;
 /// `ERROR_NETBIOS_LIMIT`: the error that accompanies event 1044 (Q232910).
-const NETBIOS_LIMIT: ResourceFailure = ResourceFailure::with(1450, FailureCause::NetbiosInterface);
+const NETBIOS_LIMIT: ResourceFailure =
+    ResourceFailure::with(codes::NO_SYSTEM_RESOURCES, FailureCause::NetbiosInterface);
 
 impl ClusterHost {
     /// Returns `true` if this node currently holds the address of `resource`.
@@ -66,7 +68,8 @@ impl ClusterHost {
             return Err(NO_NETWORK);
         };
         let (card, known_as) = self.card(network).ok_or(NO_NETWORK)?;
-        if cx.adapter_of(card).2 != known_as {
+        let (_, _, adapter_address) = cx.adapter_of(card);
+        if adapter_address != known_as {
             // The cluster treats an adapter with a different address as being on a new network
             // (Q230356, Q267548).
             return Err(NO_NETWORK);
@@ -75,7 +78,7 @@ impl ClusterHost {
             // Versions that detect link failures add no address to a dead adapter (Q257925).
             return Err(NO_LINK);
         }
-        if netbios && self.addresses.values().filter(|it| it.has_names).count() >= NETBIOS_MAX {
+        if netbios && self.addresses.values().filter(|held| held.has_names).count() >= NETBIOS_MAX {
             return Err(NETBIOS_LIMIT);
         }
         let taken = cx.take_address(card, address, before);

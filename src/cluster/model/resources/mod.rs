@@ -32,6 +32,17 @@ use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostContext, HostNotice, StopKind};
 use winstorm_wire::NetbiosName;
 
+/// The Windows error codes by which the investigator tells the failures of resources apart.
+pub(super) mod codes {
+    pub(crate) const PATH_NOT_FOUND: u32 = 3;
+    pub(crate) const DUPLICATE_NAME: u32 = 52;
+    pub(crate) const MODULE_NOT_FOUND: u32 = 126;
+    pub(crate) const NO_SYSTEM_RESOURCES: u32 = 1450;
+    pub(crate) const RESOURCE_NOT_FOUND: u32 = 5007;
+    pub(crate) const INVALID_NETWORK: u32 = 5054;
+    pub(crate) const ADDRESS_IN_USE: u32 = 5057;
+}
+
 /// The time that a resource takes to go online or offline if it does not run a program. The real
 /// value is undocumented ("a moment").
 const TRANSITION_DELAY: SimDuration = SimDuration::from_millis(200);
@@ -40,13 +51,15 @@ const TRANSITION_DELAY: SimDuration = SimDuration::from_millis(200);
 const ARP_PROBES: SimDuration = SimDuration::from_secs(2);
 
 /// `ERROR_MOD_NOT_FOUND`: the resource DLL cannot be found.
-const NO_MODULE: ResourceFailure = ResourceFailure::with(126, FailureCause::DllNotLoaded);
+const NO_MODULE: ResourceFailure =
+    ResourceFailure::with(codes::MODULE_NOT_FOUND, FailureCause::DllNotLoaded);
 /// The `ERROR_PATH_NOT_FOUND` failure of a file share whose folder is on a disk that is not
 /// available (event 1068).
 ///
 /// The disk is checked only when the share is created. The share does not notice what happens to
 /// the disk later (Q174940).
-const NO_FOLDER: ResourceFailure = ResourceFailure::with(3, FailureCause::ShareNotMade);
+const NO_FOLDER: ResourceFailure =
+    ResourceFailure::with(codes::PATH_NOT_FOUND, FailureCause::ShareNotMade);
 /// The registry key whose `SystemRoot` value names a node's Windows folder.
 const CURRENT_VERSION: &str = r"Software\Microsoft\Windows NT\CurrentVersion";
 
@@ -232,10 +245,11 @@ impl ClusterHost {
                 _ => None,
             };
             for topic in names.chain(program).chain([Topic::Group(dll.config.group)]) {
-                match dll.runs() {
-                    true => self.running.insert((topic, resource)),
-                    false => self.running.remove(&(topic, resource)),
-                };
+                if dll.runs() {
+                    self.running.insert((topic, resource));
+                } else {
+                    self.running.remove(&(topic, resource));
+                }
             }
         }
         previous
@@ -347,7 +361,8 @@ impl ClusterHost {
     /// `time`. The completion is ignored if the resource receives another call in the meantime.
     fn done_after(&mut self, resource: ResourceId, time: SimDuration, cx: &HostContext<'_>) {
         let dll = &self.dlls[usize::from(resource.0)];
-        let (call, online) = (dll.call, dll.phase == DllPhase::Starting);
+        let call = dll.call;
+        let online = dll.phase == DllPhase::Starting;
         self.later(cx.sim_time() + time, ScheduledWork::Step { resource, call, online }, cx);
     }
 
@@ -411,16 +426,19 @@ impl ClusterHost {
 
     /// Kills the resource monitor that hosts `resource`, along with all code in it.
     pub(super) fn kill_monitor(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
-        let separate = |r| self.dll(r).is_some_and(|dll| dll.config.separate_monitor);
-        let all = (0..self.dlls.len() as u16).map(ResourceId).filter(|&r| self.runs(r));
-        let dead: Vec<ResourceId> = match separate(resource) {
-            true => all.filter(|&r| r == resource).collect(),
-            false => all.filter(|&r| !separate(r)).collect(),
+        let separate = |id| self.dll(id).is_some_and(|dll| dll.config.separate_monitor);
+        let all = (0..self.dlls.len() as u16).map(ResourceId).filter(|&id| self.runs(id));
+        let dead: Vec<ResourceId> = if separate(resource) {
+            all.filter(|&id| id == resource).collect()
+        } else {
+            all.filter(|&id| !separate(id)).collect()
         };
         for &resource in &dead {
             self.call(resource, ResourceCall::Terminate, cx);
         }
-        dead.into_iter().for_each(|r| self.report_to_service(r, ResourceEvent::MonitorDied));
+        for resource in dead {
+            self.report_to_service(resource, ResourceEvent::MonitorDied);
+        }
         self.drain(cx);
     }
 }

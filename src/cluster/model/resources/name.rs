@@ -2,7 +2,7 @@
 //! on, using the name servers of the current node (Q195462). A rejected registration fails the
 //! resource (Q217199).
 
-use super::{DllPhase, ResourceFailure, Topic};
+use super::{DllPhase, ResourceFailure, Topic, codes};
 use crate::model::service::ClusterHost;
 use crate::{FailureCause, ResourceId, ResourceKind};
 use winstorm_sim::HostContext;
@@ -10,9 +10,11 @@ use winstorm_wire::name_notices::{VirtualNameRequest, VirtualNameStatus};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// `ERROR_RESOURCE_NOT_FOUND`: there is no NetBIOS-enabled address to register on (Q217057).
-const NO_ADDRESS: ResourceFailure = ResourceFailure::with(5007, FailureCause::NameNotRegistered);
+const NO_ADDRESS: ResourceFailure =
+    ResourceFailure::with(codes::RESOURCE_NOT_FOUND, FailureCause::NameNotRegistered);
 /// `ERROR_DUP_NAME`: another host has the name (event 1052 and related events).
-const DUPLICATE_NAME: ResourceFailure = ResourceFailure::with(52, FailureCause::NameNotRegistered);
+const DUPLICATE_NAME: ResourceFailure =
+    ResourceFailure::with(codes::DUPLICATE_NAME, FailureCause::NameNotRegistered);
 /// The suffixes that a virtual server registers: workstation and server.
 const SUFFIXES: [Suffix; 2] = [Suffix::WORKSTATION, Suffix::SERVER];
 
@@ -22,7 +24,7 @@ impl ClusterHost {
         match self.dll(resource).map(|dll| &dll.config.kind) {
             Some(ResourceKind::NetworkName { name }) => SUFFIXES
                 .into_iter()
-                .filter_map(|s| NetbiosName::new_in(name, s, self.spec.code_page).ok())
+                .filter_map(|suffix| NetbiosName::new_in(name, suffix, self.spec.code_page).ok())
                 .collect(),
             _ => Vec::new(),
         }
@@ -32,7 +34,7 @@ impl ClusterHost {
     /// addresses that have NetBIOS enabled and that this node currently holds are included.
     fn addresses_below(&self, resource: ResourceId) -> Vec<ResourceId> {
         let mut below = self.dependency_closure(resource);
-        below.retain(|r| self.addresses.get(r).is_some_and(|address| address.has_names));
+        below.retain(|id| self.addresses.get(id).is_some_and(|address| address.has_names));
         below
     }
 
@@ -58,7 +60,8 @@ impl ClusterHost {
     ///
     /// Returns `false` if the resource has no names or no addresses.
     fn request_names(&self, resource: ResourceId, wanted: bool, cx: &mut HostContext<'_>) -> bool {
-        let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
+        let names = self.names_of(resource);
+        let addresses = self.addresses_below(resource);
         for address in &addresses {
             for &name in &names {
                 cx.notify(VirtualNameRequest { number: address.0, name, wanted });
@@ -83,13 +86,16 @@ impl ClusterHost {
             state => self.names.insert((number, name), state),
         };
         let concerned: Vec<ResourceId> = self.running_with(Topic::Name(name)).collect();
-        concerned.into_iter().for_each(|r| self.check_name(r, cx));
+        for resource in concerned {
+            self.check_name(resource, cx);
+        }
     }
 
     /// Checks whether a pending registration or release has completed, or a registered name has
     /// been lost.
     fn check_name(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
-        let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
+        let names = self.names_of(resource);
+        let addresses = self.addresses_below(resource);
         let mut states: Vec<VirtualNameStatus> = Vec::new();
         for address in &addresses {
             states.extend(names.iter().filter_map(|&name| self.names.get(&(address.0, name))));

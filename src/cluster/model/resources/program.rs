@@ -8,14 +8,14 @@
 //! A service is alive if the service control manager reports it as running, and a process is alive
 //! if it exists. A process's exit is noticed immediately, and a service's at the next poll.
 
-use super::{DllBehavior, DllPhase, ResourceFailure, TRANSITION_DELAY, Topic};
+use super::{DllBehavior, DllPhase, ResourceFailure, TRANSITION_DELAY, Topic, codes};
 use crate::model::service::ClusterHost;
 use crate::{ResourceId, ResourceKind};
 use std::sync::Arc;
 use winstorm_sim::{HostContext, HostNotice, ServicePlacement, StopKind};
 
 /// `ERROR_RESOURCE_NOT_FOUND`: the disk, address or name that the server needs is missing.
-const MISSING_DEPENDENCY: ResourceFailure = ResourceFailure::number(5007);
+const MISSING_DEPENDENCY: ResourceFailure = ResourceFailure::number(codes::RESOURCE_NOT_FOUND);
 /// The failure reported when a resource's program has exited or could not be started. The details
 /// that are logged depend on the type of the resource (event 1042).
 const ENDED: ResourceFailure = ResourceFailure::number(0);
@@ -51,9 +51,10 @@ impl ClusterHost {
         name: Arc<str>,
         cx: &mut HostContext<'_>,
     ) {
-        match cx.has_program(&name) {
-            true => cx.notify(HostNotice::Halt(name, StopKind::ShutDown)),
-            false => self.done_after(resource, TRANSITION_DELAY, cx),
+        if cx.has_program(&name) {
+            cx.notify(HostNotice::Halt(name, StopKind::ShutDown))
+        } else {
+            self.done_after(resource, TRANSITION_DELAY, cx)
         }
     }
 
