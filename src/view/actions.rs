@@ -27,7 +27,7 @@ pub(crate) struct Target {
 
 /// Returns the clusters that the plugins report.
 pub(crate) fn clusters(plan: &Plan) -> impl Iterator<Item = HostComposite> {
-    plan.plugins.iter().flat_map(|it| (it.reporting.topology)(plan).composites)
+    plan.plugins.iter().flat_map(|plugin| (plugin.reporting.topology)(plan).composites)
 }
 
 /// Returns the actions on `target`, the most common first.
@@ -45,16 +45,18 @@ pub(crate) fn offered(plan: &Plan, target: &Target) -> Answer<Vec<OfferedAction>
         "link" => vec![action("Cut the link", Fault, format!("link_down = {name}")), lossy()],
         "router" => vec![action("Switch off", Fault, format!("router_down = {name}"))],
         "subnet" => {
-            let others = plan.subnets.iter().filter(|it| it.name != target.name).take(SIDES_MAX);
-            let own = [action("Lose all packets", Fault, loss(&name, 100)), lossy()];
-            own.into_iter()
-                .chain(others.map(|it| partition(&name, &format!("subnet {}", it.name))))
-                .collect()
+            let mut actions = vec![action("Lose all packets", Fault, loss(&name, 100)), lossy()];
+            let others = plan.subnets.iter().filter(|subnet| subnet.name != target.name);
+            for other in others.take(SIDES_MAX) {
+                actions.push(partition(&name, &format!("subnet {}", other.name)));
+            }
+            actions
         }
         kind => {
-            let own = clusters(plan).filter(|it| Some(&it.name) == target.cluster.as_ref());
-            let part =
-                own.flat_map(|it| it.parts).find(|it| it.kind == kind && it.name == target.name);
+            let own =
+                clusters(plan).filter(|cluster| Some(&cluster.name) == target.cluster.as_ref());
+            let mut parts = own.flat_map(|cluster| cluster.parts);
+            let part = parts.find(|part| part.kind == kind && part.name == target.name);
             part.ok_or(format!("the scenario has no {kind} {name}"))?.actions
         }
     })
@@ -62,13 +64,7 @@ pub(crate) fn offered(plan: &Plan, target: &Target) -> Answer<Vec<OfferedAction>
 
 fn on_hosts(plan: &Plan, hosts: &[HostId]) -> Answer<Vec<OfferedAction>> {
     let first = *hosts.first().ok_or("the scenario has no such host")?;
-    let template = &plan.group_of(first).template;
-    let of_entry = plan.host_refs().filter(|&it| plan.group_of(it).template == *template);
-    let on = match hosts {
-        [_] => quoted(plan.name_of(first)),
-        _ if template.contains('{') && of_entry.eq(hosts.iter().copied()) => quoted(template),
-        _ => quoted_list(hosts.iter().map(|&it| plan.name_of(it))),
-    };
+    let on = selector(plan, hosts);
     let plain = |label, kind, keyword| action(label, kind, format!("{keyword} = {on}"));
     let mut all = vec![
         plain("Cut power", Fault, "power_cut"),
@@ -78,27 +74,47 @@ fn on_hosts(plan: &Plan, hosts: &[HostId]) -> Answer<Vec<OfferedAction>> {
         plain("Shut down", Step, "shut_down"),
         plain("Power on", Step, "boot"),
     ];
-    let processes = plan.services_of(first).filter_map(|service| service.process_name);
-    for service in processes.filter(|_| hosts.len() == 1) {
-        let keys = format!("service_crash = {{ on = {on}, service = {} }}", quoted(service));
-        all.push(action(&format!("Crash the {service} service"), Fault, keys));
+    if hosts.len() == 1 {
+        for service in plan.services_of(first).filter_map(|service| service.process_name) {
+            let keys = format!("service_crash = {{ on = {on}, service = {} }}", quoted(service));
+            all.push(action(&format!("Crash the {service} service"), Fault, keys));
+        }
     }
-    if hosts.iter().all(|it| is_server(&plan.hosts[it.index()])) {
-        all.extend((!plan.runs_program(first)).then(|| plain("Fill the disk", Fault, "full_disk")));
+    if hosts.iter().all(|host| is_server(&plan.hosts[host.index()])) {
+        if !plan.runs_program(first) {
+            all.push(plain("Fill the disk", Fault, "full_disk"));
+        }
         all.push(plain("Wipe the disk", Fault, "wipe"));
     }
-    let is_other_server = |it: &HostId| is_server(&plan.hosts[it.index()]) && !hosts.contains(it);
-    let servers = plan.host_refs().take(plan.host_count()).filter(is_other_server);
-    all.extend(servers.take(SIDES_MAX).map(|it| partition(&on, plan.name_of(it))));
-    let is_attached = |subnet| {
-        hosts
-            .iter()
-            .flat_map(|it| plan.hosts[it.index()].adapters())
-            .any(|it| it.0.index() == subnet)
-    };
-    let subnets = plan.subnets.iter().enumerate().filter(|it| !is_attached(it.0)).take(SIDES_MAX);
-    all.extend(subnets.map(|(_, it)| partition(&on, &format!("subnet {}", it.name))));
+    all.extend(other_sides(plan, hosts).iter().map(|side| partition(&on, side)));
     Ok(all)
+}
+
+/// Returns the TOML value that selects exactly `hosts`, which must not be empty.
+fn selector(plan: &Plan, hosts: &[HostId]) -> String {
+    let template = &plan.group_of(hosts[0]).template;
+    let of_entry = plan.host_refs().filter(|&host| plan.group_of(host).template == *template);
+    match hosts {
+        &[only] => quoted(plan.name_of(only)),
+        _ if template.contains('{') && of_entry.eq(hosts.iter().copied()) => quoted(template),
+        _ => quoted_list(hosts.iter().map(|&host| plan.name_of(host))),
+    }
+}
+
+/// Returns the servers and subnets from which `hosts` can be partitioned.
+fn other_sides(plan: &Plan, hosts: &[HostId]) -> Vec<String> {
+    let is_other_server =
+        |host: &HostId| is_server(&plan.hosts[host.index()]) && !hosts.contains(host);
+    let servers = plan.host_refs().take(plan.host_count()).filter(is_other_server);
+    let servers = servers.take(SIDES_MAX).map(|server| plan.name_of(server).to_string());
+
+    let is_attached = |index| {
+        let mut adapters = hosts.iter().flat_map(|host| plan.hosts[host.index()].adapters());
+        adapters.any(|(subnet, _)| subnet.index() == index)
+    };
+    let subnets = plan.subnets.iter().enumerate().filter(|&(index, _)| !is_attached(index));
+    let subnets = subnets.take(SIDES_MAX).map(|(_, subnet)| format!("subnet {}", subnet.name));
+    servers.chain(subnets).collect()
 }
 
 fn action(label: &str, kind: EntryKind, keys: String) -> OfferedAction {

@@ -8,14 +8,15 @@ use std::{env, fs, io};
 fn main() -> io::Result<()> {
     const FOLDER: &str = "../../scenarios";
     println!("cargo::rerun-if-changed={FOLDER}");
-    let (mut folders, mut entries) = (vec![String::new()], Vec::new());
+    let mut folders = vec![String::new()];
+    let mut entries = Vec::new();
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(Path::new(FOLDER).join(&folder))? {
             let entry = entry?;
             let name = format!("{folder}{}", entry.file_name().display());
             if entry.file_type()?.is_dir() {
                 folders.push(name + "/");
-            } else if [".toml", ".lmhosts", ".reg"].iter().any(|it| name.ends_with(it)) {
+            } else if [".toml", ".lmhosts", ".reg"].iter().any(|suffix| name.ends_with(suffix)) {
                 let path = std::path::absolute(entry.path())?;
                 entries.push(format!("({name:?}, include_bytes!({path:?})),\n"));
             }

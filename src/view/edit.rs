@@ -31,26 +31,29 @@ pub(crate) fn append(text: &str, entry: &NewEntry) -> Answer<String> {
     } else {
         ScenarioKeys::FAULT
     };
-    let at = time_text(entry.at);
-    let lasts = entry.lasts.map(|it| SimDuration::from_secs(it.into()).to_exact_string());
-    let mut keys = vec![format!("at = {}", quoted(&at))];
-    keys.extend(lasts.map(|it| format!("lasts = {}", quoted(&it))));
+    let mut keys = vec![format!("at = {}", quoted(&time_text(entry.at)))];
+    if let Some(seconds) = entry.lasts {
+        let lasts = SimDuration::from_secs(seconds.into()).to_exact_string();
+        keys.push(format!("lasts = {}", quoted(&lasts)));
+    }
     keys.extend([entry.keys.clone(), "manual = true".into()]);
 
-    let (root, mut text) = (parse(text)?, text.to_string());
-    let inline = format!("{{ {} }}", keys.join(", "));
-    let Some(node) = root.get(list).filter(|it| !text[it.span.start as usize..].starts_with("[["))
-    else {
+    let root = parse(text)?;
+    let has_header = |node: &Item| text[node.span.start as usize..].starts_with("[[");
+    let Some(node) = root.get(list).filter(|node| !has_header(node)) else {
         let end_of_line = if text.ends_with('\n') { "" } else { "\n" };
         return Ok(format!("{text}{end_of_line}\n[[{list}]]\n{}\n", keys.join("\n")));
     };
-    let (start, end) = (node.span.start as usize, node.span.end as usize);
+
+    let mut text = text.to_string();
+    let inline = format!("{{ {} }}", keys.join(", "));
+    let Range { start, end } = range_of(node);
     match &node.value {
         Toml::List(items) => {
             // Only white space, comments and one comma can follow the last item.
-            let after = items.last().map_or(start + 1, |it| it.span.end as usize);
+            let after = items.last().map_or(start + 1, |item| item.span.end as usize);
             let tail = &text[after..end - 1];
-            let has_comma = tail.lines().any(|it| it.trim_start().starts_with(','));
+            let has_comma = tail.lines().any(|line| line.trim_start().starts_with(','));
             match tail.rfind('\n') {
                 Some(line) => text.insert_str(after + line, &format!("\n    {inline},")),
                 None => text.insert_str(end - 1, &format!(" {inline}")),
@@ -60,6 +63,7 @@ pub(crate) fn append(text: &str, entry: &NewEntry) -> Answer<String> {
             }
         }
         _ if text[start..].starts_with('{') => {
+            // A single inline table becomes a list of two.
             text.insert_str(end, &format!(", {inline}]"));
             text.insert(start, '[');
         }
@@ -90,7 +94,8 @@ pub(crate) fn with_entry_key(
     key: &str,
     value: &str,
 ) -> Answer<String> {
-    let (root, mut text) = (parse(text)?, text.to_string());
+    let root = parse(text)?;
+    let mut text = text.to_string();
     let entry = entry_at(&root, list, start)?;
     if let Some(old) = entry.keys().get(key) {
         text.replace_range(range_of(old), value);
@@ -111,26 +116,16 @@ pub(crate) fn with_entry_key(
 /// Returns `text` without the entry of `list` that begins at the byte `start`. Comments on lines of
 /// their own stay.
 pub(crate) fn without_entry(text: &str, list: &str, start: u32) -> Answer<String> {
-    let (root, mut text) = (parse(text)?, text.to_string());
+    let root = parse(text)?;
     let entry = entry_at(&root, list, start)?;
-    let mut removed = Vec::new();
-    if !is_inline(&text, entry) {
-        // The tables below an entry need not follow it directly, so each key is removed by itself.
-        collect_lines(&text, entry, &mut removed);
-        removed.sort_by_key(|lines| lines.start);
-        // The empty line before the entry would otherwise double the one after it.
-        let first = &mut removed[0];
-        first.start -= usize::from(text[..first.start].ends_with("\n\n"));
+    let mut removed = if is_inline(text, entry) {
+        ranges_of_inline_entry(text, entry)
     } else {
-        let mut own = range_of(entry);
-        removed.extend(following_comma(&text, own.end).map(|comma| comma..comma + 1));
-        let lines = lines_of(&text, own.clone());
-        let rest = [&text[lines.start..own.start], &text[own.end..lines.end]].concat();
-        if ["", ","].contains(&rest.trim()) {
-            own = lines;
-        }
-        removed.insert(0, own);
-    }
+        ranges_of_headed_entry(text, entry)
+    };
+
+    // Remove from the end, so that the earlier offsets stay valid.
+    let mut text = text.to_string();
     let mut kept_from = text.len();
     removed.sort_by_key(|range| range.end);
     for range in removed.into_iter().rev() {
@@ -141,9 +136,37 @@ pub(crate) fn without_entry(text: &str, list: &str, start: u32) -> Answer<String
     Ok(text)
 }
 
+/// Returns the parts of `text` that belong to an entry in braces: the entry, its comma, and the
+/// rest of its lines if they hold nothing else.
+fn ranges_of_inline_entry(text: &str, entry: &Item) -> Vec<Range<usize>> {
+    let own = range_of(entry);
+    let comma = following_comma(text, own.end);
+    let lines = lines_of(text, own.clone());
+    let rest = [&text[lines.start..own.start], &text[own.end..lines.end]].concat();
+    let is_alone = matches!(rest.trim(), "" | ",");
+    let mut ranges = vec![if is_alone { lines } else { own }];
+    if let Some(comma) = comma {
+        ranges.push(comma..comma + 1);
+    }
+    ranges
+}
+
+/// Returns the lines of `text` that belong to an entry under a `[[header]]`.
+fn ranges_of_headed_entry(text: &str, entry: &Item) -> Vec<Range<usize>> {
+    // The tables below an entry need not follow it directly, so each key is removed by itself.
+    let mut ranges = Vec::new();
+    collect_lines(text, entry, &mut ranges);
+    ranges.sort_by_key(|lines| lines.start);
+    // The empty line before the entry would otherwise double the one after it.
+    if text[..ranges[0].start].ends_with("\n\n") {
+        ranges[0].start -= 1;
+    }
+    ranges
+}
+
 /// Returns `text` with its `seed` key set.
 pub(crate) fn with_seed(text: &str, seed: &str) -> Answer<String> {
-    let number = seed.trim().parse::<i64>().ok().filter(|it| *it >= 0);
+    let number = seed.trim().parse::<i64>().ok().filter(|number| *number >= 0);
     let seed = number.ok_or(format!("the seed must be a number from 0 to {}", i64::MAX))?;
     Ok(with_key(text, ScenarioKeys::SEED, &seed.to_string()))
 }
@@ -151,13 +174,14 @@ pub(crate) fn with_seed(text: &str, seed: &str) -> Answer<String> {
 /// Returns `text` with a top-level key set to the TOML `value`. A new key follows the opening comment.
 pub(crate) fn with_key(text: &str, key: &str, value: &str) -> String {
     // A text with syntax errors gets the key too, so that it has it once they are corrected.
-    let (root, mut text) = (document::parse(text, &mut Diagnostics::default()), text.to_string());
+    let root = document::parse(text, &mut Diagnostics::default());
+    let mut text = text.to_string();
     if let Some(old) = root.get(key) {
         text.replace_range(range_of(old), value);
     } else {
         let is_comment = |line: &&str| line.trim_start().starts_with('#') || line.trim().is_empty();
         let head =
-            text.split_inclusive('\n').take_while(is_comment).filter(|it| it.ends_with('\n'));
+            text.split_inclusive('\n').take_while(is_comment).filter(|line| line.ends_with('\n'));
         text.insert_str(head.map(str::len).sum(), &format!("{key} = {value}\n"));
     }
     text
@@ -198,7 +222,8 @@ fn collect_lines(text: &str, item: &Item, lines: &mut Vec<Range<usize>>) {
 fn following_comma(text: &str, end: usize) -> Option<usize> {
     let mut rest = text[end..].trim_start();
     while rest.starts_with('#') {
-        rest = rest.split_once('\n')?.1.trim_start();
+        let (_comment, next_lines) = rest.split_once('\n')?;
+        rest = next_lines.trim_start();
     }
     rest.starts_with(',').then(|| text.len() - rest.len())
 }

@@ -23,7 +23,8 @@ pub(crate) struct Example {
 
 /// Returns the text of the shipped file `name`.
 pub(crate) fn text(name: &str) -> Option<&'static str> {
-    str::from_utf8(FILES.iter().find(|it| it.0 == name)?.1).ok()
+    let (_, bytes) = FILES.iter().find(|(file, _)| *file == name)?;
+    str::from_utf8(bytes).ok()
 }
 
 /// Lists the examples by folder, followed by the documented failures by symptom.
@@ -34,7 +35,7 @@ pub(crate) fn list() -> Vec<Example> {
     };
     let names = FILES.iter().map(|&(name, _)| name).filter(is_listed);
     let examples = names.filter_map(|name| entry(name, name.split('/').next()?));
-    let sections = GALLERY.split("\n## ").skip(1).filter_map(|it| it.split_once('\n'));
+    let sections = GALLERY.split("\n## ").skip(1).filter_map(|section| section.split_once('\n'));
     let failures = sections.flat_map(|(heading, names)| {
         names.split_whitespace().filter_map(move |name| entry(&format!("kb/{name}.toml"), heading))
     });

@@ -92,7 +92,8 @@ pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<S
     if let Some(reason) = obstacle {
         return Err(format!("this fault cannot be changed here, because {reason}").into());
     }
-    let (text, start) = (plan.own_text(), written.entry.span.start);
+    let text = plan.own_text();
+    let start = written.entry.span.start;
     let (at, until) = match *change {
         FaultChange::Delete {} => {
             if let Some(path) = path_from(plan, written.number) {
@@ -105,8 +106,8 @@ pub(crate) fn change(plan: &Plan, label: &str, change: &FaultChange) -> Answer<S
         FaultChange::Move { at } => (at, None),
         FaultChange::Resize { at, until } => (at, Some(until)),
     };
-    let (time, end) =
-        (|micros: u64| SimTime(micros.saturating_mul(1000)), SimTime::ZERO + plan.duration);
+    let time = |micros: u64| SimTime(micros.saturating_mul(1000));
+    let end = SimTime::ZERO + plan.duration;
     if time(at) >= end {
         return Err(format!("a fault must begin before the run ends at {end}").into());
     }
@@ -147,7 +148,8 @@ fn path_from(plan: &Plan, first: usize) -> Option<String> {
 }
 
 fn written_faults(plan: &Plan) -> Vec<Written<'_>> {
-    let (mut all, mut faults) = (Vec::new(), plan.faults.iter());
+    let mut all = Vec::new();
+    let mut faults = plan.faults.iter();
     let entries = plan.source.get(ScenarioKeys::FAULT).map_or(&[][..], Item::items);
     for (number, entry) in (1..).zip(entries) {
         let mut members = Vec::from_iter(bundle_members(entry.keys()));

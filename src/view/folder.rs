@@ -69,7 +69,8 @@ impl Folder {
     /// Replaces the scenario `name` if it still has `revision`, or creates it if `revision` is `None`.
     /// A replaced file keeps its line endings and permissions. Returns the new revision.
     pub(crate) fn save(&self, name: &str, text: &str, revision: Option<&str>) -> Answer<String> {
-        let (path, _guard) = (self.path(name)?, self.saving.lock());
+        let path = self.path(name)?;
+        let _guard = self.saving.lock();
         let saved = match revision {
             None if path.exists() => {
                 Err(io::Error::other("the file exists; save under another name"))
@@ -113,7 +114,7 @@ fn revision_of(text: &str) -> String {
 fn create(path: &Path, text: &str, permissions: Option<fs::Permissions>) -> io::Result<()> {
     let mut file = File::create_new(path)?;
     permissions
-        .map_or(Ok(()), |it| file.set_permissions(it))
+        .map_or(Ok(()), |permissions| file.set_permissions(permissions))
         .and_then(|()| file.write_all(text.as_bytes()))
         .and_then(|()| file.sync_all())
         .inspect_err(|_| _ = fs::remove_file(path))
@@ -122,10 +123,11 @@ fn create(path: &Path, text: &str, permissions: Option<fs::Permissions>) -> io::
 fn replace(path: &Path, text: &str, revision: &str) -> io::Result<String> {
     let refuse = |why| io::Error::other(format!("the file {why}; save under another name"));
     let unchanged = || {
-        let old = read_text(path).ok().filter(|it| revision_of(it) == revision);
+        let old = read_text(path).ok().filter(|old| revision_of(old) == revision);
         old.ok_or_else(|| refuse("has changed since it was opened"))
     };
-    let (old, found) = (unchanged()?, fs::symlink_metadata(path)?);
+    let old = unchanged()?;
+    let found = fs::symlink_metadata(path)?;
     if found.is_symlink() || found.permissions().readonly() {
         return Err(refuse(if found.is_symlink() { "is a symbolic link" } else { "is read-only" }));
     }

@@ -55,7 +55,8 @@ pub(crate) fn tables(
     client: &dyn Client,
 ) -> Answer<Tables> {
     let host = plan.host(name).ok_or(format!("the scenario has no host `{name}`"))?;
-    let (mut tables, mut registry, filter) = (Vec::new(), None, filter.to_lowercase());
+    let mut tables = Vec::new();
+    let mut registry = None;
     let options = RunOptions {
         // A run that ends at zero would not dispatch the events at that time.
         until: Some(at.max(SimTime(1))),
@@ -68,10 +69,12 @@ pub(crate) fn tables(
         ..RunOptions::default()
     };
     run("", plan, options)?;
+
+    let filter = filter.to_lowercase();
     let table = |StateTable { head: (title, columns), rows }: &StateTable| {
         // The first cell of a row is the host.
         let mut rows = Vec::from_iter(rows.iter().map(|row| &row[1..]));
-        rows.retain(|row| row.iter().any(|it| it.to_lowercase().contains(&filter)));
+        rows.retain(|row| row.iter().any(|cell| cell.to_lowercase().contains(&filter)));
         let shown = rows.iter().take(ROWS_MAX).map(|row| row.to_vec()).collect();
         Table { title, columns: columns.to_vec(), rows: shown, count: rows.len() }
     };
@@ -81,26 +84,37 @@ pub(crate) fn tables(
 
 /// Lists the values in the registry of a running host, those of checkpointed keys first.
 fn registry_values(plan: &Plan, host: HostId, world: &World) -> Option<StateTable> {
-    let own = Some(world.host(host)).filter(|it| it.is_up() && plan.has_registry(host))?;
-    let keys = clusters(plan)
-        .filter(|it| it.nodes.contains(&ActorId(host.0)))
-        .flat_map(|it| it.registry_keys);
-    let keys = Vec::from_iter(keys.filter_map(|it| Some((KeyPath::parse(&it).ok()?, it))));
+    const KEY_CELL: usize = 1;
+    const CHECKPOINT_CELL: usize = 4;
+
+    let own = world.host(host);
+    if !own.is_up() || !plan.has_registry(host) {
+        return None;
+    }
+    let mut checkpoints = Vec::new();
+    for cluster in clusters(plan).filter(|cluster| cluster.nodes.contains(&ActorId(host.0))) {
+        for text in cluster.registry_keys {
+            if let Ok(root) = KeyPath::parse(&text) {
+                checkpoints.push((root, text));
+            }
+        }
+    }
+
     let mut open: Vec<(KeyPath, &RegKey)> =
         vec![(KeyPath::root(), own.system()?.registry().root())];
     let mut rows = Vec::new();
     while let Some((path, key)) = open.pop() {
-        let checkpoint = keys.iter().find(|it| path.is_within(&it.0)).map_or("", |it| &it.1);
+        let checkpoint = checkpoints.iter().find(|(root, _)| path.is_within(root));
+        let checkpoint = checkpoint.map_or("", |(_, text)| text);
         for (name, value) in key.values() {
-            rows.push(
-                [plan.name_of(host), path.as_str(), name, &data_of(value), checkpoint]
-                    .map(String::from)
-                    .to_vec(),
-            );
+            let cells = [plan.name_of(host), path.as_str(), name, &data_of(value), checkpoint];
+            rows.push(cells.map(String::from).to_vec());
         }
         open.extend(key.keys().filter_map(|(name, key)| Some((path.join(name).ok()?, key))));
     }
-    winstorm_base::sort_by_key(&mut rows, |row| (row[4].is_empty(), row[1].clone()));
+    winstorm_base::sort_by_key(&mut rows, |row| {
+        (row[CHECKPOINT_CELL].is_empty(), row[KEY_CELL].clone())
+    });
     Some(StateTable { head: ("registry", &["key", "value", "data", "checkpoint"]), rows })
 }
 

@@ -79,6 +79,7 @@ pub(crate) fn sweep(
     let mut limits = Vec::new();
     let empty = begin_sweep(loaded, &options, &mut |plan| limits.push(threads(plan)))?;
     options.threads = Answer::<Vec<_>>::from_iter(limits)?.into_iter().min().unwrap_or(1);
+
     let sweep = winstorm_explore::sweep(loaded, &options, empty, |sweep, _| {
         let row = sweep.rows.last().expect("a run has just finished");
         let picks = loaded.picks(row.combination as usize);
@@ -86,18 +87,14 @@ pub(crate) fn sweep(
             Some(index) => format!("{}: {}", sweep.expectations[index as usize], failure.detail),
             None => failure.detail.clone(),
         });
-        let verdict =
-            (!row.verdicts.is_empty() || row.verdict != Verdict::Pass).then_some(row.verdict);
+        let has_verdict = !row.verdicts.is_empty() || row.verdict != Verdict::Pass;
+        let verdict = has_verdict.then_some(row.verdict);
         let title = [&[format!("seed {}", row.seed)], &picks[..]].concat().join(", ");
-        send_item(
-            client,
-            &title,
-            verdict,
-            failures.collect(),
-            Variation::Picks { seed: row.seed.to_string(), picks },
-        );
+        let open = Variation::Picks { seed: row.seed.to_string(), picks };
+        send_item(client, &title, verdict, failures.collect(), open);
         report_progress(client, sweep.rows.len() as u64, runs);
     })?;
+
     let style = winstorm_report::Style { colour: false, width: 72 };
     Ok(SweepSummary {
         charts: sweep_charts(&sweep),
@@ -124,56 +121,65 @@ pub(crate) fn search(
     let search = Search::prepare(loaded, options, &stopped).inspect_err(|error| {
         if let SearchError::FailsAlready { reproduction, text, .. } = error {
             let details = vec![reproduction.detail.clone()];
-            send_item(
-                client,
-                &reproduction.violated,
-                Some(Verdict::Fail),
-                details,
-                Variation::Text { text: text.clone() },
-            );
+            let open = Variation::Text { text: text.clone() };
+            send_item(client, &reproduction.violated, Some(Verdict::Fail), details, open);
         }
     })?;
+
     let mut report = SearchReport::new(
         String::new(),
         Vec::new(),
         search.outline().clone(),
         search.baseline_results(),
     );
-    let (jobs, mut sent, mut error) = (report.jobs(), SortedSet::new(), None);
+    let jobs = report.jobs();
+    let mut sent = SortedSet::new();
+    let mut error = None;
     let work = |job| (!stopped()).then(|| search.run_job(job, &stopped));
     in_order(threads, jobs, work, |job, outcome| {
-        match outcome.and_then(|it| it.map_err(|it| it.to_string())) {
+        match outcome.and_then(|results| results.map_err(|why| why.to_string())) {
             Ok(results) => report.add(job, results),
-            Err(why) => return error = Some(why),
+            Err(why) => {
+                error = Some(why);
+                return;
+            }
         }
         if let Some((part, effects)) = report.single_point_of(job) {
-            send_item(
-                client,
-                &format!("Permanent failure of {part}"),
-                None,
-                effects,
-                Variation::Text { text: search.job_text(job) },
-            );
+            let open = Variation::Text { text: search.job_text(job) };
+            send_item(client, &format!("Permanent failure of {part}"), None, effects, open);
         }
-        for file in report.reproductions().into_iter().filter(|it| sent.insert(it.name.clone())) {
-            let text =
-                search.scenario_text(file.reproduction, &mut |it| relative(&loaded.plan, it));
-            let details = report
-                .details(file.reproduction)
-                .into_iter()
-                .map(|(label, text)| format!("{label}: {text}"));
-            let (kind, verdict) = match file.kind {
-                OutcomeKind::Finding => ("Finding", Some(Verdict::Fail)),
-                OutcomeKind::Documented => ("Documented", None),
-                OutcomeKind::Impact => ("Impact", None),
-            };
-            let title = format!("{kind}: {}", file.reproduction.violated);
-            send_item(client, &title, verdict, details.collect(), Variation::Text { text });
-        }
+        send_new_reproductions(&loaded.plan, &search, &report, &mut sent, client);
         report_progress(client, report.results.jobs, jobs);
     });
-    error.map_or(Ok(()), Err)?;
+    if let Some(error) = error {
+        return Err(error.into());
+    }
     Ok([report.statements(), report.single_point_notes(), report.outline.notes].concat())
+}
+
+/// Sends the reproductions in `report` whose file names are not yet in `sent`, and adds the names.
+fn send_new_reproductions(
+    plan: &Plan,
+    search: &Search,
+    report: &SearchReport,
+    sent: &mut SortedSet<String>,
+    client: &dyn Client,
+) {
+    for file in report.reproductions() {
+        if !sent.insert(file.name) {
+            continue;
+        }
+        let text = search.scenario_text(file.reproduction, &mut |path| relative(plan, path));
+        let details = report.details(file.reproduction);
+        let details = details.into_iter().map(|(label, text)| format!("{label}: {text}"));
+        let (kind, verdict) = match file.kind {
+            OutcomeKind::Finding => ("Finding", Some(Verdict::Fail)),
+            OutcomeKind::Documented => ("Documented", None),
+            OutcomeKind::Impact => ("Impact", None),
+        };
+        let title = format!("{kind}: {}", file.reproduction.violated);
+        send_item(client, &title, verdict, details.collect(), Variation::Text { text });
+    }
 }
 
 /// Looks for a smaller scenario with the first failure of `result`.
@@ -185,25 +191,23 @@ pub(crate) fn shrink(
 ) -> Answer<Vec<String>> {
     let failure =
         result.first_failure().ok_or("this run does not fail, so there is nothing to shrink")?;
-    let spent = || match client.is_gone() {
-        true => 100,
-        false => (client.elapsed().as_millis() * 100 / SHRINK_BUDGET.as_millis()).min(100) as u32,
+    let percent_spent = || {
+        if client.is_gone() {
+            return 100;
+        }
+        (client.elapsed().as_millis() * 100 / SHRINK_BUDGET.as_millis()).min(100) as u32
     };
-    let log = &mut |_: &TriedChange| report_progress(client, spent().into(), 100);
-    let shrunk = match winstorm_explore::shrink(
-        plan,
-        result,
-        failure,
-        ShrinkOptions { threads, spent: &spent, log },
-    ) {
+    let log = &mut |_: &TriedChange| report_progress(client, percent_spent().into(), 100);
+    let options = ShrinkOptions { threads, spent: &percent_spent, log };
+    let shrunk = match winstorm_explore::shrink(plan, result, failure, options) {
         Err(ShrinkError::NoTime) => {
             Err("no smaller scenario was found in time; use `winstorm shrink --budget`")?
         }
         other => other?,
     };
-    let details =
-        shrunk.causes.iter().map(|it| it.summary.clone()).chain(shrunk.doubt().map(String::from));
-    let text = shrunk.text(|it| relative(plan, it));
+    let causes = shrunk.causes.iter().map(|cause| cause.summary.clone());
+    let details = causes.chain(shrunk.doubt().map(String::from));
+    let text = shrunk.text(|path| relative(plan, path));
     send_item(
         client,
         &shrunk.after.to_string(),

@@ -22,6 +22,7 @@ const NAMES_MAX: usize = 50;
 /// The lookups of a run.
 pub(crate) struct Lookups<'a> {
     plan: &'a Plan,
+    /// Every lookup, with the time at which it ended.
     log: &'a [(SimTime, FailedLookup)],
     /// The indices in `log` for each host name, sorted by the name looked up and then by start time.
     by_host: SortedMap<&'a str, Vec<usize>>,
@@ -61,24 +62,41 @@ struct Row {
     hosts: SortedSet<HostId>,
     names: SortedSet<String>,
     lookups: Vec<usize>,
-    /// The number of affected pairs of a host and a name, and of those that are still affected at the end.
+    /// The number of affected pairs of a host and a name.
     pairs: usize,
+    /// The number of those pairs that are still affected when the run ends.
     unrecovered: usize,
+}
+
+/// How badly a lookup went, from best to worst.
+#[derive(PartialEq, PartialOrd)]
+enum Severity {
+    Unharmed,
+    Slow,
+    Failed,
 }
 
 impl<'a> Lookups<'a> {
     /// Returns `None` if the run had too many lookups to record.
     pub(crate) fn of(plan: &'a Plan, result: &'a RunResult) -> Option<Lookups<'a>> {
         let log = result.activity.lookup_log.as_deref()?;
-        let mut all = vec![Vec::new(); plan.hosts.len()];
-        log.iter().enumerate().for_each(|(index, it)| all[it.1.client.index()].push(index));
-        for own in &mut all {
-            sort_by_key(own, |&it| (log[it].1.name, log[it].1.started));
+        let mut indices_by_host = vec![Vec::new(); plan.hosts.len()];
+        for (index, (_, lookup)) in log.iter().enumerate() {
+            indices_by_host[lookup.client.index()].push(index);
         }
-        let by_host = plan.hosts.iter().map(|it| &*it.name).zip(all).filter(|it| !it.1.is_empty());
+        for indices in &mut indices_by_host {
+            sort_by_key(indices, |&index| {
+                let (_, lookup) = &log[index];
+                (lookup.name, lookup.started)
+            });
+        }
+        let host_names = plan.hosts.iter().map(|host| &*host.name);
+        let by_host =
+            host_names.zip(indices_by_host).filter(|(_, indices)| !indices.is_empty()).collect();
+
         let open = result.activity.lost_names.iter().filter(|loss| loss.until.is_none());
         let still_lost = open.map(|loss| (loss.client, loss.name)).collect();
-        Some(Lookups { plan, log, by_host: by_host.collect(), still_lost })
+        Some(Lookups { plan, log, by_host, still_lost })
     }
 
     /// Returns the rows of all the lookups that failed or were slow.
@@ -91,14 +109,14 @@ impl<'a> Lookups<'a> {
         self.rows(&|index| {
             let all = self.same_pair_in(before, index);
             // If the lookup has no counterpart, the lookups before and after that time stand in for it.
-            let next = all.partition_point(|&it| before.started(it) < self.started(index));
-            let same = match equal_range(all, self.started(index), |it| before.started(it)) {
+            let next = all.partition_point(|&other| before.started(other) < self.started(index));
+            let same = match equal_range(all, self.started(index), |other| before.started(other)) {
                 [] => &all[next.saturating_sub(1)..all.len().min(next + 1)],
                 same => same,
             };
-            same.iter().all(|&it| {
-                before.effect(it) != self.effect(index)
-                    && before.severity(it) <= self.severity(index)
+            same.iter().all(|&other| {
+                before.effect(other) != self.effect(index)
+                    && before.severity(other) <= self.severity(index)
             })
         })
     }
@@ -107,58 +125,46 @@ impl<'a> Lookups<'a> {
     pub(crate) fn regained_in(&self, after: &Lookups<'_>) -> Vec<LookupRow> {
         self.rows(&|index| {
             // A lookup without a counterpart shows nothing, because the host may have stopped asking.
-            let same = equal_range(self.same_pair_in(after, index), self.started(index), |it| {
-                after.started(it)
+            let same = equal_range(self.same_pair_in(after, index), self.started(index), |other| {
+                after.started(other)
             });
-            !same.is_empty() && same.iter().all(|&it| after.severity(it) < self.severity(index))
+            !same.is_empty()
+                && same.iter().all(|&other| after.severity(other) < self.severity(index))
         })
     }
 
     /// Returns the lookups in `run` that have the same host and name as this run's lookup `index`.
     fn same_pair_in<'r>(&self, run: &'r Lookups<'_>, index: usize) -> &'r [usize] {
-        let FailedLookup { client, name, .. } = self.log[index].1;
-        let all = run.by_host.get(self.plan.name_of(client)).map_or(&[][..], |it| it);
-        equal_range(all, name, |it| run.log[it].1.name)
+        let lookup = self.lookup(index);
+        let Some(of_host) = run.by_host.get(self.plan.name_of(lookup.client)) else { return &[] };
+        equal_range(of_host, lookup.name, |other| run.lookup(other).name)
+    }
+
+    fn lookup(&self, index: usize) -> &FailedLookup {
+        let (_, lookup) = &self.log[index];
+        lookup
     }
 
     fn started(&self, index: usize) -> SimTime {
-        self.log[index].1.started
+        self.lookup(index).started
     }
 
     fn effect(&self, index: usize) -> Option<Harm> {
         effect_of(&self.log[index])
     }
 
-    fn severity(&self, index: usize) -> u8 {
-        self.effect(index).map_or(0, |it| if it == Harm::Slow { 1 } else { 2 })
+    fn severity(&self, index: usize) -> Severity {
+        match self.effect(index) {
+            None => Severity::Unharmed,
+            Some(Harm::Slow) => Severity::Slow,
+            Some(_) => Severity::Failed,
+        }
     }
 
     /// Groups the failed and slow lookups that `is_listed` accepts, by effect, hosts and names.
     fn rows(&self, is_listed: &dyn Fn(usize) -> bool) -> Vec<LookupRow> {
-        let mut by_effect: SortedMap<Harm, SortedMap<HostId, Row>> = SortedMap::new();
-        let is_same_name = |a: &usize, b: &usize| self.log[*a].1.name == self.log[*b].1.name;
-        for pair in self.by_host.values().flat_map(|it| it.chunk_by(is_same_name)) {
-            let (lookup, last) = (&self.log[pair[0]].1, pair[pair.len() - 1]);
-            let mut seen = SortedSet::new();
-            for &index in pair {
-                let Some(effect) = self.effect(index).filter(|_| is_listed(index)) else {
-                    continue;
-                };
-                let row = by_effect.entry(effect).or_default().entry(lookup.client).or_default();
-                row.lookups.push(index);
-                if seen.insert(effect) {
-                    row.names.insert(name_text(lookup.name, self.plan));
-                    row.pairs += 1;
-                    let is_unrecovered = match effect.is_failure() {
-                        true => self.still_lost.contains(&(lookup.client, lookup.name)),
-                        false => self.severity(last) >= self.severity(index),
-                    };
-                    row.unrecovered += usize::from(is_unrecovered);
-                }
-            }
-        }
         let mut all = Vec::new();
-        for (effect, hosts) in by_effect {
+        for (effect, hosts) in self.rows_by_effect_and_host(is_listed) {
             let mut rows = merge(&hosts, &|_, row| row.names.iter().map(String::as_str).collect());
             if rows.len() > EXACT_ROWS_MAX {
                 rows = merge(&hosts, &|host, _| vec![&self.plan.group_of(host).template]);
@@ -169,9 +175,44 @@ impl<'a> Lookups<'a> {
         all
     }
 
+    /// Collects the lookups that `is_listed` accepts into one row for each effect and host.
+    fn rows_by_effect_and_host(
+        &self,
+        is_listed: &dyn Fn(usize) -> bool,
+    ) -> SortedMap<Harm, SortedMap<HostId, Row>> {
+        let mut by_effect: SortedMap<Harm, SortedMap<HostId, Row>> = SortedMap::new();
+        let is_same_name = |&a: &usize, &b: &usize| self.lookup(a).name == self.lookup(b).name;
+        // Each chunk holds the lookups of one pair of a host and a name.
+        for pair in self.by_host.values().flat_map(|indices| indices.chunk_by(is_same_name)) {
+            let &FailedLookup { client, name, .. } = self.lookup(pair[0]);
+            let last = pair[pair.len() - 1];
+            let mut counted_effects = SortedSet::new();
+            for &index in pair {
+                let Some(effect) = self.effect(index) else { continue };
+                if !is_listed(index) {
+                    continue;
+                }
+                let row = by_effect.entry(effect).or_default().entry(client).or_default();
+                row.lookups.push(index);
+                if counted_effects.insert(effect) {
+                    row.names.insert(name_text(name, self.plan));
+                    row.pairs += 1;
+                    let is_unrecovered = if effect.is_failure() {
+                        self.still_lost.contains(&(client, name))
+                    } else {
+                        self.severity(last) >= self.severity(index)
+                    };
+                    row.unrecovered += usize::from(is_unrecovered);
+                }
+            }
+        }
+        by_effect
+    }
+
     fn describe(&self, effect: Harm, row: &Row) -> LookupRow {
-        let lookups = row.lookups.iter().map(|&it| &self.log[it]);
-        let (until, last) = lookups.clone().max_by_key(|it| it.0).expect("a row has a lookup");
+        let lookups = row.lookups.iter().map(|&index| &self.log[index]);
+        let (until, last) =
+            lookups.clone().max_by_key(|(ended, _)| *ended).expect("a row has a lookup");
         let hosts = Vec::from_iter(row.hosts.iter().copied());
         let entry = &self.plan.group_of(hosts[0]).template;
         let is_in_entry = |host: &HostId| self.plan.group_of(*host).template == *entry;
@@ -214,11 +255,11 @@ pub(crate) fn as_failure(
 ) -> Answer<ExpectationResult> {
     let log =
         result.activity.lookup_log.as_ref().ok_or("the run has too many lookups to record them")?;
-    let mut same = log.iter().filter(|it| {
-        it.1.client == host && micros(it.0) == at && name_text(it.1.name, plan) == name
+    let mut matching = log.iter().filter(|(ended, lookup)| {
+        lookup.client == host && micros(*ended) == at && name_text(lookup.name, plan) == name
     });
-    let ((ended, lookup), effect) = same
-        .find_map(|it| Some((it, effect_of(it)?)))
+    let ((ended, lookup), effect) = matching
+        .find_map(|entry| Some((entry, effect_of(entry)?)))
         .ok_or("the run has no such failed lookup")?;
     let outcome = match effect {
         Harm::Failed => "failed",
@@ -236,29 +277,31 @@ pub(crate) fn as_failure(
 
 /// Returns sentences about what the lookups of a run cannot show.
 pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<String> {
-    let log = result.activity.lookup_log.as_ref();
-    let mut media =
-        plan.links.iter().map(|it| &it.medium).chain(plan.subnets.iter().map(|it| &it.medium));
-    let is_lossy = log.is_some_and(|it| !it.is_empty()) && media.any(|it| it.loss.numerator > 0);
-    let all = [
-        (
-            is_lossy,
+    let mut caveats = Vec::new();
+    match result.activity.lookup_log.as_deref() {
+        None => caveats.push("Not measured: the run has too many lookups to record them."),
+        Some([]) => caveats.push("Not measured: no workload or step looks up a name in this run."),
+        Some(_) if is_lossy(plan) => caveats.push(
             "The network loses packets at random, so a few lookups are slow or fail by chance.",
         ),
-        (log.is_none(), "Not measured: the run has too many lookups to record them."),
-        (
-            log.is_some_and(Vec::is_empty),
-            "Not measured: no workload or step looks up a name in this run.",
-        ),
-        (are_estimated(plan), "The scenario estimates which hosts look up which names."),
-        (
-            !plan.impact_guesses.is_empty(),
-            "Some settings are guesses, and other values for them were not tried.",
-        ),
-    ];
-    let unread = plan.impact_unread.iter().map(|it| format!("Not checked: {}.", it.what));
-    let stated = plan.impact_caveats.iter().map(|it| format!("Warning: {it}.")).chain(unread);
-    all.into_iter().filter(|it| it.0).map(|it| it.1.into()).chain(stated).collect()
+        Some(_) => {}
+    }
+    if are_estimated(plan) {
+        caveats.push("The scenario estimates which hosts look up which names.");
+    }
+    if !plan.impact_guesses.is_empty() {
+        caveats.push("Some settings are guesses, and other values for them were not tried.");
+    }
+
+    let warnings = plan.impact_caveats.iter().map(|caveat| format!("Warning: {caveat}."));
+    let unread = plan.impact_unread.iter().map(|unread| format!("Not checked: {}.", unread.what));
+    caveats.into_iter().map(String::from).chain(warnings).chain(unread).collect()
+}
+
+/// Returns whether a link or subnet of `plan` loses packets at random.
+fn is_lossy(plan: &Plan) -> bool {
+    plan.links.iter().any(|link| link.medium.loss.numerator > 0)
+        || plan.subnets.iter().any(|subnet| subnet.medium.loss.numerator > 0)
 }
 
 /// Returns whether a workload of `plan` is a guess at which hosts look up which names.
@@ -279,8 +322,8 @@ pub(crate) fn name_text(name: NetbiosName, plan: &Plan) -> String {
 
 /// Returns the part of `sorted` whose `key` is `wanted`.
 fn equal_range<K: Ord>(sorted: &[usize], wanted: K, key: impl Fn(usize) -> K) -> &[usize] {
-    let rest = &sorted[sorted.partition_point(|&it| key(it) < wanted)..];
-    &rest[..rest.partition_point(|&it| key(it) == wanted)]
+    let rest = &sorted[sorted.partition_point(|&index| key(index) < wanted)..];
+    &rest[..rest.partition_point(|&index| key(index) == wanted)]
 }
 
 /// Merges the rows of the hosts that have the same `key`.

@@ -14,10 +14,11 @@ use winstorm_report::data;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{EntryKind, Incident, IncidentKind, MessageDelivery, RunResult};
 use winstorm_sim::HostId;
-use winstorm_sim::net::PacketEvent;
+use winstorm_sim::net::{PacketEvent, PacketHeader};
 
 /// The approximate number of events before the requested moment that are traced by default.
 const EVENTS_BEFORE: u64 = 5_000;
+const NANOS_PER_MICRO: u64 = 1000;
 
 /// The messages and events of an interval, whose ends are in microseconds.
 #[derive(Serialize, TS)]
@@ -53,27 +54,46 @@ pub(crate) struct Filter {
 
 impl Filter {
     fn accepts(&self, incident: &Incident, message: Option<&MessageDelivery>) -> bool {
+        if incident.kind >= IncidentKind::Step {
+            return true;
+        }
+        let is_routine = incident.kind == IncidentKind::Routine
+            && message.is_some_and(|message| message.lost.is_empty());
+        if is_routine && !self.routine {
+            return false;
+        }
+        self.accepts_protocol(message)
+            && self.accepts_hosts(incident, message)
+            && self.accepts_name(incident, message)
+    }
+
+    fn accepts_protocol(&self, message: Option<&MessageDelivery>) -> bool {
+        self.protocol.is_empty() || message.is_some_and(|message| message.protocol == self.protocol)
+    }
+
+    fn accepts_hosts(&self, incident: &Incident, message: Option<&MessageDelivery>) -> bool {
         let is_chosen =
-            |host: ActorId| self.hosts.iter().any(|it| (it[0]..it[1]).contains(&host.0));
-        let receivers = message.into_iter().flat_map(|it| {
-            it.taken.iter().map(|it| it.0).chain(it.to).chain(it.lost.iter().filter_map(|it| it.1))
-        });
-        let is_name = |about: &String| {
-            about.split_at_checked(self.name.len()).is_some_and(|(start, rest)| {
-                (rest.is_empty() || rest.starts_with(['<', '.', '\\']))
-                    && start.to_lowercase() == self.name
-            })
-        };
-        let is_routine =
-            incident.kind == IncidentKind::Routine && message.is_some_and(|it| it.lost.is_empty());
-        incident.kind >= IncidentKind::Step
-            || (self.routine || !is_routine)
-                && (self.protocol.is_empty()
-                    || message.is_some_and(|it| it.protocol == self.protocol))
-                && (self.hosts.is_empty() || receivers.chain([incident.actor]).any(is_chosen))
-                && (self.name.is_empty()
-                    || incident.about.iter().any(is_name)
-                    || message.is_some_and(|message| self.is_in_label(&message.label)))
+            |ActorId(host)| self.hosts.iter().any(|&[first, end]| (first..end).contains(&host));
+        if self.hosts.is_empty() || is_chosen(incident.actor) {
+            return true;
+        }
+        let Some(message) = message else { return false };
+        message.to.is_some_and(is_chosen)
+            || message.taken.iter().any(|&(receiver, _)| is_chosen(receiver))
+            || message.lost.iter().any(|(_, missed_by)| missed_by.is_some_and(is_chosen))
+    }
+
+    fn accepts_name(&self, incident: &Incident, message: Option<&MessageDelivery>) -> bool {
+        self.name.is_empty()
+            || incident.about.iter().any(|subject| self.is_name_of(subject))
+            || message.is_some_and(|message| self.is_in_label(&message.label))
+    }
+
+    /// Returns `true` if `subject` is the wanted name, alone or followed by a NetBIOS suffix, a DNS
+    /// domain or the rest of a registry path.
+    fn is_name_of(&self, subject: &str) -> bool {
+        let Some((start, rest)) = subject.split_at_checked(self.name.len()) else { return false };
+        (rest.is_empty() || rest.starts_with(['<', '.', '\\'])) && start.to_lowercase() == self.name
     }
 
     /// Returns `true` if the words that the user searches for are part of a message's `label`.
@@ -85,32 +105,45 @@ impl Filter {
 /// Returns the messages and events around `at`, and the interval in which they are complete. Unless
 /// `looks_back` is set, only a short time before `at` is traced.
 pub(crate) fn around(
-    (plan, result): (&Arc<Plan>, &RunResult),
+    plan: &Arc<Plan>,
+    result: &RunResult,
     at: SimTime,
     looks_back: bool,
     filter: Filter,
     client: &dyn Client,
 ) -> Answer<Messages> {
-    let name = filter.name.to_lowercase();
-    let name =
-        name.rsplit_once('#').map_or(name.clone(), |(name, suffix)| format!("{name}<{suffix}>"));
+    let mut name = filter.name.to_lowercase();
+    if let Some((stem, suffix)) = name.rsplit_once('#') {
+        name = format!("{stem}<{suffix}>");
+    }
     let filter = Filter { name, ..filter };
-    let mut slices = result.events_by_time.iter().rev().filter(|it| it.0 < at && !looks_back);
-    let events = slices.next().map_or(0, |it| it.1);
-    let from = slices
-        .find(|it| it.1 + EVENTS_BEFORE <= events)
-        .map_or(SimTime::ZERO, |it| start_of_microsecond(it.0));
-    let excerpt =
-        excerpt_around(plan, from, at, &|it, message| filter.accepts(it, message), &|| {
-            client.is_gone()
-        })?;
+
+    let from = if looks_back { SimTime::ZERO } else { shortly_before(at, result) };
+    let stopped = || client.is_gone();
+    let excerpt = excerpt_around(
+        plan,
+        from,
+        at,
+        &|incident, message| filter.accepts(incident, message),
+        &stopped,
+    )?;
     let (packed, _) = data::messages(vec![&excerpt], plan);
     Ok(Messages { packed, from: data::micros(excerpt.from), until: data::micros(excerpt.until) })
 }
 
+/// Returns a time about [`EVENTS_BEFORE`] events before `at`, or else the start of the run.
+fn shortly_before(at: SimTime, result: &RunResult) -> SimTime {
+    let mut earlier = result.events_by_time.iter().rev().filter(|&&(time, _)| time < at);
+    let Some(&(_, latest_count)) = earlier.next() else { return SimTime::ZERO };
+    match earlier.find(|&&(_, count)| count + EVENTS_BEFORE <= latest_count) {
+        Some(&(time, _)) => start_of_microsecond(time),
+        None => SimTime::ZERO,
+    }
+}
+
 /// Returns the earliest time that the page does not distinguish from `at`.
 fn start_of_microsecond(at: SimTime) -> SimTime {
-    SimTime((data::micros(at) * 1000).saturating_sub(999))
+    SimTime((data::micros(at) * NANOS_PER_MICRO).saturating_sub(NANOS_PER_MICRO - 1))
 }
 
 /// Decodes the message of `sender` that has the given time and [`MessageDelivery::position`]. Also
@@ -123,7 +156,8 @@ pub(crate) fn packet(
     client: &dyn Client,
 ) -> Answer<Packet> {
     // The fault begins to count messages at a whole microsecond before the message.
-    let mut log = PacketLog { from: SimTime(at.0.saturating_sub(1000)), events: Vec::new() };
+    let from = SimTime(at.0.saturating_sub(NANOS_PER_MICRO));
+    let mut log = PacketLog { from, events: Vec::new() };
     let options = RunOptions {
         until: Some(at.max(SimTime(1))),
         tracers: vec![&mut log],
@@ -132,33 +166,63 @@ pub(crate) fn packet(
         ..RunOptions::default()
     };
     run("", plan, options)?;
-    let sent = Vec::from_iter(log.events.iter().filter_map(|(time, event)| match event {
-        PacketEvent::Sent { by, to, header, payload, .. } if *by == sender => {
-            Some((*time, *to, header, payload))
-        }
-        _ => None,
-    }));
-    let index = sent.partition_point(|it| it.0 < start_of_microsecond(at)).saturating_add(position);
-    let &(_, to, header, payload) = sent.get(index).ok_or("the run has no such message")?;
 
-    let name = |host: ActorId| {
-        ((host.0 as usize) < plan.host_count()).then(|| quoted(plan.name_of(HostId(host.0))))
-    };
-    let (kind, receiver) = (describe_packet(plan, header, payload).label, to.and_then(name));
+    let sent = log.sent_by(sender);
+    let first_in_microsecond = sent.partition_point(|packet| packet.at < start_of_microsecond(at));
+    let index = first_in_microsecond.saturating_add(position);
+    let packet = sent.get(index).ok_or("the run has no such message")?;
+    let drop = fault_dropping_last(plan, sender, &sent[..=index], from);
+    Ok(Packet { fields: packet_fields(plan, packet.header, packet.payload).rows, drop })
+}
+
+/// Returns the fault that drops the last of the packets that `sender` has `sent` since `start`, or
+/// `None` if a scenario cannot select that packet.
+fn fault_dropping_last(
+    plan: &Plan,
+    sender: ActorId,
+    sent: &[SentPacket<'_>],
+    start: SimTime,
+) -> Option<NewEntry> {
+    let kind_of =
+        |packet: &SentPacket<'_>| describe_packet(plan, packet.header, packet.payload).label;
     // Message faults do not see the packets that a host sends to itself.
-    let similar = sent[..=index].iter().filter(|it| {
-        it.1 != Some(sender)
-            && (receiver.is_none() || it.1 == to)
-            && describe_packet(plan, it.2, it.3).label == kind
+    let is_visible = |packet: &SentPacket<'_>| packet.to != Some(sender);
+
+    let target = sent.last()?;
+    let kind = kind_of(target);
+    let is_known =
+        plan.plugins.iter().any(|plugin| plugin.reporting.packets.kinds.contains(&&*kind));
+    if !is_known || !is_visible(target) {
+        return None;
+    }
+
+    let from = quoted_host_name(plan, sender)?;
+    let receiver = target.to.and_then(|host| quoted_host_name(plan, host));
+    let similar = sent.iter().filter(|packet| {
+        is_visible(packet)
+            && (receiver.is_none() || packet.to == target.to)
+            && kind_of(packet) == kind
     });
-    let is_known = plan.plugins.iter().any(|it| it.reporting.packets.kinds.contains(&&*kind));
-    let drop = name(sender).filter(|_| is_known && to != Some(sender)).map(|from| {
-        let to = receiver.as_ref().map_or(String::new(), |it| format!(", to = {it}"));
-        let (kind, nth) = (quoted(&kind), similar.count());
-        let keys = format!("drop_message = {{ kind = {kind}, from = {from}{to}, nth = {nth} }}");
-        NewEntry { kind: EntryKind::InstantFault, keys, at: data::micros(log.from), lasts: None }
-    });
-    Ok(Packet { fields: packet_fields(plan, header, payload).rows, drop })
+    let nth = similar.count();
+    let kind = quoted(&kind);
+    let to = receiver.map_or(String::new(), |name| format!(", to = {name}"));
+    let keys = format!("drop_message = {{ kind = {kind}, from = {from}{to}, nth = {nth} }}");
+    Some(NewEntry { kind: EntryKind::InstantFault, keys, at: data::micros(start), lasts: None })
+}
+
+/// Returns the name of an actor as a TOML string, if the actor is a host of the scenario.
+fn quoted_host_name(plan: &Plan, ActorId(index): ActorId) -> Option<String> {
+    let is_host = (index as usize) < plan.host_count();
+    is_host.then(|| quoted(plan.name_of(HostId(index))))
+}
+
+/// A packet from a [`PacketEvent::Sent`].
+struct SentPacket<'a> {
+    at: SimTime,
+    /// The receiver; `None` for a broadcast or an unassigned address.
+    to: Option<ActorId>,
+    header: &'a PacketHeader,
+    payload: &'a [u8],
 }
 
 /// Collects the packet events from a given time on.
@@ -167,13 +231,28 @@ struct PacketLog {
     events: Vec<(SimTime, PacketEvent)>,
 }
 
+impl PacketLog {
+    /// Returns the packets of `sender`, in the order in which they were sent.
+    fn sent_by(&self, sender: ActorId) -> Vec<SentPacket<'_>> {
+        let mut sent = Vec::new();
+        for (at, event) in &self.events {
+            if let PacketEvent::Sent { by, to, header, payload, .. } = event
+                && *by == sender
+            {
+                sent.push(SentPacket { at: *at, to: *to, header, payload });
+            }
+        }
+        sent
+    }
+}
+
 impl Tracer for PacketLog {
     fn wants(&mut self, now: SimTime) -> bool {
         now >= self.from
     }
 
     fn line(&mut self, line: &TraceLine<'_>) {
-        self.events
-            .extend(line.packet_events.iter().map(|it| (line.dispatched.event.time, it.clone())));
+        let at = line.dispatched.event.time;
+        self.events.extend(line.packet_events.iter().map(|event| (at, event.clone())));
     }
 }

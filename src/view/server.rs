@@ -42,6 +42,8 @@ const WORKERS_MAX: usize = 32;
 const MESSAGES_MAX: usize = 256;
 /// The stack size of a worker, which is that of a main thread on Linux.
 const STACK_BYTES: usize = 8 << 20;
+/// The pause after a connection could not be accepted.
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 type Reply = Response<Either<Full<Bytes>, Messages>>;
 
@@ -64,10 +66,11 @@ impl Server {
     ///
     /// Fails if the port cannot be bound, or if the system provides no random numbers.
     pub fn bind(port: u16, session: Session) -> io::Result<Server> {
-        let (listener, mut random) = (TcpListener::bind((Ipv4Addr::LOCALHOST, port))?, [0; 16]);
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
+        let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(|error| io::Error::other(error.to_string()))?;
-        let (port, secret) =
-            (listener.local_addr()?.port(), format!("{:032x}", u128::from_le_bytes(random)));
+        let secret = format!("{:032x}", u128::from_le_bytes(random));
+        let port = listener.local_addr()?.port();
         Ok(Server { listener, site: Site { port, secret, session } })
     }
 
@@ -86,17 +89,19 @@ impl Server {
         runtime.enable_all().max_blocking_threads(WORKERS_MAX).thread_stack_size(STACK_BYTES);
         self.listener.set_nonblocking(true)?;
         runtime.build()?.block_on(async {
-            let (listener, site) =
-                (tokio::net::TcpListener::from_std(self.listener)?, Arc::new(self.site));
+            let listener = tokio::net::TcpListener::from_std(self.listener)?;
+            let site = Arc::new(self.site);
             loop {
                 let Ok((stream, _)) = listener.accept().await else {
                     // The process has run out of descriptors, or the peer has already left.
-                    tokio::time::sleep(Duration::from_millis(100)).await;
+                    tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
                     continue;
                 };
                 // Without this option, an answer that follows its header is delayed by 40 ms.
-                let (_, site) = (stream.set_nodelay(true), site.clone());
-                let service = hyper::service::service_fn(move |it| site.clone().respond(it));
+                let _ = stream.set_nodelay(true);
+                let site = site.clone();
+                let service =
+                    hyper::service::service_fn(move |request| site.clone().respond(request));
                 let mut http = hyper::server::conn::http1::Builder::new();
                 tokio::spawn(
                     http.timer(TokioTimer::new()).serve_connection(TokioIo::new(stream), service),
@@ -117,10 +122,11 @@ impl Site {
                 "Open the address that `winstorm view` printed.\n",
             );
         };
-        if (request.method(), name) != (&Method::POST, "api") {
-            return match FILES.iter().find(|it| it.0 == name && request.method() == Method::GET) {
-                Some((_, kind, text)) => fixed(StatusCode::OK, kind, text),
-                None => fixed(StatusCode::NOT_FOUND, "text/plain", "There is no such file.\n"),
+        if request.method() != Method::POST || name != "api" {
+            let is_get = request.method() == Method::GET;
+            return match FILES.iter().find(|(file, ..)| *file == name) {
+                Some((_, kind, text)) if is_get => fixed(StatusCode::OK, kind, text),
+                _ => fixed(StatusCode::NOT_FOUND, "text/plain", "There is no such file.\n"),
             };
         }
         let Ok(body) = Limited::new(request.into_body(), REQUEST_BYTES_MAX).collect().await else {
@@ -150,8 +156,8 @@ impl Site {
         // Compare all bytes, so that the time taken does not reveal a correct prefix.
         let difference =
             secret.bytes().zip(self.secret.bytes()).fold(0, |sum, (a, b)| sum | (a ^ b));
-        (is_local && is_same_origin && secret.len() == self.secret.len() && difference == 0)
-            .then_some(rest)
+        let knows_secret = secret.len() == self.secret.len() && difference == 0;
+        (is_local && is_same_origin && knows_secret).then_some(rest)
     }
 }
 

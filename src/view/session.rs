@@ -22,6 +22,8 @@ use winstorm_sim::HostId;
 const RUNS_KEPT: usize = 6;
 /// The maximum number of state changes in the lanes of the timeline, and again in all other lanes.
 const SPANS_MAX: usize = 400_000;
+/// The real time between two progress reports of a run.
+const PROGRESS_INTERVAL_MS: u128 = 200;
 
 /// The settings of a [`Session`].
 #[derive(Default)]
@@ -141,14 +143,15 @@ impl Session {
                 Ok(Reply::Open { text, revision: Some(revision), generation })
             }
             Request::Poll { name } => {
-                let revision = self.folder()?.read(&name).ok().map(|it| it.1);
+                let revision = self.folder()?.read(&name).ok().map(|(_, revision)| revision);
                 Ok(Reply::Poll { revision, generation: self.folder()?.generation() })
             }
             Request::Save { name, text, revision } => {
                 self.folder()?.save(&name, &text, revision.as_deref()).map(Reply::Save)
             }
             Request::Check { source } => {
-                let (file, loaded) = (self.loader(&source)?.path, self.try_load(&source, &[])?);
+                let file = self.loader(&source)?.path;
+                let loaded = self.try_load(&source, &[])?;
                 let plan = loaded.as_ref().map(|sweep| &sweep.plan);
                 Ok(Reply::Check(data::check(&file.display().to_string(), plan)))
             }
@@ -157,18 +160,7 @@ impl Session {
                 self.load(&source, &[]).map(|_| Reply::Append(source.text))
             }
             Request::ChangeFault { source, label, change } => {
-                let text = faults::change(&self.load(&source, &[])?.plan, &label, &change)?;
-                let source = Source { text, ..source };
-                let Err(errors) = self.try_load(&source, &[])? else {
-                    return Ok(Reply::ChangeFault(source.text));
-                };
-                let Note { file, line, message, .. } = errors.errors().swap_remove(0);
-                let is_own = file == self.loader(&source)?.path.display().to_string();
-                let place = match source.text.lines().nth(line as usize - 1).filter(|_| is_own) {
-                    Some(text) => format!("the line `{}`", text.trim()),
-                    None => format!("line {line} of {file}"),
-                };
-                Err(format!("first change {place}, which would be wrong: {message}").into())
+                self.change_fault(source, &label, &change).map(Reply::ChangeFault)
             }
             Request::Variants { source } => {
                 Ok(Reply::Variants(settings::varied(&self.load(&source, &[])?.plan)))
@@ -193,7 +185,7 @@ impl Session {
                 Ok(Reply::Extend(edit::with_key(&source.text, ScenarioKeys::DURATION, &value)))
             }
             Request::Run { source, previous } => {
-                let previous = previous.and_then(|it| run(it).ok());
+                let previous = previous.and_then(|previous| run(previous).ok());
                 Ok(Reply::Run(Box::new(run(source)?.describe(previous.as_deref()))))
             }
             Request::Actions { source, target } => {
@@ -208,7 +200,7 @@ impl Session {
             }
             Request::Messages { source, at, looks_back, filter } => {
                 let run = run(source)?;
-                messages::around((&run.plan, &run.result), run.time(at), looks_back, filter, client)
+                messages::around(&run.plan, &run.result, run.time(at), looks_back, filter, client)
                     .map(Reply::Messages)
             }
             Request::Packet { source, host, at, position } => {
@@ -226,13 +218,8 @@ impl Session {
             }
             Request::WhyLookup { source, host, at, name } => {
                 let Run { plan, result, .. } = &*run(source)?;
-                inspect::why(
-                    plan,
-                    result,
-                    &lookups::as_failure(plan, result, HostId(host), at, &name)?,
-                    client,
-                )
-                .map(Reply::WhyLookup)
+                let failure = lookups::as_failure(plan, result, HostId(host), at, &name)?;
+                inspect::why(plan, result, &failure, client).map(Reply::WhyLookup)
             }
             Request::Sweep { source, seeds, vary } => {
                 let varied = Vec::from_iter(vary);
@@ -253,6 +240,27 @@ impl Session {
         }
     }
 
+    /// Returns the text of `source` with the fault `label` changed. If the change would make the
+    /// scenario invalid, the error names the line that is in the way.
+    fn change_fault(
+        &self,
+        source: Source,
+        label: &str,
+        change: &faults::FaultChange,
+    ) -> Answer<String> {
+        let text = faults::change(&self.load(&source, &[])?.plan, label, change)?;
+        let source = Source { text, ..source };
+        let Err(errors) = self.try_load(&source, &[])? else { return Ok(source.text) };
+
+        let Note { file, line, message, .. } = errors.errors().swap_remove(0);
+        let is_own = file == self.loader(&source)?.path.display().to_string();
+        let place = match source.text.lines().nth(line as usize - 1) {
+            Some(text) if is_own => format!("the line `{}`", text.trim()),
+            _ => format!("line {line} of {file}"),
+        };
+        Err(format!("first change {place}, which would be wrong: {message}").into())
+    }
+
     fn folder(&self) -> Answer<&Folder> {
         Ok(self
             .folder
@@ -261,9 +269,10 @@ impl Session {
     }
 
     fn loader(&self, source: &Source) -> Answer<Loader> {
-        let (path, files) = match source.is_example {
-            true => (source.name.clone().into(), FileSource::Embedded(examples::FILES)),
-            false => (self.folder()?.path(&source.name)?, FileSource::Disk),
+        let (path, files) = if source.is_example {
+            (source.name.clone().into(), FileSource::Embedded(examples::FILES))
+        } else {
+            (self.folder()?.path(&source.name)?, FileSource::Disk)
         };
         Ok(Loader { plugins: self.plugins.clone(), path, files })
     }
@@ -289,9 +298,10 @@ impl Session {
     /// Returns the number of runs of `plan` that can execute at once, or an error if not even one fits
     /// in memory.
     fn threads(&self, plan: &Plan) -> Answer<usize> {
-        let (need, have) = (plan.memory().bytes, self.options.memory.unwrap_or(u64::MAX));
+        let need = plan.memory().bytes;
+        let have = self.options.memory.unwrap_or(u64::MAX);
         if need > have {
-            let [need, have] = [need, have].map(|it| it >> 20);
+            let [need, have] = [need, have].map(|bytes| bytes >> 20);
             return Err(format!(
                 "a run needs about {need} MB of memory, but only {have} MB are available"
             )
@@ -303,23 +313,31 @@ impl Session {
     /// Returns the run of `source`, which is executed unless it is among the recent ones.
     fn run(&self, source: Source, client: &dyn Client) -> Answer<Arc<Run>> {
         let recent = || self.runs.lock().expect("the list is only searched and reordered");
-        let known = recent().iter().find(|it| it.source == source).cloned();
-        let run = known.map_or_else(|| self.execute(source, client).map(Arc::new), Ok)?;
+        let known = recent().iter().find(|run| run.source == source).cloned();
+        let run = match known {
+            Some(run) => run,
+            None => Arc::new(self.execute(source, client)?),
+        };
+
         let mut runs = recent();
-        runs.retain(|it| it.source != run.source);
+        runs.retain(|other| other.source != run.source);
         runs.insert(0, run.clone());
         runs.truncate(RUNS_KEPT);
         Ok(run)
     }
 
     fn execute(&self, source: Source, client: &dyn Client) -> Answer<Run> {
-        let (plan, mut reported) = (Arc::new(self.load(&source, &[])?.plan), 0);
+        let plan = Arc::new(self.load(&source, &[])?.plan);
+        // Refuse a run that does not fit in memory.
         self.threads(&plan)?;
+
+        let mut last_interval = 0;
         let mut progress = |at: SimTime| {
-            // Report five times per second.
-            if std::mem::replace(&mut reported, client.elapsed().as_millis() / 200) < reported {
+            let interval = client.elapsed().as_millis() / PROGRESS_INTERVAL_MS;
+            if interval > last_interval {
                 report_progress(client, at.0, plan.duration.0);
             }
+            last_interval = interval;
             !client.is_gone()
         };
         let options = RunOptions {
@@ -354,13 +372,14 @@ impl Run {
     fn describe(&self, previous: Option<&Run>) -> RunSummary {
         let Run { plan, result, .. } = self;
         let own = Lookups::of(plan, result);
-        let before = previous.and_then(|it| Lookups::of(&it.plan, &it.result));
+        let before = previous.and_then(|run| Lookups::of(&run.plan, &run.result));
         let changes = own.as_ref().zip(before).map(|(own, before)| LookupChanges {
             lost: own.lost_since(&before),
             regained: before.regained_in(own),
         });
         let picture = data::picture(result, plan, SPANS_MAX);
-        let protocols = plan.plugins.iter().filter(|it| !it.reporting.packets.kinds.is_empty());
+        let protocols =
+            plan.plugins.iter().filter(|plugin| !plugin.reporting.packets.kinds.is_empty());
         let registry_keys = actions::clusters(plan).flat_map(|cluster| cluster.registry_keys);
         RunSummary {
             outcome: data::outcome(result),

@@ -46,6 +46,13 @@ pub(crate) struct Suggestion {
     values: String,
 }
 
+/// The hosts that set the same key.
+struct SharedKey {
+    hosts: Vec<String>,
+    /// The values to try, which are those for the first of the hosts.
+    values: String,
+}
+
 /// Returns the `vary` table of `plan`.
 pub(crate) fn varied(plan: &Plan) -> Vec<VariedSetting> {
     let mut all = Vec::new();
@@ -62,26 +69,23 @@ pub(crate) fn varied(plan: &Plan) -> Vec<VariedSetting> {
 /// names is also offered for all of them together.
 pub(crate) fn suggestions(plan: &Plan) -> Vec<Suggestion> {
     let mut single = Vec::new();
-    // The names of the hosts that have each key, and the values to try for the first of them.
-    let mut shared: SortedMap<Vec<String>, (Vec<String>, String)> = SortedMap::new();
+    let mut shared: SortedMap<Vec<String>, SharedKey> = SortedMap::new();
     for (keys, item) in plan.source.settings() {
-        let Some(values) = range_around(item).filter(|_| !NOT_SIMULATED.contains(&&*keys[0]))
-        else {
+        let Some(values) = range_around(item) else { continue };
+        if NOT_SIMULATED.contains(&&*keys[0]) {
             continue;
-        };
+        }
         if let [top, host, rest @ ..] = &keys[..]
             && top == ScenarioKeys::HOST
         {
-            shared
-                .entry(rest.to_vec())
-                .or_insert((Vec::new(), values.clone()))
-                .0
-                .push(host.clone());
+            let new = SharedKey { hosts: Vec::new(), values: values.clone() };
+            shared.entry(rest.to_vec()).or_insert(new).hosts.push(host.clone());
         }
         single.push(Suggestion { path: path_of(&keys), values });
     }
+
     let mut all = Vec::new();
-    for (rest, (hosts, values)) in shared {
+    for (rest, SharedKey { hosts, values }) in shared {
         if let Some(pattern) = pattern_of(plan, &hosts) {
             all.push(Suggestion { path: format!("host.{pattern}.{}", path_of(&rest)), values });
         }
@@ -111,7 +115,8 @@ fn range_around(item: &Item) -> Option<String> {
         Toml::Text(text) if !text.contains(':') => {
             let step = values::duration(text).ok()?.0 / 2;
             let exact = |nanos: u64| SimDuration(nanos).to_exact_string().replace(' ', "");
-            let (low, high) = (exact(step), exact(step.checked_mul(4)?));
+            let low = exact(step);
+            let high = exact(step.checked_mul(4)?);
             (step > 0).then(|| format!("{low}..{high} step {low}"))
         }
         _ => None,

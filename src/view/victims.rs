@@ -83,13 +83,18 @@ pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec
 
 /// Sums up `cases`, of which there is at least one, in a run that ended at `end`.
 fn describe(harm: Harm, cases: &[Case], plan: &Plan, end: SimTime) -> Victims {
-    let (mut hosts, mut unrecovered, mut names) =
-        (SortedSet::new(), SortedSet::new(), SortedSet::new());
-    let (mut first, mut last, mut longest) = (end, SimTime::ZERO, SimDuration::ZERO);
+    let mut hosts = SortedSet::new();
+    let mut unrecovered = SortedSet::new();
+    let mut names = SortedSet::new();
+    let mut first = end;
+    let mut last = SimTime::ZERO;
+    let mut longest = SimDuration::ZERO;
     for case in cases {
         hosts.insert(case.host);
         names.insert(case.name);
-        unrecovered.extend(case.until.is_none().then_some(case.host));
+        if case.until.is_none() {
+            unrecovered.insert(case.host);
+        }
         let until = case.until.unwrap_or(end);
         (first, last) = (first.min(case.from), last.max(until));
         longest = longest.max(until.since(case.from));
