@@ -134,7 +134,9 @@ pub(super) fn style() -> Style {
 /// Prints warnings about scenario settings that have no effect, or an unexpected one, to standard
 /// error.
 pub(super) fn print_warnings(notes: &[Note]) {
-    notes.iter().for_each(|note| note!("{}", note.rendered));
+    for note in notes {
+        note!("{}", note.rendered);
+    }
 }
 
 /// Prints to standard output. A broken pipe (`| head`) is not an error, but a full disk is.

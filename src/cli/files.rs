@@ -68,7 +68,8 @@ pub(super) fn ensure_output_apart_from(
 ) -> Result<(), Exit> {
     // A folder that does not exist yet contains no file.
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
-    let is_inside = |file: &PathBuf| fs::canonicalize(file).is_ok_and(|it| it.starts_with(&folder));
+    let is_inside =
+        |file: &PathBuf| fs::canonicalize(file).is_ok_and(|real| real.starts_with(&folder));
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else {
         // Another worker may be replacing the files of a shared folder at this moment.
         return if option == "--share" {
@@ -114,7 +115,8 @@ pub(super) fn entries_below(folder: &Path) -> Result<Vec<PathBuf>, Exit> {
 
 /// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.
 pub(super) fn path_below(folder: &Path, file: &Path) -> Option<PathBuf> {
-    let (file, folder) = (file.canonicalize().ok()?, folder.canonicalize().ok()?);
+    let file = file.canonicalize().ok()?;
+    let folder = folder.canonicalize().ok()?;
     file.strip_prefix(folder).ok().map(Path::to_path_buf)
 }
 

@@ -66,12 +66,13 @@ pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
     if let Some(out) = &arguments.out {
         let sources = paths.iter().map(|path| PathArgument::read("the source", path));
         ensure_distinct(&Vec::from_iter(sources.chain([PathArgument::written("--out", out)])))?;
-        let is_taken = out.metadata().map_or(out.is_symlink(), |it| it.len() > 0);
+        let is_taken = out.metadata().map_or(out.is_symlink(), |metadata| metadata.len() > 0);
         if is_taken && !arguments.force {
             let out = out.display();
             return Err(usage_error!("{out} already exists; choose another name, or use --force"));
         }
     }
+
     let (mut exports, mut notes) = read_sources(arguments, &paths)?;
     if arguments.anonymous {
         anonymous::anonymize(&mut exports, arguments.code_page);
@@ -87,13 +88,15 @@ pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
         noteln!("error: the sources do not give a valid scenario, so nothing was written");
         return Err(report_invalid_input(errors));
     }
+
     let Some(out) = &arguments.out else {
         note!("{}", scenario.summary);
         return print_data(&scenario.toml).map(|()| Exit::Success);
     };
-    let folder = fs::create_dir_all(out.parent().unwrap_or(out));
-    folder.and_then(|()| fs::write(out, &scenario.toml)).map_err(cannot_write(out))?;
-    let (file, summary) = (shell_line(&[path_argument(out)]), scenario.summary);
+    fs::create_dir_all(out.parent().unwrap_or(out)).map_err(cannot_write(out))?;
+    fs::write(out, &scenario.toml).map_err(cannot_write(out))?;
+    let summary = scenario.summary;
+    let file = shell_line(&[path_argument(out)]);
     let retire = command_line("retire", &[path_argument(out)]);
     print(&format!(
         "{summary}\nWrote {file}. Review the values marked \"guessed\", then see what \
@@ -118,21 +121,27 @@ fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
     };
     let mut all = Vec::new();
     for top in given {
-        let (known, mut ahead, mut visited) = (all.len(), vec![top.clone()], SortedSet::new());
+        let count_before = all.len();
+        let mut ahead = vec![top.clone()];
+        let mut visited = SortedSet::new();
         while let Some(path) = ahead.pop() {
             // Symbolic links may form a loop, or lead to a file that was already found.
             if !visited.insert(path.canonicalize().unwrap_or_else(|_| path.clone())) {
                 continue;
             }
-            match path.is_dir().then(|| list(&path)) {
-                Some(Ok(within)) => ahead.extend(within.into_iter().rev().filter(is_source)),
-                Some(Err(error)) if path == *top => {
+            if !path.is_dir() {
+                all.push(path);
+                continue;
+            }
+            match list(&path) {
+                Ok(within) => ahead.extend(within.into_iter().rev().filter(is_source)),
+                Err(error) if path == *top => {
                     return Err(usage_error!("cannot read {}: {error}", path.display()));
                 }
-                _ => all.push(path),
+                Err(_) => all.push(path),
             }
         }
-        if all.len() == known {
+        if all.len() == count_before {
             return Err(usage_error!("the folder {} has no files to import", top.display()));
         }
     }
@@ -142,10 +151,16 @@ fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
 /// Returns the part of the paths that is omitted from file names: the folder that contains all of
 /// `given`, if its path is long and a folder is among `given`.
 fn omitted_path(given: &[PathBuf]) -> &Path {
-    let mut outer = given.iter().take(1).flat_map(|first| first.ancestors().skip(1));
-    let common = outer.find(|it| given.iter().all(|path| path.starts_with(it) && path != it));
-    let is_long = |it: &&Path| it.as_os_str().len() > SHOWN_PATH_LEN_MAX;
-    common.filter(is_long).filter(|_| given.iter().any(|it| it.is_dir())).unwrap_or(Path::new(""))
+    let contains_all =
+        |folder: &&Path| given.iter().all(|path| path.starts_with(folder) && path != folder);
+    if let Some(first) = given.first()
+        && let Some(common) = first.ancestors().skip(1).find(contains_all)
+        && common.as_os_str().len() > SHOWN_PATH_LEN_MAX
+        && given.iter().any(|path| path.is_dir())
+    {
+        return common;
+    }
+    Path::new("")
 }
 
 /// Reads the servers, export files and captures to import. Returns their contents in order of
@@ -154,7 +169,8 @@ fn read_sources(
     arguments: &ImportArguments,
     paths: &[PathBuf],
 ) -> Result<(Vec<Export>, Vec<String>), Exit> {
-    let (mut exports, mut files, mut captures) = (Vec::new(), Vec::new(), Vec::new());
+    let mut files = Vec::new();
+    let mut captures = Vec::new();
     // Read the files first, so that an unreadable file is reported before any server is contacted.
     let omitted = omitted_path(&arguments.files);
     for path in paths {
@@ -168,16 +184,10 @@ fn read_sources(
             Err(_) => files.push(Export::unread(&name, FormatError::Unreadable)),
         }
     }
+
+    let mut exports = Vec::new();
     for &server in &arguments.server {
-        let mut export = Export::replicated(&format!("server {server}"), server);
-        let mut sink = |owner, records: Vec<_>| {
-            export.add_replicas(Some(owner), &records);
-            Ok(())
-        };
-        pull(arguments.partner.pull_options(server, None), &mut sink)
-            .map_err(report_request_error)?;
-        export.warn_if_no_statics();
-        exports.push(export);
+        exports.push(read_server(server, &arguments.partner)?);
     }
     exports.extend(files);
     let (seen, _) = traffic::read(&captures, !exports.is_empty(), Some(arguments.code_page))?;
@@ -186,19 +196,42 @@ fn read_sources(
         if arguments.anonymous {
             anonymous::anonymize(&mut exports, arguments.code_page);
         }
-        let read = exports.iter().filter(|it| it.format != Export::UNKNOWN);
-        let warnings = read.flat_map(|it| it.warnings.first());
-        let warnings = warnings.map(|it| format!("{}: {}", it.at, it.why));
-        let warnings = unread_files(&exports).into_iter().chain(warnings);
-        let why = String::from_iter(warnings.chain(seen.notes).map(|it| format!("\n  {it}")));
-        return Err(usage_error!("the sources contain no computer, server or subnet{why}"));
+        return Err(report_empty_sources(&exports, &seen.notes));
     }
     Ok((exports, seen.notes))
 }
 
+/// Reads the database of a live WINS server by replication.
+fn read_server(server: Ipv4Addr, partner: &PartnerArguments) -> Result<Export, Exit> {
+    let mut export = Export::replicated(&format!("server {server}"), server);
+    let mut sink = |owner, records: Vec<_>| {
+        export.add_replicas(Some(owner), &records);
+        Ok(())
+    };
+    pull(partner.pull_options(server, None), &mut sink).map_err(report_request_error)?;
+    export.warn_if_no_statics();
+    Ok(export)
+}
+
+/// Reports that there is nothing to import, together with the warnings that may explain why.
+fn report_empty_sources(exports: &[Export], capture_notes: &[String]) -> Exit {
+    let mut reasons = unread_files(exports);
+    for export in exports {
+        if export.format != Export::UNKNOWN
+            && let Some(warning) = export.warnings.first()
+        {
+            reasons.push(format!("{}: {}", warning.at, warning.why));
+        }
+    }
+    reasons.extend_from_slice(capture_notes);
+    let why = String::from_iter(reasons.iter().map(|reason| format!("\n  {reason}")));
+    usage_error!("the sources contain no computer, server or subnet{why}")
+}
+
 /// Parses the file at `path` as an export called `name`, or returns `None` if it is a capture.
 fn read_export(path: &Path, name: &str, page: CodePage) -> io::Result<Option<Export>> {
-    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+    let mut file = File::open(path)?;
+    let mut bytes = Vec::new();
     file.by_ref().take(traffic::MAGIC_LEN).read_to_end(&mut bytes)?;
     if traffic::is_traffic_file(&bytes) {
         return Ok(None);
@@ -206,8 +239,8 @@ fn read_export(path: &Path, name: &str, page: CodePage) -> io::Result<Option<Exp
     // The metadata of a pipe does not give its length.
     let is_too_large = file.metadata()?.len() > EXPORT_LEN_MAX
         || file.take(EXPORT_LEN_MAX).read_to_end(&mut bytes)? as u64 == EXPORT_LEN_MAX;
-    Ok(Some(match is_too_large {
-        true => Export::unread(name, FormatError::TooLarge),
-        false => formats::read_or_describe(name, &bytes, page),
-    }))
+    if is_too_large {
+        return Ok(Some(Export::unread(name, FormatError::TooLarge)));
+    }
+    Ok(Some(formats::read_or_describe(name, &bytes, page)))
 }

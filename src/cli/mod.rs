@@ -153,8 +153,9 @@ pub fn main(plugins: &Plugins) -> ExitCode {
     };
     let arguments =
         Arguments::from_arg_matches(&matches).expect("the arguments have been validated");
-    let running = matches.subcommand().filter(|it| RUNNING_COMMANDS.contains(&it.0));
-    let is_allowed = running.is_some_and(|it| it.1.get_flag(ALLOW_PROGRAMS));
+    let is_allowed = matches.subcommand().is_some_and(|(name, options)| {
+        RUNNING_COMMANDS.contains(&name) && options.get_flag(ALLOW_PROGRAMS)
+    });
     if is_allowed {
         winstorm_report::set_repeated_option(&format!("--{ALLOW_PROGRAMS}"), RUNNING_COMMANDS);
     }

@@ -82,7 +82,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
             RunOptions { progress: Some(&mut progress), investigation, ..RunOptions::default() };
         let result = run(&file.display().to_string(), plan, options);
         bar.inc(1);
-        if stopped() { Err("interrupted".into()) } else { result.map_err(|it| it.to_string()) }
+        if stopped() { Err("interrupted".into()) } else { result.map_err(|why| why.to_string()) }
     };
     let fail = |error: String| signals.received().unwrap_or_else(|| report_fatal(error));
     let (result, fix) = signals.interruptible(|| {
@@ -101,7 +101,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
         Ok::<_, Exit>((result, fix))
     })?;
     bar.finish_and_clear();
-    signals.received().map_or(Ok(()), Err)?;
+    if let Some(exit) = signals.received() {
+        return Err(exit);
+    }
     let fix = fix.map_err(fail)?;
 
     let written = folder.replace(&output_files(plugins, file, &fix)?, Vec::new());
@@ -135,16 +137,19 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
 
 /// Suggests this command after a run or sweep of a scenario that has one of the default plans.
 pub(super) fn print_hint(file: &Path, plan: &Plan) -> Result<(), Exit> {
-    let picked = plan.source.overrides().iter().find_map(|it| it.strip_prefix("vary.plan="));
-    let name = picked.filter(|it| DEFAULT_PLANS.contains(it)).or_else(|| default_plan(plan));
-    let Some(name) = name.filter(|_| plan.impact_since.is_some()) else { return Ok(()) };
+    if plan.impact_since.is_none() {
+        return Ok(());
+    }
+    let picked = plan.source.overrides().iter().find_map(|set| set.strip_prefix("vary.plan="));
+    let name = picked.filter(|name| DEFAULT_PLANS.contains(name)).or_else(|| default_plan(plan));
+    let Some(name) = name else { return Ok(()) };
     let arguments = [path_argument(file), "--plan".into(), name.into()];
     print(&format!("fix    {}\n", command_line("retire", &arguments)))
 }
 
 fn default_plan(plan: &Plan) -> Option<&'static str> {
-    let plans = plan.vary.iter().find(|it| it.name == "plan")?;
-    DEFAULT_PLANS.into_iter().find(|name| plans.values.iter().any(|it| it.name == *name))
+    let plans = plan.vary.iter().find(|axis| axis.name == "plan")?;
+    DEFAULT_PLANS.into_iter().find(|name| plans.values.iter().any(|value| value.name == *name))
 }
 
 /// Returns the checklist, the fixed scenario, and copies of the files that the scenario reads.
@@ -155,10 +160,10 @@ fn output_files(plugins: &Plugins, file: &Path, fix: &Fix) -> Result<Vec<(String
         ("fixed.toml".to_string(), scenario_text(&fixed.document()).into_bytes()),
     ];
     for path in &fixed.plan.files[1..] {
-        let relative = path.strip_prefix(file.parent().unwrap_or(file)).ok();
         // Included scenarios are merged into fixed.toml.
-        let relative = relative.filter(|it| it.extension().is_none_or(|end| end != "toml"));
-        if let Some(relative) = relative {
+        if let Ok(relative) = path.strip_prefix(file.parent().unwrap_or(file))
+            && relative.extension().is_none_or(|extension| extension != "toml")
+        {
             let bytes = std::fs::read(path).map_err(report_fatal)?;
             files.push((relative.to_string_lossy().replace('\\', "/"), bytes));
         }

@@ -20,7 +20,8 @@ pub(super) fn expand_arguments<C: CommandFactory>(
     if !arguments.iter().filter_map(|word| word.to_str()).any(is_pattern) {
         return Ok(arguments);
     }
-    let (paths, mut expanded) = (positional_paths(C::command(), &arguments), Vec::new());
+    let paths = positional_paths(C::command(), &arguments);
+    let mut expanded = Vec::new();
     for (index, word) in arguments.iter().enumerate() {
         let pattern = word.to_str().filter(|text| is_pattern(text) && paths.contains(&text.into()));
         let Some(pattern) = pattern else {
@@ -46,13 +47,14 @@ pub(super) fn expand_arguments<C: CommandFactory>(
 /// command line, which the caller reports when it parses the arguments.
 fn positional_paths(mut command: clap::Command, arguments: &[OsString]) -> Vec<PathBuf> {
     let Ok(matches) = command.try_get_matches_from_mut(arguments) else { return Vec::new() };
-    let (mut command, mut matches) = (&command, &matches);
+    let mut command = &command;
+    let mut matches = &matches;
     while let Some((name, inner)) = matches.subcommand() {
-        (command, matches) =
-            (command.find_subcommand(name).expect("the subcommand was parsed"), inner);
+        command = command.find_subcommand(name).expect("the subcommand was parsed");
+        matches = inner;
     }
     let positionals = command.get_positionals();
-    let paths = positionals.filter_map(|it| matches.try_get_many(it.get_id().as_str()).ok()?);
+    let paths = positionals.filter_map(|arg| matches.try_get_many(arg.get_id().as_str()).ok()?);
     paths.flatten().cloned().collect()
 }
 
@@ -73,7 +75,7 @@ fn expand(pattern: &str) -> Result<Vec<PathBuf>, Exit> {
     let hidden_parts = |path: &Path| {
         let is_hidden = |name: &OsStr| name.as_encoded_bytes().starts_with(b".");
         path.components()
-            .filter(|it| matches!(it, Component::Normal(name) if is_hidden(name)))
+            .filter(|part| matches!(part, Component::Normal(name) if is_hidden(name)))
             .count()
     };
     paths.retain(|path| hidden_parts(path) <= hidden_parts(Path::new(pattern)));

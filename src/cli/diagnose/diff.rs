@@ -43,27 +43,16 @@ pub(crate) fn main(
                 failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
             crate::cli::simulate::memory::ensure_fits(other.memory())?;
             let title = failed.failure.title();
-            let has_it = |plan: &Plan| plan.expects.iter().any(|it| it.title() == title);
-            if has_it(&failed.plan) && !has_it(&other) {
+            let expects_same =
+                |plan: &Plan| plan.expects.iter().any(|expectation| expectation.title() == title);
+            if expects_same(&failed.plan) && !expects_same(&other) {
                 return Err(usage_error!("--with-set removes the failed expectation `{title}`"));
             }
             ComparisonRun::WithSettings(arguments.with_set.clone())
         }
-        None => failed.diagnose(|diagnosis| diagnosis.nearest())?.map_err(
-            |NoPassingRun { faults, steps, seeds }| {
-                let removed =
-                    [(faults, "fault"), (steps, "step")].into_iter().filter(|it| it.0 > 0);
-                let removed = String::from_iter(removed.map(|(runs, what)| {
-                    format!(", and {} with one {what} removed", pluralize(runs as u64, "run"))
-                }));
-                noteln!("found no passing run after trying {seeds} other seeds{removed}");
-                let why = failure_command("why", &failed.result, &failed.failure);
-                noteln!(
-                    "the failure does not seem to depend on the seed; to see its cause:  {why}"
-                );
-                Exit::Failed
-            },
-        )?,
+        None => failed.diagnose(|diagnosis| diagnosis.nearest())?.map_err(|tried| {
+            report_no_passing_run(tried, &failure_command("why", &failed.result, &failed.failure))
+        })?,
     };
     let divergence = failed.diagnose(|diagnosis| diagnosis.diff(other))?;
     match format {
@@ -73,4 +62,17 @@ pub(crate) fn main(
         SummaryFormat::Json => print_json(&diff_json(&failed.result, &divergence))?,
     }
     Ok(Exit::Success)
+}
+
+/// Lists the runs that were `tried`, and suggests the command `why` instead.
+fn report_no_passing_run(tried: NoPassingRun, why: &str) -> Exit {
+    let mut removed = String::new();
+    for (runs, what) in [(tried.faults, "fault"), (tried.steps, "step")] {
+        if runs > 0 {
+            removed += &format!(", and {} with one {what} removed", pluralize(runs as u64, "run"));
+        }
+    }
+    noteln!("found no passing run after trying {} other seeds{removed}", tried.seeds);
+    noteln!("the failure does not seem to depend on the seed; to see its cause:  {why}");
+    Exit::Failed
 }

@@ -38,7 +38,8 @@ impl FailureSelection {
     /// Runs the scenario and selects the failure. If the run does not fail, prints a message and
     /// returns the exit code as an error.
     pub(crate) fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
-        let (chosen, signals) = (self.run.resolve(plugins)?, Signals::listen());
+        let chosen = self.run.resolve(plugins)?;
+        let signals = Signals::listen();
         let plan = chosen.load(plugins)?;
         chosen.note_unused_options();
         let result = run_to_end(&chosen, &plan, &signals)?;
@@ -49,7 +50,7 @@ impl FailureSelection {
                     "seed {} is inconclusive, so it has no failure to investigate",
                     result.seed
                 );
-                for one in result.expectations.iter().filter(|it| it.verdict != Verdict::Pass) {
+                for one in result.expectations.iter().filter(|one| one.verdict != Verdict::Pass) {
                     noteln!("  `{}` is inconclusive: {}", one.title(), one.describe());
                 }
             } else {
@@ -60,7 +61,9 @@ impl FailureSelection {
                 noteln!("to look for a failing seed:  {}", seed_sweep_command(&result));
                 noteln!("to try single faults:        {}", search_command(&result));
             }
-            result.warnings.iter().for_each(|warning| noteln!("warning: {warning}"));
+            for warning in &result.warnings {
+                noteln!("warning: {warning}");
+            }
             return Err(Exit::Failed);
         };
         let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
@@ -96,7 +99,8 @@ pub(crate) fn run_to_end(
         bar.set_position(at.since(SimTime::ZERO).secs());
         signals.received().is_none()
     };
-    let (seed, progress) = (chosen.seed, Some(&mut progress as _));
+    let seed = chosen.seed;
+    let progress = Some(&mut progress as _);
     let options = RunOptions { seed, progress, ..RunOptions::default() };
     let result = signals.interruptible(|| run(&chosen.name(), plan, options));
     bar.finish_and_clear();

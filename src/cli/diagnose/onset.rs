@@ -49,7 +49,9 @@ pub(crate) fn main(
     }
     if let Some(folder) = folder {
         let files = folder.replace(&when_files(&failed.result, &curve), Vec::new());
-        files.map_err(report_fatal)?.iter().for_each(|file| noteln!("written: {}", file.display()));
+        for file in files.map_err(report_fatal)? {
+            noteln!("written: {}", file.display());
+        }
     }
     Ok(Exit::success_if(curve.step().is_some()))
 }

@@ -46,7 +46,7 @@ struct FaultEnds(Vec<Option<SimTime>>);
 
 impl Tracer for FaultEnds {
     fn begin(&mut self, _: &[String], faults: &[(SimTime, Option<SimTime>)]) {
-        self.0 = faults.iter().map(|fault| fault.1).collect();
+        self.0 = faults.iter().map(|&(_, end)| end).collect();
     }
 
     fn wants(&mut self, _: SimTime) -> bool {
@@ -59,24 +59,32 @@ impl Tracer for FaultEnds {
 pub(crate) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit, Exit> {
     let chosen = arguments.chosen.resolve(plugins)?;
     let plan = chosen.load(plugins)?;
-    let at = arguments.at.as_deref().map(|text| parse_time_option("--at", text, &plan));
-    let at = at.transpose()?.unwrap_or(SimTime::ZERO + plan.duration);
+    let at = match &arguments.at {
+        Some(text) => parse_time_option("--at", text, &plan)?,
+        None => SimTime::ZERO + plan.duration,
+    };
     let mut hosts =
         arguments.host.iter().map(|name| host(name, &plan)).collect::<Result<Vec<_>, _>>()?;
     if hosts.is_empty() {
         hosts.extend(plan.host_refs());
     }
-    let (mut tables, mut ends) = (Vec::new(), FaultEnds::default());
+
+    let mut tables = Vec::new();
+    let mut ends = FaultEnds::default();
     let bar = progress_bar(at.0, "{wide_bar} {percent} % of simulated time, {eta} remaining");
     let mut progress = |now: SimTime| {
         bar.set_position(now.0);
         true
     };
     let new_history = || arguments.name.as_ref().map(|name| NameHistory::new(&plan, name, &hosts));
-    let (mut history, mut disagreements) = (new_history(), Vec::new());
+    let mut history = new_history();
+    let mut disagreements = Vec::new();
     let mut at_end = |world: &World| {
         tables = state(&plan, world, at, &hosts);
-        disagreements.extend(new_history().iter().flat_map(|it| it.disagreements(world, at)));
+        // The run has borrowed `history`, so a second one examines the final state.
+        if let Some(history) = new_history() {
+            disagreements.extend(history.disagreements(world, at));
+        }
     };
     let options = RunOptions {
         seed: chosen.seed,
@@ -90,11 +98,13 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
     let result = run(&chosen.name(), &plan, options).map_err(report_fatal)?;
     bar.finish_and_clear();
     chosen.check_digest(&plan, Some(&result))?;
+
     if let Some((name, history)) = arguments.name.as_deref().zip(history) {
         let changes = history.finish(at);
         if changes.is_empty() {
             let hosts = if arguments.host.is_empty() { "host" } else { "selected host" };
-            let (until, hint) = (at.since(SimTime::ZERO), suggest_names(name, &plan, &tables));
+            let until = at.since(SimTime::ZERO);
+            let hint = suggest_names(name, &plan, &tables);
             return Err(usage_error!(
                 "--name {name}: no {hosts} owned, stored or cached this name in the first {until} \
                  of the run{hint}"
@@ -113,6 +123,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         }
         return Ok(Exit::Success);
     }
+
     let spans = result.faults.iter().zip(ends.0);
     let active = spans.filter(|(span, end)| span.until >= at.as_secs_f64() && *end != Some(at));
     let faults: Vec<_> = active.map(|(span, _)| span).collect();
@@ -138,17 +149,18 @@ fn host(name: &str, plan: &Plan) -> Result<HostId, Exit> {
 fn suggest_names(name: &str, plan: &Plan, tables: &[StateTable]) -> String {
     let mut known = SortedSet::new();
     for table in tables {
+        let (_, headings) = &table.head;
+        let Some(column) = headings.iter().position(|&heading| heading == "name") else { continue };
         // The first cell of a row is the host, which has no heading.
-        let Some(column) = table.head.1.iter().position(|it| *it == "name") else { continue };
         known.extend(table.rows.iter().map(|row| row[column + 1].to_lowercase()));
     }
     let stem = |name: &str| name.split(['<', '#', '.']).next().unwrap_or(name).to_lowercase();
     let wanted = stem(name);
     // Prefer the same name with another suffix or domain.
-    let mut near = Vec::from_iter(known.iter().filter(|it| stem(it) == wanted).cloned());
+    let mut near = Vec::from_iter(known.iter().filter(|name| stem(name) == wanted).cloned());
     if near.is_empty() {
         let computers = plan.hosts.iter().map(|host| host.computer.to_lowercase());
-        let mut stems = SortedSet::from_iter(known.iter().map(|it| stem(it)).chain(computers));
+        let mut stems = SortedSet::from_iter(known.iter().map(|name| stem(name)).chain(computers));
         if stems.remove(&wanted) {
             return "; a host of the scenario has this computer name".to_string();
         }
@@ -159,9 +171,10 @@ fn suggest_names(name: &str, plan: &Plan, tables: &[StateTable]) -> String {
             near.push(next);
         }
     }
-    let near = Vec::from_iter(near.iter().take(SUGGESTIONS_MAX).map(|it| format!("`{it}`")));
-    match near.is_empty() {
-        true => "; without --name, `show` lists the names that exist".to_string(),
-        false => format!("; did you mean {}?", near.join(" or ")),
+    let near = Vec::from_iter(near.iter().take(SUGGESTIONS_MAX).map(|name| format!("`{name}`")));
+    if near.is_empty() {
+        "; without --name, `show` lists the names that exist".to_string()
+    } else {
+        format!("; did you mean {}?", near.join(" or "))
     }
 }

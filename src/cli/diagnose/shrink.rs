@@ -44,11 +44,13 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     let began = std::time::Instant::now();
     let failed = arguments.chosen.find(plugins)?;
     prepare_files(arguments, &failed.plan.files)?;
+
     let spent = || match failed.signals.received() {
         Some(_) => 100,
         None => (began.elapsed().as_nanos() * 100 / u128::from(arguments.budget.0)).min(100) as u32,
     };
-    let (bar, mut lines) = (progress_bar(100, "{wide_bar} {pos} % of the time limit"), Vec::new());
+    let bar = progress_bar(100, "{wide_bar} {pos} % of the time limit");
+    let mut lines = Vec::new();
     let has_result = AtomicBool::new(false);
     let mut log = |tried: &TriedChange| {
         let seconds = began.elapsed().as_secs_f64();
@@ -63,16 +65,16 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         }
         lines.push(line);
     };
+
     let threads = jobs(failed.plan.memory(), arguments.jobs.map(usize::from), u64::MAX)?;
     let options = ShrinkOptions { threads, spent: &spent, log: &mut log };
     let search = || shrink(&failed.plan, &failed.result, &failed.failure, options);
     let shrunk = failed.signals.interruptible_with(search, || {
         let has_result = has_result.load(Ordering::Relaxed);
-        match has_result {
-            true => noteln!(
-                "interrupted; saving the best result so far (interrupt again to discard it)"
-            ),
-            false => noteln!("interrupted before a smaller scenario was found"),
+        if has_result {
+            noteln!("interrupted; saving the best result so far (interrupt again to discard it)");
+        } else {
+            noteln!("interrupted before a smaller scenario was found");
         }
         !has_result
     });
@@ -82,17 +84,11 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     }
     let shrunk = shrunk
         .map_err(|error| failed.signals.received().unwrap_or_else(|| shrink_failure(&error)))?;
+
     let text = relocate_scenario(&shrunk, &failed.plan.files[0], arguments.out.as_deref())?;
     let seconds = began.elapsed().as_secs_f64();
     noteln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
-    noteln!("  from    {}", shrunk.before);
-    noteln!("  to      {}, in {} lines", shrunk.after, text.lines().count());
-    noteln!("  fails   {} {}", shrunk.fingerprint, shrunk.describe_seeds());
-    shrunk.causes.iter().for_each(|cause| noteln!("  cause   {}", cause.summary));
-    shrunk.dropped_causes.iter().for_each(|cause| noteln!("  dropped {}", cause.summary));
-    shrunk.passes.iter().for_each(|control| noteln!("  passes  {control}"));
-    shrunk.warnings.iter().for_each(|warning| noteln!("  note    {warning}"));
-    shrunk.doubt().inspect(|doubt| noteln!("  warning {doubt}"));
+    print_summary(&shrunk, &text);
     match &arguments.out {
         None => print_data(&text)?,
         Some(file) => {
@@ -102,6 +98,28 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     }
     let exit = if shrunk.is_verified { Exit::Success } else { Exit::Failed };
     Ok(failed.signals.received().unwrap_or(exit))
+}
+
+/// Describes the `shrunk` scenario, whose text is `text`, on standard error.
+fn print_summary(shrunk: &ShrunkScenario, text: &str) {
+    noteln!("  from    {}", shrunk.before);
+    noteln!("  to      {}, in {} lines", shrunk.after, text.lines().count());
+    noteln!("  fails   {} {}", shrunk.fingerprint, shrunk.describe_seeds());
+    for cause in &shrunk.causes {
+        noteln!("  cause   {}", cause.summary);
+    }
+    for cause in &shrunk.dropped_causes {
+        noteln!("  dropped {}", cause.summary);
+    }
+    for control in &shrunk.passes {
+        noteln!("  passes  {control}");
+    }
+    for warning in &shrunk.warnings {
+        noteln!("  note    {warning}");
+    }
+    if let Some(doubt) = shrunk.doubt() {
+        noteln!("  warning {doubt}");
+    }
 }
 
 fn shrink_failure(error: &ShrinkError) -> Exit {
@@ -137,8 +155,10 @@ fn relocate_scenario(
     original: &Path,
     out: Option<&Path>,
 ) -> Result<String, Exit> {
-    let (folder, mut included) = (out.map_or(Path::new("."), folder_of), shrunk.files.clone());
-    let (home, mut copies) = (folder_of(original), Vec::new());
+    let folder = out.map_or(Path::new("."), folder_of);
+    let mut included = shrunk.files.clone();
+    let home = folder_of(original);
+    let mut copies = Vec::new();
     let text = shrunk.text(|file| {
         included.retain(|other| other != file);
         let name = path_below(folder, file).unwrap_or_else(|| {
@@ -173,7 +193,9 @@ fn unused_name(folder: &Path, name: &Path, file: &Path) -> PathBuf {
     let base = name.file_name().unwrap_or_default().display();
     let numbered = (2..NUMBERED_COPIES_MAX).map(|number| PathBuf::from(format!("{number}-{base}")));
     let mut names = [name.to_path_buf()].into_iter().chain(numbered);
-    names.find(|it| is_free(folder, it) || is_copy(folder, it, file)).unwrap_or(name.to_path_buf())
+    names
+        .find(|name| is_free(folder, name) || is_copy(folder, name, file))
+        .unwrap_or(name.to_path_buf())
 }
 
 /// Returns whether `name` can be created in `folder` without following a symbolic link.

@@ -76,7 +76,8 @@ pub(crate) fn main(plugins: &Plugins, arguments: &WhyArguments) -> Result<Exit, 
 
 /// Explains a metric by diagnosing an expectation that its value just misses.
 fn explain_metric(plugins: &Plugins, arguments: &WhyArguments, name: &str) -> Result<Exit, Exit> {
-    let (chosen, signals) = (arguments.chosen.run.resolve(plugins)?, Signals::listen());
+    let chosen = arguments.chosen.run.resolve(plugins)?;
+    let signals = Signals::listen();
     let plan = chosen.load(plugins)?;
     chosen.note_unused_options();
     let result = run_to_end(&chosen, &plan, &signals)?;
@@ -110,7 +111,8 @@ fn explain_metric(plugins: &Plugins, arguments: &WhyArguments, name: &str) -> Re
         }
         explanation = Some(why);
     }
-    let (why, verbose) = (explanation.as_ref(), arguments.verbose);
+    let why = explanation.as_ref();
+    let verbose = arguments.verbose;
     match arguments.format {
         SummaryFormat::Text => {
             print_styled(&why_metric_text(&result, metric, why, verbose, style()))?

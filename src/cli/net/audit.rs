@@ -46,7 +46,8 @@ enum AuditFormat {
 pub(crate) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
     let (seen, code_page) = super::traffic::read(&arguments.captures, false, arguments.code_page)?;
     let audit = WinsAudit::new(&seen, arguments.persons, code_page);
-    let (mut buffer, mut written) = (String::new(), Ok(()));
+    let mut buffer = String::new();
+    let mut written = Ok(());
     let flush = match arguments.format {
         AuditFormat::Json => print_json_text,
         AuditFormat::Csv => print_data,
@@ -61,7 +62,11 @@ pub(crate) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
     };
     match arguments.format {
         AuditFormat::Json => audit.json(&mut out),
-        AuditFormat::Csv => audit.csv(&mut out).iter().for_each(|note| noteln!("note: {note}")),
+        AuditFormat::Csv => {
+            for note in audit.csv(&mut out) {
+                noteln!("note: {note}");
+            }
+        }
         AuditFormat::Text => audit.text(arguments.verbose, style().width, &mut out),
     }
     written.and_then(|()| flush(&buffer))?;

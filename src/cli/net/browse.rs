@@ -53,7 +53,7 @@ pub(crate) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
         survey(&options).map_err(report_request_error)?;
     let subnets = Vec::from_iter(subnets.iter().map(Prefix::to_string));
     let mut unanswered =
-        Vec::from_iter(options.workgroups.iter().map(|it| it.text_in(options.code_page)));
+        Vec::from_iter(options.workgroups.iter().map(|name| name.text_in(options.code_page)));
     unanswered.retain(|name| workgroups.iter().all(|found| found.name != *name));
     let mut lines = vec![format!("queried {}", subnets.join(", "))];
     lines.extend(workgroups.iter().flat_map(workgroup_lines));

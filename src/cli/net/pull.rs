@@ -64,7 +64,8 @@ pub(crate) struct PartnerArguments {
 
 impl PartnerArguments {
     pub(crate) fn pull_options(&self, server: Ipv4Addr, owner: Option<Ipv4Addr>) -> PullOptions {
-        let (server, from) = (SocketAddrV4::new(server, self.port), local_address(self.from));
+        let server = SocketAddrV4::new(server, self.port);
+        let from = local_address(self.from);
         let PartnerArguments { timeout, limit: records_max, .. } = *self;
         PullOptions { server, from, timeout, owner, records_max, has_options: true }
     }
@@ -117,12 +118,16 @@ fn record_line(owner: Ipv4Addr, record: &ReplicaRecord, page: CodePage) -> Strin
     let origin = if record.is_static { "static" } else { "dynamic" };
     let dot = if record.scope.is_none() { "" } else { "." };
     let name = format!("{}{dot}{}", record.name.to_string_in(page), record.scope.text_in(page));
-    let member = |it: &ReplicaMember| match it.owner == owner {
-        true => it.address.to_string(),
-        false => format!("{} (by {})", it.address, it.owner),
+    let member = |member: &ReplicaMember| {
+        if member.owner == owner {
+            member.address.to_string()
+        } else {
+            format!("{} (by {})", member.address, member.owner)
+        }
     };
     let members = Vec::from_iter(members(owner, &record.addresses).iter().map(member)).join(" ");
-    let (kind, state) = (kind_name(&record.addresses), state_name(record.state));
+    let kind = kind_name(&record.addresses);
+    let state = state_name(record.state);
     let cells =
         [&name, kind, state, origin, &owner.to_string(), &record.version.to_string(), &members];
     format!("  {}", table_row(&[Left(19), Left(14), Left(9), Left(7), Left(15), Right(8)], &cells))
@@ -166,7 +171,8 @@ fn pulled_json(server: SocketAddrV4, map: &[OwnerRecord], records: Value) -> Val
 }
 
 fn record_json(owner: Ipv4Addr, record: &ReplicaRecord, page: CodePage) -> Value {
-    let member = |it: &ReplicaMember| json!({ "address": it.address, "owner": it.owner });
+    let member =
+        |member: &ReplicaMember| json!({ "address": member.address, "owner": member.owner });
     json!({
         "name": record.name.to_string_in(page),
         "scope": record.scope.text_in(page),

@@ -85,7 +85,9 @@ pub(crate) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
         (false, false) => RegisterKind::Plain,
     };
     let flags = NbFlags::new(is_group, arguments.node.into());
-    let (mut claims, mut failure) = (Vec::new(), None);
+
+    let mut claims = Vec::new();
+    let mut failure = None;
     for &address in &arguments.addresses {
         let request = Request::Register { address, flags, kind, ttl: TTL_S };
         match transport.send(*server, &request, &subject) {
@@ -97,18 +99,27 @@ pub(crate) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
             }
         }
     }
+
     // A positive response does not prove that a record exists. The server drops addresses of a
     // multihomed name that do not answer its challenge, responds before checking when it is busy,
     // and stores no `<1D>` names.
     let any_positive = claims.iter().any(|(_, reply)| reply.rcode == Rcode::Ok);
-    let after =
-        any_positive.then(|| transport.send(*server, &Request::Query, &subject)).transpose();
-    let failure = failure.or(after.as_ref().err().copied());
-    let after = after.ok().flatten();
-    let (mut text, mut objects, mut positive) = (String::new(), Vec::new(), true);
+    let mut after = None;
+    if any_positive {
+        match transport.send(*server, &Request::Query, &subject) {
+            Ok(reply) => after = Some(reply),
+            Err(exit) => failure = failure.or(Some(exit)),
+        }
+    }
+
+    let mut text = String::new();
+    let mut objects = Vec::new();
+    let mut positive = true;
     for (address, reply) in &claims {
-        let kept = after.as_ref().filter(|_| reply.rcode == Rcode::Ok);
-        let kept = kept.map(|after| lists_address(after, *address));
+        let kept = match &after {
+            Some(after) if reply.rcode == Rcode::Ok => Some(lists_address(after, *address)),
+            _ => None,
+        };
         let result = match (reply.rcode, kept) {
             (Rcode::Ok, Some(true)) => {
                 let done = if arguments.refresh { "refreshed" } else { "registered" };

@@ -86,13 +86,14 @@ fn outcome(wanted: Ipv4Addr, before: &Reply, answer: &Reply, after: &Reply) -> (
         Rcode::Ok => String::new(),
         rcode => format!(" ({} ({}))", rcode_text(rcode).0, rcode.code()),
     };
-    let advice = match holds(after) && wanted == answer.local {
-        true => "the server does not release static mappings or its own names".to_string(),
-        false => format!(
+    let advice = if holds(after) && wanted == answer.local {
+        "the server does not release static mappings or its own names".to_string()
+    } else {
+        format!(
             "only the name owner can release the name, and this request came from {}; run the \
              command on the owner, or use --from",
             answer.local
-        ),
+        )
     };
     let left = addresses(after).join(", ");
     (false, format!("not released{refusal}, still registered to {left}: {advice}"))

@@ -100,7 +100,9 @@ fn escape_invalid_utf8(typed: &[u8]) -> String {
     let mut text = String::new();
     for chunk in typed.utf8_chunks() {
         text.push_str(chunk.valid());
-        chunk.invalid().iter().for_each(|byte| text.push_str(&format!("\\x{byte:02x}")));
+        for byte in chunk.invalid() {
+            text.push_str(&format!("\\x{byte:02x}"));
+        }
     }
     text
 }

@@ -85,6 +85,6 @@ fn as_json(name: &str, machine: Ipv4Addr, reply: &Reply, status: &Status, page: 
     });
     let mut object = reply_json(name, machine, reply);
     object["names"] = names.collect();
-    object["mac"] = json!(status.statistics.as_ref().map(|it| mac(&it.unit_id)));
+    object["mac"] = json!(status.statistics.as_ref().map(|statistics| mac(&statistics.unit_id)));
     object
 }

@@ -42,22 +42,10 @@ pub(crate) fn read(
             return Err(usage_error!("{} is given twice", path.display()));
         }
     }
-    let (mut digest, mut recorded) = (TrafficDigest::default(), CodePage::DEFAULT);
-    let mut files = Vec::new();
-    for path in paths {
-        let count = files.len();
-        if !path.is_dir() {
-            files.push(path.clone());
-            continue;
-        }
-        list_captures(path, &mut files, &mut digest).map_err(|error| read_failure(path, &error))?;
-        if files.len() == count {
-            return Err(usage_error!(
-                "the folder {} has no capture in a supported format",
-                path.display()
-            ));
-        }
-    }
+
+    let mut digest = TrafficDigest::default();
+    let mut recorded = CodePage::DEFAULT;
+    let files = expand_folders(paths, &mut digest)?;
     let files = in_time_order(files, &mut digest);
     for path in &files {
         let mut file =
@@ -66,7 +54,7 @@ pub(crate) fn read(
             recorded = read_recording(path, &mut digest)?;
             continue;
         }
-        let len = path.metadata().map_or(0, |it| it.len());
+        let len = path.metadata().map_or(0, |metadata| metadata.len());
         let bar = progress_bar(len, "{wide_bar} {bytes} of {total_bytes}");
         let read = digest.capture(&path.display().to_string(), &mut bar.wrap_read(file));
         bar.finish_and_clear();
@@ -80,10 +68,34 @@ pub(crate) fn read(
             Err(error) => return Err(usage_error!("{}: {error}", path.display())),
         }
     }
-    let (mut seen, page) = (digest.finish(), page.unwrap_or(recorded));
-    seen.notes.iter_mut().for_each(|note| page.decode_escapes(note));
-    seen.remarks.iter_mut().for_each(|remark| page.decode_escapes(&mut remark.subjects));
+
+    let mut seen = digest.finish();
+    let page = page.unwrap_or(recorded);
+    for note in &mut seen.notes {
+        page.decode_escapes(note);
+    }
+    for remark in &mut seen.remarks {
+        page.decode_escapes(&mut remark.subjects);
+    }
     Ok((seen, page))
+}
+
+/// Replaces each folder among `paths` with the captures in it. Fails if a folder has none.
+fn expand_folders(paths: &[PathBuf], digest: &mut TrafficDigest) -> Result<Vec<PathBuf>, Exit> {
+    let mut files = Vec::new();
+    for path in paths {
+        if !path.is_dir() {
+            files.push(path.clone());
+            continue;
+        }
+        let count_before = files.len();
+        list_captures(path, &mut files, digest).map_err(|error| read_failure(path, &error))?;
+        if files.len() == count_before {
+            let folder = path.display();
+            return Err(usage_error!("the folder {folder} has no capture in a supported format"));
+        }
+    }
+    Ok(files)
 }
 
 /// Appends the captures in `folder` and its subfolders to `files`, and reports all other files to
@@ -104,7 +116,7 @@ fn list_captures(
         }
         let mut start = Vec::new();
         let read = reopen(&path).and_then(|file| file.take(MAGIC_LEN).read_to_end(&mut start).ok());
-        let is_traffic_name = TRAFFIC_EXTENSIONS.iter().any(|it| name.contains(it));
+        let is_traffic_name = TRAFFIC_EXTENSIONS.iter().any(|extension| name.contains(extension));
         if is_traffic_file(&start) {
             files.push(path);
         } else if read.is_none_or(|len| len > 0 && is_traffic_name) {
@@ -120,13 +132,22 @@ fn list_captures(
 fn in_time_order(files: Vec<PathBuf>, digest: &mut TrafficDigest) -> Vec<PathBuf> {
     let start = |path: &Path| capture_start(&mut reopen(path)?);
     let timed = files.into_iter().map(|path| (start(&path).unwrap_or(WallTime::NEVER), path));
-    let (timed, mut ordered) = (sorted_by_key(timed, |it| it.0), Vec::new());
-    for together in timed.chunk_by(|a, b| a.0 == b.0) {
+    let timed = sorted_by_key(timed, |&(start, _)| start);
+
+    let mut ordered = Vec::new();
+    for together in timed.chunk_by(|(start, _), (next_start, _)| start == next_start) {
+        // Only files that start at the same time can repeat each other.
+        if let [(_, path)] = together {
+            ordered.push(path.clone());
+            continue;
+        }
         let mut known = Vec::new();
         for (_, path) in together {
-            let file = reopen(path).filter(|_| together.len() > 1);
-            let fingerprint = file.and_then(|mut file| capture_fingerprint(&mut file));
-            if fingerprint.as_ref().is_some_and(|it| it.1.packets > 0 && known.contains(it)) {
+            let fingerprint = reopen(path).and_then(|mut file| capture_fingerprint(&mut file));
+            if let Some(fingerprint @ (_, summary)) = &fingerprint
+                && summary.packets > 0
+                && known.contains(fingerprint)
+            {
                 digest.remark(SeenRemark::DUPLICATE, &path.display().to_string());
             } else {
                 known.extend(fingerprint);
@@ -139,13 +160,14 @@ fn in_time_order(files: Vec<PathBuf>, digest: &mut TrafficDigest) -> Vec<PathBuf
 
 /// Opens a file for an additional pass. Returns `None` for a pipe, which can be read only once.
 fn reopen(path: &Path) -> Option<File> {
-    path.is_file().then(|| File::open(path).ok())?
+    if path.is_file() { File::open(path).ok() } else { None }
 }
 
 /// Adds the traffic of a recording to `digest`. A recording contains only the requests, so it is
 /// replayed to obtain the responses.
 fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<CodePage, Exit> {
-    let (name, mut end) = (path.display().to_string(), CaptureSummary::default());
+    let name = path.display().to_string();
+    let mut end = CaptureSummary::default();
     let mut page = CodePage::DEFAULT;
     let replayed = Recording::read(path).and_then(|recording| {
         page = recording.header.settings.code_page;

@@ -48,8 +48,8 @@ pub(crate) fn manpages(command: Command, arguments: &ManpagesArguments) -> Resul
     }
     let mut entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let is_page = |name: &str| name.starts_with(command.get_name());
-    if let Some(link) =
-        entries.find(|it| it.path().is_symlink() && is_page(&it.file_name().to_string_lossy()))
+    if let Some(link) = entries
+        .find(|entry| entry.path().is_symlink() && is_page(&entry.file_name().to_string_lossy()))
     {
         let link = link.path();
         return Err(usage_error!("{} is a symbolic link; remove it", link.display()));

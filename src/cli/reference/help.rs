@@ -6,6 +6,7 @@ use crate::cli::output::SummaryFormat;
 use crate::cli::renamed;
 use clap::{Args, Command};
 use winstorm_base::text::hanging;
+use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::{KeyHelp, Plugins, key_index, nearest};
 
 /// The headings of `--help`, each with its commands.
@@ -62,8 +63,8 @@ pub(crate) struct HelpArguments {
 
 /// Makes the help of `program` list its commands under headings, which clap cannot do by itself.
 pub(crate) fn grouped(program: Command) -> Command {
-    let (heading, literal) =
-        (*program.get_styles().get_header(), *program.get_styles().get_literal());
+    let heading = *program.get_styles().get_header();
+    let literal = *program.get_styles().get_literal();
     let mut template = String::from("{about}\n\n{usage-heading} {usage}\n");
     for (title, names) in GROUPS {
         template += &format!("\n{heading}{title}:{heading:#}\n");
@@ -85,7 +86,8 @@ pub(crate) fn main(
     program: Command,
     arguments: &HelpArguments,
 ) -> Result<Exit, Exit> {
-    let (mut program, query) = (grouped(program), arguments.words.join(" "));
+    let mut program = grouped(program);
+    let query = arguments.words.join(" ");
     if let [first, rest @ ..] = &arguments.words[..]
         && first == "metrics"
     {
@@ -94,8 +96,8 @@ pub(crate) fn main(
     }
     if arguments.format == SummaryFormat::Text {
         if query.is_empty() {
-            return print(&format!("{}\n{TOPICS}\n", program.render_help()))
-                .map(|()| Exit::Success);
+            print(&format!("{}\n{TOPICS}\n", program.render_help()))?;
+            return Ok(Exit::Success);
         }
         program.build();
         if let Some(command) =
@@ -128,23 +130,11 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
         Some(table) => keys_named(&index, &table.path),
         None => keys_named(&index, query),
     };
-    let (exact, mut metrics) = (keys.len(), Vec::new());
+    let exact = keys.len();
+    let mut metrics = Vec::new();
     if table.is_none() && !wants_outline {
-        let others = index.iter().filter(|key| keys.iter().all(|known| known.path != key.path));
-        let mentioning =
-            others.filter(|key| has_words(&format!("{} {}", key.path, key.description), query));
-        let mentioning = winstorm_base::sorted_by_key(mentioning, |key| {
-            (!has_words(own_name(key), query), !has_words(&key.path, query))
-        });
-        keys.extend(mentioning);
-        metrics = matching_metrics(plugins, query);
-        for metric in plugins.catalogue().metrics() {
-            if !metrics.contains(&metric)
-                && has_words(&format!("{} {}", metric.title, metric.what), query)
-            {
-                metrics.push(metric);
-            }
-        }
+        keys.extend(keys_mentioning(&index, query, &keys));
+        metrics = metrics_mentioning(plugins, query);
     }
     if keys.is_empty() && metrics.is_empty() {
         let commands = GROUPS.iter().flat_map(|(_, names)| names.iter().copied());
@@ -152,11 +142,10 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
         let near = near.map(|word| format!("; did you mean `{word}`?")).unwrap_or_default();
         return Err(usage_error!("no command, key or metric mentions `{query}`{near}"));
     }
+
     if arguments.format == SummaryFormat::Json {
-        return print_json(
-            &serde_json::json!({ "keys": keys, "metrics": metrics::json(&metrics) }),
-        )
-        .map(|()| Exit::Success);
+        print_json(&serde_json::json!({ "keys": keys, "metrics": metrics::json(&metrics) }))?;
+        return Ok(Exit::Success);
     }
     if wants_outline {
         print(OUTLINE)?;
@@ -173,15 +162,39 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
     print(&Vec::from_iter(sections.into_iter().flatten()).join("\n")).map(|()| Exit::Success)
 }
 
+/// Returns the keys besides `known` that mention `query`: first in their own name, then in their
+/// path, then in their description.
+fn keys_mentioning<'a>(index: &'a [KeyHelp], query: &str, known: &[&KeyHelp]) -> Vec<&'a KeyHelp> {
+    let others = index.iter().filter(|key| known.iter().all(|known| known.path != key.path));
+    let mentioning =
+        others.filter(|key| has_words(&format!("{} {}", key.path, key.description), query));
+    winstorm_base::sorted_by_key(mentioning, |key| {
+        (!has_words(own_name(key), query), !has_words(&key.path, query))
+    })
+}
+
+/// Returns the metrics that match `query`, followed by those whose description mentions it.
+fn metrics_mentioning(plugins: &Plugins, query: &str) -> Vec<&'static MetricDefinition> {
+    let mut metrics = matching_metrics(plugins, query);
+    for metric in plugins.catalogue().metrics() {
+        if !metrics.contains(&metric)
+            && has_words(&format!("{} {}", metric.title, metric.what), query)
+        {
+            metrics.push(metric);
+        }
+    }
+    metrics
+}
+
 /// Returns the keys whose path is `name` or, if there is none, ends with it. The keys of its table follow
 /// each of them.
 fn keys_named<'a>(index: &'a [KeyHelp], name: &str) -> Vec<&'a KeyHelp> {
-    let (is_whole, ending) = (index.iter().any(|key| key.path == name), format!(".{name}"));
+    let is_whole = index.iter().any(|key| key.path == name);
+    let ending = format!(".{name}");
+    let is_named =
+        |key: &&KeyHelp| if is_whole { key.path == name } else { key.path.ends_with(&ending) };
     let mut found = Vec::new();
-    for table in index
-        .iter()
-        .filter(|key| if is_whole { key.path == name } else { key.path.ends_with(&ending) })
-    {
+    for table in index.iter().filter(is_named) {
         found.push(table);
         found.extend(index.iter().filter(|key| {
             key.path

@@ -113,7 +113,9 @@ pub(crate) fn list(
         None => plugins.catalogue().metrics().collect(),
         Some(name) => matching_metrics(plugins, &update_name(plugins, name)),
     };
-    if let Some(name) = name.filter(|_| chosen.is_empty()) {
+    if let Some(name) = name
+        && chosen.is_empty()
+    {
         let known: Vec<String> =
             plugins.catalogue().metrics().map(MetricDefinition::display_pattern).collect();
         let near = nearest(name, known.iter().map(String::as_str));
@@ -135,8 +137,10 @@ fn update_name(plugins: &Plugins, name: &str) -> String {
     if ["storm", winstorm_report::STORM_TITLE].iter().any(|word| word.eq_ignore_ascii_case(name)) {
         return "client.time_until_found".into();
     }
-    let is_current = plugins.catalogue().find(name).is_some();
-    let Some(new) = current_name(name).filter(|_| !is_current) else { return name.into() };
+    if plugins.catalogue().find(name).is_some() {
+        return name.into();
+    }
+    let Some(new) = current_name(name) else { return name.into() };
     noteln!("warning: the metric `{name}` has been renamed to `{new}`");
     new
 }
@@ -158,8 +162,9 @@ pub(crate) fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static Me
         return vec![metric];
     }
     let prefix = name.trim_end_matches('*').trim_end_matches('.').to_lowercase() + ".";
-    let has_prefix =
-        |it: &&MetricDefinition| (it.display_pattern().to_lowercase() + ".").starts_with(&prefix);
+    let has_prefix = |metric: &&MetricDefinition| {
+        (metric.display_pattern().to_lowercase() + ".").starts_with(&prefix)
+    };
     let mut found = Vec::from_iter(catalogue.metrics().filter(has_prefix));
     if found.is_empty() {
         found.extend(catalogue.find_by_printed_name(printed_name(name)));
@@ -187,8 +192,9 @@ pub(crate) fn describe_metric(metric: &MetricDefinition) -> String {
         (unit, _) => unit.to_string(),
     };
     let meaning = winstorm_base::text::hanging(metric.what, INDENT, WIDTH);
-    let (title, name, indent) =
-        (metric.display_title(), metric.display_pattern(), " ".repeat(INDENT));
+    let title = metric.display_title();
+    let name = metric.display_pattern();
+    let indent = " ".repeat(INDENT);
     format!("{title}\n{indent}{name} · {unit}{better}\n{indent}{meaning}\n")
 }
 

@@ -214,7 +214,7 @@ fn record_text(record: &RecordLine, now: WallTime) -> String {
         record.owner.to_string(),
         record.version.to_string(),
         expires,
-        Vec::from_iter(record.addresses.iter().map(|it| it.address.to_string())).join(" "),
+        Vec::from_iter(record.addresses.iter().map(|member| member.address.to_string())).join(" "),
     ])
 }
 

@@ -73,7 +73,9 @@ fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
     ];
     if let Some(backup) = &arguments.backup {
         let part = backup_temp_path(backup);
-        files.extend(backup_generations(backup).map(|it| PathArgument::written("--backup", &it)));
+        files.extend(
+            backup_generations(backup).map(|path| PathArgument::written("--backup", &path)),
+        );
         files.push(PathArgument::written("the temporary file of --backup", &part));
     }
     files.extend(arguments.record.iter().map(|path| PathArgument::written("--record", path)));

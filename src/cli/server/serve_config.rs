@@ -55,13 +55,19 @@ impl WinsArguments {
         if !errors.is_empty() {
             return Err(errors.to_string());
         }
-        let (command, folder) = (options_command(), path.parent().unwrap_or(Path::new("")));
+
+        let command = options_command();
+        let folder = path.parent().unwrap_or(Path::new(""));
         let read = |entry| read_entry(entry, &command, folder, &mut errors);
         let mut given = Vec::from_iter(table.entries.iter().filter_map(read));
         given.retain(|entry| !self.flags.iter().any(|flag| overrides(flag, entry, &command)));
         given.extend(self.flags.iter().cloned());
-        if !given.iter().any(|it| it.long == "store") {
-            if !table.entries.iter().any(|it| nearest(&it.key, ["store"].into_iter()).is_some()) {
+
+        if !given.iter().any(|option| option.long == "store") {
+            // A misspelled or invalid `store` has already been reported.
+            let resembles_store =
+                |entry: &Entry| nearest(&entry.key, ["store"].into_iter()).is_some();
+            if !table.entries.iter().any(resembles_store) {
                 let hint = "add `store = \"FILE\"`, the path of the database";
                 errors.refuse(document::span_of(0, 0..0), "`store` is missing", hint);
             }
@@ -82,12 +88,16 @@ impl WinsArguments {
 /// Returns the text of the error if the file is unreadable, or has neither `control` nor `store`.
 pub(crate) fn control_socket(path: &Path) -> Result<PathBuf, String> {
     let (table, errors) = read_file(path)?;
-    let file = |key| Some(path.parent().unwrap_or(Path::new("")).join(table.text(key)?));
-    let socket = file("control").or_else(|| Some(default_socket_path(&file("store")?)));
-    socket.ok_or_else(|| match errors.is_empty() {
-        true => format!("error: --config {}: `store` is missing", path.display()),
-        false => errors.to_string(),
-    })
+    let folder = path.parent().unwrap_or(Path::new(""));
+    if let Some(control) = table.text("control") {
+        Ok(folder.join(control))
+    } else if let Some(store) = table.text("store") {
+        Ok(default_socket_path(&folder.join(store)))
+    } else if errors.is_empty() {
+        Err(format!("error: --config {}: `store` is missing", path.display()))
+    } else {
+        Err(errors.to_string())
+    }
 }
 
 /// Reads a configuration file, and returns its entries and its syntax errors.
@@ -126,11 +136,15 @@ impl Args for WinsArguments {
 impl FromArgMatches for WinsArguments {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let flag = |arg: &Arg| {
-            let (id, long) = (arg.get_id().as_str(), arg.get_long()?);
-            matches.value_source(id).filter(|&source| source == ValueSource::CommandLine)?;
-            let words = match is_switch(arg) {
-                true => vec![format!("--{long}").into()],
-                false => matches.get_raw(id)?.map(|value| word(long, value)).collect(),
+            let id = arg.get_id().as_str();
+            let long = arg.get_long()?;
+            if matches.value_source(id) != Some(ValueSource::CommandLine) {
+                return None;
+            }
+            let words = if is_switch(arg) {
+                vec![format!("--{long}").into()]
+            } else {
+                matches.get_raw(id)?.map(|value| word(long, value)).collect()
             };
             Some(GivenOption { long: long.into(), words, span: None })
         };
@@ -142,7 +156,8 @@ impl FromArgMatches for WinsArguments {
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        WinsArguments::from_arg_matches(matches).map(|new| *self = new)
+        *self = WinsArguments::from_arg_matches(matches)?;
+        Ok(())
     }
 }
 
@@ -162,16 +177,10 @@ fn validate(mut given: Vec<GivenOption>, mut errors: Diagnostics) -> Result<Live
             Err(why) => why,
             parsed => break parsed,
         };
-        // An entry causes a conflict or an unmet requirement if the error disappears without it.
-        let culprit = given.iter().enumerate().rev().find_map(|(at, entry)| {
-            let span = entry.span.filter(|_| entry.long != "store")?;
-            let rest = [&given[..at], &given[at + 1..]].concat();
-            (parse(&rest).err().as_ref() != Some(&why)).then_some((at, span))
-        });
-        let Some((at, span)) = culprit else { break Err(why) };
+        let Some(span) = remove_culprit(&mut given, &why) else { break Err(why) };
         errors.add(Diagnostic::new(span, why));
-        given.remove(at);
     };
+
     let messages = match &parsed {
         Ok(options) => options.clone().effective().config().err().unwrap_or_default(),
         Err(why) => vec![why.clone()],
@@ -183,24 +192,43 @@ fn validate(mut given: Vec<GivenOption>, mut errors: Diagnostics) -> Result<Live
             None => lines.push(format!("error: {message}")),
         }
     }
-    lines.extend((!errors.is_empty()).then(|| errors.to_string()));
+    if !errors.is_empty() {
+        lines.push(errors.to_string());
+    }
     if lines.is_empty() { parsed } else { Err(lines.join("\n")) }
+}
+
+/// Removes the last entry of the file that causes the parse error `why`, and returns its location.
+///
+/// An entry causes a conflict or an unmet requirement if the error disappears without it.
+fn remove_culprit(given: &mut Vec<GivenOption>, why: &str) -> Option<Span> {
+    for (index, option) in given.iter().enumerate().rev() {
+        if option.span.is_none() || option.long == "store" {
+            continue;
+        }
+        let rest = [&given[..index], &given[index + 1..]].concat();
+        if parse(&rest).err().as_deref() != Some(why) {
+            return given.remove(index).span;
+        }
+    }
+    None
 }
 
 /// Returns the location of the entry that an error from [`LiveOptions::config`] is about. Such a
 /// message starts with the name of the option or quotes its value.
 fn subject_of(message: &str, given: &[GivenOption]) -> Option<Span> {
     let start = message.trim_start_matches('-').replace('_', "-");
-    let named = given.iter().filter(|it| start.starts_with(&it.long));
+    let named = given.iter().filter(|option| start.starts_with(&option.long));
     let quoted = message.split('`').nth(1).map(OsStr::new);
-    let is_quoted =
-        |it: &&GivenOption| quoted.is_some_and(|text| it.words == [word(&it.long, text)]);
-    named.max_by_key(|it| it.long.len()).or_else(|| given.iter().find(is_quoted))?.span
+    let is_quoted = |option: &&GivenOption| {
+        quoted.is_some_and(|text| option.words == [word(&option.long, text)])
+    };
+    named.max_by_key(|option| option.long.len()).or_else(|| given.iter().find(is_quoted))?.span
 }
 
 fn parse(given: &[GivenOption]) -> Result<LiveOptions, String> {
     let mut command = options_command();
-    let words = given.iter().flat_map(|it| &it.words);
+    let words = given.iter().flat_map(|option| &option.words);
     let matches = command.try_get_matches_from_mut(words).map_err(|error| summary(&error))?;
     let mut options = LiveOptions::from_arg_matches(&matches).map_err(|error| summary(&error))?;
     let addresses = matches.get_many::<Ipv4Addr>("listen").into_iter().flatten();
@@ -265,18 +293,19 @@ fn read_entry(
         let hint = "list at least one value, or remove the key to use the default";
         errors.refuse(node.span, format!("`{key}` is empty"), hint);
     }
-    let (before, mut words) = (errors.len(), Vec::new());
+
+    let errors_before = errors.len();
+    let mut words = Vec::new();
     for item in items {
         match read_value(item, arg, key, folder) {
             Ok(word) => words.extend(word),
             Err(error) => errors.add(*error),
         }
     }
-    (errors.len() == before).then(|| GivenOption {
-        long: key.clone(),
-        words,
-        span: Some(*key_span),
-    })
+    if errors.len() != errors_before {
+        return None;
+    }
+    Some(GivenOption { long: key.clone(), words, span: Some(*key_span) })
 }
 
 /// Converts one value to an argument. A switch that is `false` has no argument.
@@ -299,6 +328,8 @@ fn read_value(
             return Err(bad(&format!("expected {expected}, found {}", item.type_name())).into());
         }
     };
+
+    // Parse the value alone, so that an error can point at its place in the file.
     let alone = Arg::new("value").long("value").value_parser(arg.get_value_parser().clone());
     let alone = alone.value_delimiter(arg.get_value_delimiter()).action(ArgAction::Append);
     let command = Command::new("wins").no_binary_name(true).arg(alone);

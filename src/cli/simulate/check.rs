@@ -40,12 +40,17 @@ pub(crate) struct CheckArguments {
 
 pub(crate) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit, Exit> {
     // An argument that cannot be read must not hide the errors of the others.
-    let (mut inputs, mut unreadable) = (Vec::new(), None);
+    let mut inputs = Vec::new();
+    let mut unreadable = None;
     for given in &arguments.files {
-        for path in scenarios_at(plugins, given)
-            .inspect_err(|&exit| unreadable = Some(exit))
-            .unwrap_or_default()
-        {
+        let paths = match scenarios_at(plugins, given) {
+            Ok(paths) => paths,
+            Err(exit) => {
+                unreadable = Some(exit);
+                continue;
+            }
+        };
+        for path in paths {
             match ScenarioInput::at(&path, &arguments.set) {
                 Ok(input) => inputs.push(input),
                 Err(exit) => unreadable = Some(exit),
@@ -64,7 +69,8 @@ fn check_as_text(
     arguments: &CheckArguments,
     inputs: &[ScenarioInput],
 ) -> Result<Exit, Exit> {
-    let (mut errors, mut bad_files) = (0, 0);
+    let mut errors = 0;
+    let mut bad_files = 0;
     let mut plans = Vec::new();
     for ScenarioInput { file, overrides, .. } in inputs {
         match load_file(plugins, file, overrides) {
@@ -72,30 +78,16 @@ fn check_as_text(
                 print_warnings(&plan.notes);
                 print(&explain(&plan))?;
             }
-            Ok(plan) if arguments.each_entry => {
-                let small = plan
-                    .has_small
-                    .then(|| load_file(plugins, file, &[&[SMALL.into()], &overrides[..]].concat()));
-                // Loading the file has checked its small size, unless the file has changed since.
-                let plan = small.and_then(Result::ok).unwrap_or(plan);
+            Ok(mut plan) if arguments.each_entry => {
+                if plan.has_small {
+                    let overrides = [&[SMALL.into()], &overrides[..]].concat();
+                    // Loading the file has checked its small size, unless it has changed since.
+                    plan = load_file(plugins, file, &overrides).unwrap_or(plan);
+                }
                 plans.push((file.display().to_string(), Arc::new(plan)));
             }
             Ok(plan) => {
-                let settings: usize = plan.vary.iter().map(|axis| axis.values.len()).product();
-                let mut counts = [
-                    (plan.host_count(), "host"),
-                    (plan.faults.len(), "fault"),
-                    (plan.expects.len(), "expectation"),
-                ]
-                .map(|(n, what)| pluralize(n as u64, what))
-                .join(", ");
-                if !plan.vary.is_empty() {
-                    counts += &format!(", {} to sweep", pluralize(settings as u64, "setting"));
-                }
-                if plan.has_programs() {
-                    counts += "; runs only with --allow-programs";
-                }
-                print(&format!("ok  {}  ({counts})\n", file.display()))?;
+                print(&format!("ok  {}  ({})\n", file.display(), summarize(&plan)))?;
                 print_warnings(&plan.notes);
                 warn_unless_fits(plan.memory())?;
             }
@@ -112,6 +104,22 @@ fn check_as_text(
     check_each_entry(&plans)
 }
 
+/// Describes the size of a scenario, as in `3 hosts, 1 fault, 2 expectations`.
+fn summarize(plan: &Plan) -> String {
+    let hosts = pluralize(plan.host_count() as u64, "host");
+    let faults = pluralize(plan.faults.len() as u64, "fault");
+    let expectations = pluralize(plan.expects.len() as u64, "expectation");
+    let mut summary = format!("{hosts}, {faults}, {expectations}");
+    if !plan.vary.is_empty() {
+        let settings: usize = plan.vary.iter().map(|axis| axis.values.len()).product();
+        summary += &format!(", {} to sweep", pluralize(settings as u64, "setting"));
+    }
+    if plan.has_programs() {
+        summary += "; runs only with --allow-programs";
+    }
+    summary
+}
+
 fn check_as_json(
     plugins: &Plugins,
     arguments: &CheckArguments,
@@ -120,7 +128,8 @@ fn check_as_json(
     if arguments.each_entry {
         return Err(usage_error!("--each-entry has no JSON output"));
     }
-    let (mut files, mut exit) = (Vec::new(), Exit::Success);
+    let mut files = Vec::new();
+    let mut exit = Exit::Success;
     for ScenarioInput { file, overrides, .. } in inputs {
         let loaded = load_file(plugins, file, overrides);
         match &loaded {
@@ -136,8 +145,9 @@ fn check_as_json(
 /// Runs each scenario once per workload, fault and step, with that entry removed, and prints which
 /// expectations then fail.
 fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
-    let (mut exit, mut stop) = (Exit::Success, None);
-    let largest = plans.iter().map(|(_, plan)| plan.memory()).max_by_key(|it| it.bytes);
+    let mut exit = Exit::Success;
+    let mut print_error = None;
+    let largest = plans.iter().map(|(_, plan)| plan.memory()).max_by_key(|need| need.bytes);
     let Some(largest) = largest else { return Ok(exit) };
     without_each_entry(plans, jobs(largest, None, u64::MAX)?, |index, outcome| {
         let (name, plan) = &plans[index];
@@ -154,15 +164,16 @@ fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
                 Ok(())
             }
         };
-        stop = stop.or(shown.err());
+        print_error = print_error.or(shown.err());
     });
-    stop.map_or(Ok(exit), Err)
+    print_error.map_or(Ok(exit), Err)
 }
 
 /// Describes the effect of removing each workload, fault and step of a scenario. Returns the text,
 /// and `true` if no problem was found.
 fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (String, bool) {
-    let (mut text, mut is_ok) = (format!("{name}\n"), outcome.unsound.is_empty());
+    let mut text = format!("{name}\n");
+    let mut is_ok = outcome.unsound.is_empty();
     for expectation in &outcome.unsound {
         let detail = expectation.describe();
         let _ = writeln!(
@@ -171,6 +182,7 @@ fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (Stri
             expectation.name
         );
     }
+
     for removal in &outcome.entries {
         let wrong = removal.is_wrong(plan);
         is_ok &= !wrong;
@@ -187,12 +199,16 @@ fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (Stri
         };
         let _ = writeln!(text, "  {mark:<5}  {}: {effect}", plan.label_of(removal.entry));
     }
-    let never =
-        |place: &usize| !outcome.entries.iter().any(|removal| removal.dependents.contains(place));
-    let names = (0..plan.expects.len()).filter(never).map(|i| plan.expects[i].name.as_str());
-    // Expectations that fail in the unmodified scenario were already reported above.
-    let names = names.filter(|name| outcome.unsound.iter().all(|unsound| unsound.name != *name));
-    let names: Vec<&str> = names.collect();
+
+    let mut names = Vec::new();
+    for (index, expectation) in plan.expects.iter().enumerate() {
+        let can_fail = outcome.entries.iter().any(|removal| removal.dependents.contains(&index));
+        // Expectations that fail in the unmodified scenario were already reported above.
+        let is_reported = outcome.unsound.iter().any(|unsound| unsound.name == expectation.name);
+        if !can_fail && !is_reported {
+            names.push(expectation.name.as_str());
+        }
+    }
     if !names.is_empty() {
         let _ = writeln!(
             text,

@@ -57,28 +57,12 @@ pub(crate) struct CompareArguments {
 }
 
 pub(crate) fn main(plugins: &Plugins, arguments: &CompareArguments) -> Result<Exit, Exit> {
-    let (metrics, report) = (&arguments.metrics.resolve(plugins)?, arguments.report);
+    let metrics = &arguments.metrics.resolve(plugins)?;
     if !arguments.fail_if.is_empty() && arguments.folders.len() != 2 {
         return Err(usage_error!("--fail-if needs exactly two folders, BASE and NEW"));
     }
     if let Some(dir) = arguments.folders.iter().find(|dir| SavedSearch::is_in(dir)) {
-        let has_options = arguments.out.is_some()
-            || !metrics.is_empty()
-            || report.all_files
-            || report.format == ReportFormat::Markdown;
-        if arguments.folders.len() > 1 || has_options {
-            return Err(usage_error!(
-                "`{}` contains a search, which cannot be merged or compared; give this folder \
-                 alone, with no option but --verbose or --format json, to show its result",
-                dir.display()
-            ));
-        }
-        let format = if report.format == ReportFormat::Json {
-            SummaryFormat::Json
-        } else {
-            SummaryFormat::Text
-        };
-        return super::search::show_folder(plugins, dir, format, report.verbose);
+        return show_search(plugins, arguments, metrics, dir);
     }
     if let [base, new] = &arguments.folders[..]
         && !arguments.merge
@@ -93,6 +77,30 @@ pub(crate) fn main(plugins: &Plugins, arguments: &CompareArguments) -> Result<Ex
         }
     }
     merge(plugins, arguments, metrics)
+}
+
+/// Prints the result of the search in `dir`, which must be the only folder.
+fn show_search(
+    plugins: &Plugins,
+    arguments: &CompareArguments,
+    metrics: &[String],
+    dir: &Path,
+) -> Result<Exit, Exit> {
+    let report = arguments.report;
+    let has_options = arguments.out.is_some()
+        || !metrics.is_empty()
+        || report.all_files
+        || report.format == ReportFormat::Markdown;
+    if arguments.folders.len() > 1 || has_options {
+        return Err(usage_error!(
+            "`{}` contains a search, which cannot be merged or compared; give this folder \
+             alone, with no option but --verbose or --format json, to show its result",
+            dir.display()
+        ));
+    }
+    let format =
+        if report.format == ReportFormat::Json { SummaryFormat::Json } else { SummaryFormat::Text };
+    super::search::show_folder(plugins, dir, format, report.verbose)
 }
 
 /// Reads the results in `folder`, which have no name, or those in its subfolders, which `run` writes for
@@ -145,6 +153,7 @@ fn compare_with_baseline(
             return Err(usage_error!("--metric {wanted}: no run recorded this metric"));
         }
     }
+
     let names = [0, 1].map(|side| arguments.folders[side].display().to_string());
     let mut extras = SummaryExtras { metrics: metrics.to_vec(), ..arguments.report.extras() };
     let mut comparison = Comparison::new(names, sides.clone(), metrics, &thresholds);
@@ -156,6 +165,7 @@ fn compare_with_baseline(
             comparison.add_error(&run.subfolder, error, is_known);
         }
     }
+
     if let Some(out) = &arguments.out {
         ensure_apart_from_inputs(out, arguments)?;
         let mut all = Vec::new();
@@ -214,7 +224,9 @@ fn merge(
             None
         }
     };
-    let (mut sweeps, mut parts) = (Vec::new(), Vec::new());
+
+    let mut sweeps = Vec::new();
+    let mut parts = Vec::new();
     for (folder, share) in arguments.folders.iter().zip(&shares) {
         let sweep = share.as_ref().map_or_else(|| from_tables(plugins, folder), from_blocks)?;
         parts.push(SweepPart::of(folder, &sweep, share.is_some()));
@@ -229,16 +241,18 @@ fn merge(
         }
     }
     let whole = compare_sweeps(sweeps).map_err(merge_failure)?;
+
     let folder = guard.as_ref().map_or_else(|| Folder::open_finished(out), |guard| guard.folder());
     let folder = folder.map_err(output_failure)?;
     // The tables of an incomplete comparison do not record the commands that would complete it.
-    let resume_commands =
-        match whole.missing() > 0 && parts.iter().all(|part| part.can_be_completed) {
-            false => Vec::new(),
-            true => completion_commands(arguments, metrics, out, &parts, &whole),
-        };
+    let mut resume_commands = Vec::new();
+    if whole.missing() > 0 && parts.iter().all(|part| part.can_be_completed) {
+        resume_commands = completion_commands(arguments, metrics, out, &parts, &whole);
+    }
     if arguments.report.format == ReportFormat::Json {
-        resume_commands.iter().for_each(|line| noteln!("{line}"));
+        for command in &resume_commands {
+            noteln!("{command}");
+        }
     }
     let extras =
         SummaryExtras { resume_commands, metrics: metrics.to_vec(), ..arguments.report.extras() };
@@ -289,12 +303,15 @@ struct SweepPart<'a> {
 impl<'a> SweepPart<'a> {
     fn of(folder: &'a Path, sweep: &Sweep, is_shared: bool) -> SweepPart<'a> {
         let is_complete = sweep.missing() == 0;
-        let rest = || match is_shared {
-            true => share_command(sweep, &[], folder),
-            false => sweep_command(sweep, None, &[], folder),
+        let shard = sweep.shard;
+        let completion_command = if is_complete && shard.is_none() {
+            None
+        } else if is_shared {
+            Some(share_command(sweep, &[], folder))
+        } else {
+            Some(sweep_command(sweep, None, &[], folder))
         };
-        let completion_command = (!is_complete || sweep.shard.is_some()).then(rest);
-        let (shard, can_be_completed) = (sweep.shard, is_complete || sweep.compared.is_none());
+        let can_be_completed = is_complete || sweep.compared.is_none();
         SweepPart { folder, shard, is_complete, is_shared, can_be_completed, completion_command }
     }
 }
@@ -313,16 +330,21 @@ fn completion_commands(
     if is_comparison {
         commands.extend(parts.iter().filter_map(|part| part.completion_command.clone()));
     } else {
-        let cut_short = parts.iter().filter(|part| !part.is_complete);
-        commands.extend(cut_short.filter_map(|part| match part.is_shared {
-            true => part.completion_command.clone(),
-            false => Some(sweep_command(whole, part.shard, &[], part.folder)),
-        }));
+        for part in parts.iter().filter(|part| !part.is_complete) {
+            if part.is_shared {
+                commands.extend(part.completion_command.clone());
+            } else {
+                commands.push(sweep_command(whole, part.shard, &[], part.folder));
+            }
+        }
     }
+
+    // Each shard that is missing altogether gets a new folder beside the first.
     let mut folders = arguments.folders.clone();
     let shards: Vec<(u32, u32)> = parts.iter().filter_map(|part| part.shard).collect();
-    if let Some(&(_, count)) =
-        shards.first().filter(|_| shards.len() == parts.len() && !is_comparison)
+    if !is_comparison
+        && shards.len() == parts.len()
+        && let Some(&(_, count)) = shards.first()
     {
         let beside = parts[0].folder.parent().unwrap_or(Path::new(""));
         for part in (1..=count).filter(|part| !shards.contains(&(*part, count))) {
@@ -330,8 +352,10 @@ fn completion_commands(
                 return commands; // The results cannot be merged until the other parts have run.
             }
             let numbered = (2..).map(|n: u32| format!("part-{part}-{n}"));
-            let mut paths = once(format!("part-{part}")).chain(numbered).map(|it| beside.join(it));
-            let folder = paths.find(|it| !it.exists()).expect("there are more names than folders");
+            let mut paths =
+                once(format!("part-{part}")).chain(numbered).map(|name| beside.join(name));
+            let folder =
+                paths.find(|path| !path.exists()).expect("there are more names than folders");
             commands.push(sweep_command(whole, Some((part, count)), &[], &folder));
             folders.push(folder);
         }

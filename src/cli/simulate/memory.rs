@@ -8,6 +8,8 @@ use winstorm_scenario::MemoryEstimate;
 
 /// The environment variable that replaces the detected amount of memory.
 const VARIABLE: &str = "WINSTORM_MEMORY";
+const MEGABYTE: u64 = 1 << 20;
+const GIGABYTE: u64 = 1 << 30;
 
 /// The memory that this process may use.
 #[derive(Copy, Clone)]
@@ -36,7 +38,8 @@ pub(crate) fn jobs(
     if fitting == 0 {
         return Err(report_fatal(shortage(need, capacity)));
     }
-    let (each, Capacity { bytes, source }) = (size(need.bytes), capacity);
+    let each = size(need.bytes);
+    let Capacity { bytes, source } = capacity;
     let reason = format!("each run needs about {each} of memory, and {source} {}", size(bytes));
     if let Some(requested) = requested {
         return Err(report_fatal(format_args!(
@@ -54,7 +57,7 @@ pub(crate) fn ensure_fits(need: MemoryEstimate) -> Result<(), Exit> {
 
 /// Prints a warning if a run would not fit in memory.
 pub(crate) fn warn_unless_fits(need: MemoryEstimate) -> Result<(), Exit> {
-    if let Some(capacity) = capacity()?.filter(|it| it.bytes < need.bytes) {
+    if let Some(capacity) = capacity()?.filter(|capacity| capacity.bytes < need.bytes) {
         noteln!("warning: {}", shortage(need, capacity));
     }
     Ok(())
@@ -62,18 +65,20 @@ pub(crate) fn warn_unless_fits(need: MemoryEstimate) -> Result<(), Exit> {
 
 /// Returns the memory that this process may use, in bytes, if it is known.
 pub(crate) fn available() -> Result<Option<u64>, Exit> {
-    Ok(capacity()?.map(|it| it.bytes))
+    Ok(capacity()?.map(|capacity| capacity.bytes))
 }
 
 fn shortage(need: MemoryEstimate, Capacity { bytes, source }: Capacity) -> String {
-    let (part, count) = (need.largest, grouped(need.largest.count));
-    let note = match part.count > 1 && part.bytes() >= 1 << 20 {
-        true => format!(
+    let part = need.largest;
+    let note = if part.count > 1 && part.bytes() >= MEGABYTE {
+        let count = grouped(part.count);
+        format!(
             "= note: the largest part of this estimate is {} for {count} {}\n  ",
             size(part.bytes()),
             part.what
-        ),
-        false => String::new(),
+        )
+    } else {
+        String::new()
     };
     format!(
         "a run of this scenario needs about {} of memory, but {source} {}\n  {note}\
@@ -81,15 +86,15 @@ fn shortage(need: MemoryEstimate, Capacity { bytes, source }: Capacity) -> Strin
          try it anyway, at the risk of running out of memory",
         size(need.bytes),
         size(bytes),
-        need.bytes.div_ceil(1 << 30),
+        need.bytes.div_ceil(GIGABYTE),
     )
 }
 
 /// Formats a number of bytes, as in `350 MB` or `3.5 GB`.
 fn size(bytes: u64) -> String {
-    match bytes >> 30 {
-        0 => format!("{} MB", bytes >> 20),
-        1..100 => format!("{:.1} GB", bytes as f64 / f64::from(1 << 30)),
+    match bytes / GIGABYTE {
+        0 => format!("{} MB", bytes / MEGABYTE),
+        1..100 => format!("{:.1} GB", bytes as f64 / GIGABYTE as f64),
         gigabytes => format!("{} GB", grouped(gigabytes)),
     }
 }
@@ -116,7 +121,8 @@ fn detect() -> Option<Capacity> {
 fn linux_capacity(read: &dyn Fn(&str) -> String) -> Option<Capacity> {
     let number_after = |path: &str, label: &str| -> Option<u64> {
         let text = read(path);
-        text.lines().find_map(|it| it.strip_prefix(label)?.split_whitespace().next()?.parse().ok())
+        text.lines()
+            .find_map(|line| line.strip_prefix(label)?.split_whitespace().next()?.parse().ok())
     };
     let mut limits = vec![
         (number_after("/proc/meminfo", "MemTotal:").map(|kb| kb << 10), "this computer has"),
@@ -136,7 +142,7 @@ fn linux_capacity(read: &dyn Fn(&str) -> String) -> Option<Capacity> {
         }
     }
     let (bytes, source) =
-        limits.into_iter().filter_map(|(it, source)| Some((it?, source))).min()?;
+        limits.into_iter().filter_map(|(limit, source)| Some((limit?, source))).min()?;
     Some(Capacity { bytes, source })
 }
 

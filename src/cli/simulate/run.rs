@@ -10,7 +10,6 @@ use crate::cli::files::open_output;
 use crate::cli::output::{ReportFormat, ReportOptions};
 use crate::cli::signals::Signals;
 use clap::Args;
-
 use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -29,6 +28,9 @@ pub(crate) const SEED_HELP: &str = "\
 The same scenario and seed always produce the same run. Host names and fault labels also seed the
 random streams. If you rename a host or a fault, or reorder the hosts in `one of`, a seed may
 produce a different run, and a seed that failed may pass.";
+
+/// The maximum number of hosts that are named when two runs differ.
+const DIFFERING_HOSTS_MAX: usize = 8;
 
 #[derive(Args, Debug)]
 #[command(after_help = SEED_HELP, mut_arg("all_files", |option| option.requires("out")))]
@@ -88,8 +90,10 @@ pub(crate) struct Job<'a> {
 pub(crate) fn execute(
     Job { arguments, chosen, plan, out, is_alone, signals }: Job<'_>,
 ) -> Result<RunResult, Exit> {
-    let until = arguments.until.as_deref().map(|text| parse_time_option("--until", text, &plan));
-    let until = until.transpose()?.or_else(|| chosen.stored.as_ref()?.until_ns.map(SimTime));
+    let until = match &arguments.until {
+        Some(text) => Some(parse_time_option("--until", text, &plan)?),
+        None => chosen.stored.as_ref().and_then(|stored| stored.until_ns).map(SimTime),
+    };
     let messages =
         arguments.messages.as_deref().map(|text| parse_time_range(text, &plan)).transpose()?;
     if messages.zip(until).is_some_and(|((from, _), until)| from > until) {
@@ -107,26 +111,40 @@ pub(crate) fn execute(
         || folder.is_some() && plan.has_programs();
     let mut exported = Vec::new();
     let mut at_end = |world: &World| exported = exports(&plan, world, &registries);
-    let out = |wanted: bool| folder.as_ref().filter(|_| wanted);
-    let capture = out(arguments.pcap).map(|folder| CaptureFile::create(folder, &plan));
-    let capture = capture.transpose().map_err(report_fatal)?;
-    let trace = out(arguments.trace).map(|folder| TraceFiles::create(folder, &plan));
-    let mut trace = trace.transpose().map_err(report_fatal)?;
+
+    let mut capture = None;
+    let mut trace = None;
+    let mut excerpts = None;
+    if let Some(folder) = &folder {
+        if arguments.pcap {
+            capture = Some(CaptureFile::create(folder, &plan).map_err(report_fatal)?);
+        }
+        if arguments.trace {
+            trace = Some(TraceFiles::create(folder, &plan).map_err(report_fatal)?);
+        }
+        excerpts = Some(ExcerptRecorder::new(&plan, messages));
+    }
+    let mut tracers: Vec<&mut dyn Tracer> = Vec::new();
+    if let Some(trace) = &mut trace {
+        tracers.push(trace);
+    }
+    if let Some(excerpts) = &mut excerpts {
+        tracers.push(excerpts);
+    }
+
     let end = until.map_or(plan.duration, |at| at.since(SimTime::ZERO));
     let bar = progress_bar(end.secs(), "{wide_bar} {percent} % of simulated time, {eta} left");
     let mut progress = |at: SimTime| {
         bar.set_position(at.0 / 1_000_000_000);
         signals.received().is_none()
     };
-    let mut excerpts = folder.is_some().then(|| ExcerptRecorder::new(&plan, messages));
-    let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
     let mut investigation = Investigation::of_impact(&plan);
     let options = RunOptions {
         lanes: folder.is_some(),
         seed: chosen.seed,
         until,
         capture: capture.as_ref().map(CaptureFile::tap),
-        tracers: tracers.chain(excerpts.iter_mut().map(|it| it as _)).collect(),
+        tracers,
         progress: Some(&mut progress),
         at_end: wants_exports.then_some(&mut at_end),
         investigation: investigation.as_mut(),
@@ -134,6 +152,7 @@ pub(crate) fn execute(
     };
     let outcome = signals.interruptible(|| run_keeping_world(&name, &plan, options));
     bar.finish_and_clear();
+
     let (mut result, world) = outcome.map_err(report_fatal)?;
     result.overrides = chosen.overrides();
     result.excerpts = excerpts.map(ExcerptRecorder::finish).unwrap_or_default();
@@ -147,9 +166,8 @@ pub(crate) fn execute(
             let mut pending = pending.lock().expect("the results are written once");
             let pending = pending.drain(..).collect::<Result<_, _>>()?;
             let mut files = render_all(result, Some(&plan), wall_s, arguments.report.file_set());
-            files.extend(
-                input_files(&plan, &result.overrides, &[], Some(StoredRun::of(result))).files,
-            );
+            let inputs = input_files(&plan, &result.overrides, &[], Some(StoredRun::of(result)));
+            files.extend(inputs.files);
             files.extend_from_slice(&exported);
             folder.replace(&files, pending).inspect(|written| keep_modes(&plan.files, written))
         });
@@ -165,7 +183,8 @@ pub(crate) fn execute(
 
     // Dropping a million hosts takes seconds. Do so only if further runs need the memory, or to
     // end external programs.
-    let mut world = ManuallyDrop::new(Some(world).filter(|_| is_alone && !plan.has_programs()));
+    let keeps_world = is_alone && !plan.has_programs();
+    let mut world = ManuallyDrop::new(keeps_world.then_some(world));
     let stopped = || signals.received().is_some();
     if result.impact.is_some() {
         signals
@@ -184,7 +203,9 @@ pub(crate) fn execute(
             })
             .map_err(report_fatal)?;
     }
-    if let Some(failure) = result.first_failure().filter(|_| !stopped()) {
+    if let Some(failure) = result.first_failure()
+        && !stopped()
+    {
         let diagnose = || {
             *world = None;
             Diagnosis::new(&plan, &result, failure, &stopped)?.quick().why().ok()
@@ -195,12 +216,15 @@ pub(crate) fn execute(
             true
         });
     }
+
     if arguments.deny_warnings || chosen.stored.as_ref().is_some_and(|run| run.denies_warnings) {
         result.denies_warnings = true;
         result.expectations.push(absence_of_warnings(&result));
     }
     signals.finishing(|| write_and_show(&result))?;
-    signals.received().map_or(Ok(()), Err)?;
+    if let Some(exit) = signals.received() {
+        return Err(exit);
+    }
     if arguments.twice {
         signals.interruptible(|| {
             *world = None;
@@ -291,7 +315,8 @@ fn check_determinism(
     }
     noteln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
     let actors = first.host_digests.iter().zip(&second.host_digests).filter(|(a, b)| a != b);
-    let actors = actors.map(|(a, _)| a.0.as_str()).take(8).collect::<Vec<_>>().join(", ");
+    let actors = actors.map(|((name, _), _)| name.as_str()).take(DIFFERING_HOSTS_MAX);
+    let actors = Vec::from_iter(actors).join(", ");
     match first_difference(name, plan, seed, until).map_err(report_fatal)? {
         Some(difference) => noteln!("{difference}"),
         None => noteln!(

@@ -103,18 +103,30 @@ struct SearchWorker<'a> {
     deadline: Option<Duration>,
 }
 
+/// The results that have been read from the saved blocks.
+struct Gathered {
+    report: SearchReport,
+    /// The [`SavedSearch::stamp`] of the blocks.
+    stamp: String,
+    /// Whether no block was damaged.
+    is_intact: bool,
+}
+
 pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<Exit, Exit> {
     arguments.run = arguments.run.resolve(plugins)?;
     let arguments = &arguments;
     #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
     let started = std::time::Instant::now();
-    let (run, dir, is_shared) = (&arguments.run, arguments.folder(), arguments.share.is_some());
+    let run = &arguments.run;
+    let dir = arguments.folder();
+    let is_shared = arguments.share.is_some();
     run.ensure_one_seed()?;
     let plan =
         load_sweep(plugins, &run.file, &run.overrides(), &[]).map_err(report_invalid_input)?;
     print_warnings(&plan.plan.notes);
     ensure_fits(plan.plan.memory())?;
     ensure_output_apart_from(if is_shared { "--share" } else { "--out" }, &dir, &plan.plan.files)?;
+
     let options = SearchOptions {
         seed: run.seed,
         tries_pairs: arguments.depth > 1,
@@ -122,7 +134,8 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
         only_single_points: arguments.single_points,
         outage: arguments.outage.unwrap_or(SearchOptions::OUTAGE),
     };
-    let (signals, bar) = (Signals::listen(), progress_bar(1, "running the scenario, {elapsed}"));
+    let signals = Signals::listen();
+    let bar = progress_bar(1, "running the scenario, {elapsed}");
     bar.enable_steady_tick(Duration::from_millis(200));
     let stopped = || signals.received().is_some();
     let prepared = signals.interruptible(|| Search::prepare(&plan, options, &stopped));
@@ -141,7 +154,9 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
         }
         Err(error) => return Err(signals.received().unwrap_or_else(|| report_fatal(error))),
     };
-    let (preparation, outline) = (started.elapsed(), search.outline().clone());
+    let preparation = started.elapsed();
+
+    let outline = search.outline().clone();
     let empty =
         SearchReport::new(run.name(), arguments.words(), outline, search.baseline_results());
     let threads = jobs(plan.plan.memory(), arguments.jobs, empty.jobs())?;
@@ -155,7 +170,9 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
         signals: &signals,
         threads,
         elapsed: &|| started.elapsed(),
-        deadline: arguments.budget.map(|it| started.elapsed() + Duration::from_nanos(it.nanos())),
+        deadline: arguments
+            .budget
+            .map(|budget| started.elapsed() + Duration::from_nanos(budget.nanos())),
     };
     if is_shared { worker.cooperate() } else { worker.work_alone() }
 }
@@ -167,7 +184,8 @@ pub(crate) fn show_folder(
     format: SummaryFormat,
     verbose: bool,
 ) -> Result<Exit, Exit> {
-    let (saved, mut gathered) = (SavedSearch::find(dir).map_err(share_failure)?, None);
+    let saved = SavedSearch::find(dir).map_err(share_failure)?;
+    let mut gathered = None;
     if let Some(saved) = &saved {
         let list = saved.store.list().map_err(report_fatal)?;
         if !saved.store.is_merged(&SavedSearch::stamp(&list)) {
@@ -178,11 +196,14 @@ pub(crate) fn show_folder(
             gathered = Some(report);
         }
     }
-    let folder = gathered.is_none().then_some(dir);
-    let mut report =
-        gathered.map_or_else(|| SavedSearch::written_report(dir), Ok).map_err(share_failure)?;
+    // The summary refers to the files in the folder only if they are up to date.
+    let (mut report, folder) = match gathered {
+        Some(report) => (report, None),
+        None => (SavedSearch::written_report(dir).map_err(share_failure)?, Some(dir)),
+    };
     report.catalogue = plugins.catalogue().clone();
-    let option = if saved.is_some_and(|it| it.is_shared()) { "--share" } else { "--out" };
+
+    let option = if saved.is_some_and(|saved| saved.is_shared()) { "--share" } else { "--out" };
     let again = report.command(&[option.into(), path_argument(dir)]);
     if folder.is_none() && (report.missing_jobs() == 0 || !report.results.findings.is_empty()) {
         noteln!("note: the files in this folder are not up to date; `{again}` writes them");
@@ -210,10 +231,34 @@ impl SearchArguments {
     /// Returns the options that determine the jobs.
     fn words(&self) -> Vec<String> {
         let mut words = self.run_words();
-        words.extend((self.depth > 1).then(|| format!("--depth={}", self.depth)));
-        words.extend(self.exhaustive.then(|| "--exhaustive".into()));
-        words.extend(self.single_points.then(|| "--single-points".into()));
-        words.extend(self.outage.map(|time| time_option("--outage", time)));
+        if self.depth > 1 {
+            words.push(format!("--depth={}", self.depth));
+        }
+        if self.exhaustive {
+            words.push("--exhaustive".into());
+        }
+        if self.single_points {
+            words.push("--single-points".into());
+        }
+        if let Some(outage) = self.outage {
+            words.push(time_option("--outage", outage));
+        }
+        words
+    }
+
+    /// Returns the further options of the command that resumes the search.
+    fn resume_words(&self, has_stopped_at_finding: bool) -> Vec<String> {
+        let mut words = Vec::new();
+        if let Some(budget) = self.budget {
+            words.push(time_option("--budget", budget));
+        }
+        if self.until_failure && !has_stopped_at_finding {
+            words.push("--until-failure".into());
+        }
+        if let Some(jobs) = self.jobs {
+            words.push(format!("--jobs={jobs}"));
+        }
+        words.extend(["--out".into(), path_argument(&self.folder())]);
         words
     }
 
@@ -230,39 +275,49 @@ impl SearchWorker<'_> {
     /// Runs or resumes the search in an output folder, and reports on the jobs that are finished.
     fn work_alone(&self) -> Result<Exit, Exit> {
         let guard = self.saved.store.lock_or_refuse().map_err(output_failure)?;
-        let (mut report, mut stamp, _) = self.gather()?;
-        if report.results.jobs > 0 {
-            let (done, all) = (grouped(report.results.jobs), report.outline.planned_jobs());
-            noteln!("resuming after {done} of {all}");
+        let mut gathered = self.gather()?;
+        if gathered.report.results.jobs > 0 {
+            let done = grouped(gathered.report.results.jobs);
+            noteln!("resuming after {done} of {}", gathered.report.outline.planned_jobs());
         }
-        let (mut is_intact, mut done) = (false, 0);
+
+        // Gathering deletes damaged blocks, so the next round repeats their jobs.
+        let mut done = 0;
         for _ in 0..ROUNDS_MAX {
-            let findings = report.results.findings.values().map(|it| it.job);
-            done += self.work(findings.min().filter(|_| self.arguments.until_failure))?;
-            (report, stamp, is_intact) = self.gather()?;
-            if is_intact {
+            let findings = gathered.report.results.findings.values().map(|finding| finding.job);
+            let last_job = if self.arguments.until_failure { findings.min() } else { None };
+            done += self.work(last_job)?;
+            gathered = self.gather()?;
+            if gathered.is_intact {
                 break;
             }
         }
+        let Gathered { report, stamp, is_intact } = gathered;
         if !is_intact {
             return Err(faulty_disk(&self.arguments.folder()));
         }
-        if done == 0 && self.is_spent() && report.missing_jobs() > 0 {
+
+        let is_complete = report.missing_jobs() == 0;
+        if done == 0 && self.is_spent() && !is_complete {
             noteln!("warning: the budget was too short for any progress; use a larger one");
         }
-        let interrupted = self.signals.received().filter(|_| report.missing_jobs() > 0);
+        let interrupted = self.signals.received();
         self.write_and_show(&report, &guard)?;
-        // Without the stamp, an interrupted search keeps other searches out of the folder.
-        interrupted.map_or(Ok(()), Err)?;
-        let is_complete = report.missing_jobs() == 0;
-        if is_complete { guard.remove_blocks() } else { guard.mark_merged(&stamp) }
-            .map_err(report_fatal)?;
+        if is_complete {
+            guard.remove_blocks().map_err(report_fatal)?;
+        } else if let Some(exit) = interrupted {
+            // Without the stamp, an interrupted search keeps other searches out of the folder.
+            return Err(exit);
+        } else {
+            guard.mark_merged(&stamp).map_err(report_fatal)?;
+        }
         Ok(self.arguments.exit(exit_code(&report)))
     }
 
     /// Runs blocks in a shared folder until none is left, then ensures that the results are written.
     fn cooperate(&self) -> Result<Exit, Exit> {
-        let (store, dir) = (&self.saved.store, self.arguments.folder());
+        let store = &self.saved.store;
+        let dir = self.arguments.folder();
         for _ in 0..ROUNDS_MAX {
             let done = self.work(None)?;
             noteln!("this process completed {} of {}", done, self.search.outline().planned_jobs());
@@ -280,7 +335,7 @@ impl SearchWorker<'_> {
                 );
                 return Ok(Exit::Success);
             }
-            let (report, stamp, is_intact) = self.gather()?;
+            let Gathered { report, stamp, is_intact } = self.gather()?;
             if is_intact && report.missing_jobs() == 0 {
                 self.write_and_show(&report, &guard)?;
                 guard.mark_merged(&stamp).map_err(report_fatal)?;
@@ -304,14 +359,17 @@ impl SearchWorker<'_> {
         let Some(last) = last_job.or(self.jobs().checked_sub(1)) else { return Ok(0) };
         // With `--until-failure`, a finding lowers `last`. The earlier jobs are still finished, so
         // that the first finding is the same with any number of threads.
-        let (last, done) = (AtomicU64::new(last), AtomicU64::new(0));
+        let last = AtomicU64::new(last);
+        let done = AtomicU64::new(0);
         let bar = progress_bar(self.jobs(), "{wide_bar} {pos} of {len}, {msg}{eta} left");
         let next = |stopped: &(dyn Fn() -> bool + Sync)| {
             let wanted = 0..=last.load(Ordering::Relaxed);
             let claim = self.saved.store.claim(&wanted).map_err(report_fatal)?;
             let Some((claim, left)) = claim else { return Ok(false) };
             bar.set_position(bar.position().max(wanted.end() + 1 - left));
-            let (mut rows, mut outcome) = (Vec::new(), Ok(()));
+
+            let mut rows = Vec::new();
+            let mut outcome = Ok(());
             for job in claim.block.from..=claim.block.until {
                 let stopped = || stopped() || self.is_spent() || job > last.load(Ordering::Relaxed);
                 if stopped() || claim.is_superseded() {
@@ -327,10 +385,9 @@ impl SearchWorker<'_> {
                 };
                 if !results.findings.is_empty() {
                     bar.set_message("with findings, ");
-                    last.fetch_min(
-                        if self.arguments.until_failure { job } else { u64::MAX },
-                        Ordering::Relaxed,
-                    );
+                    if self.arguments.until_failure {
+                        last.fetch_min(job, Ordering::Relaxed);
+                    }
                 }
                 rows.push(SavedSearch::row(&results));
                 bar.inc(1);
@@ -344,21 +401,21 @@ impl SearchWorker<'_> {
         outcome.map(|()| done.into_inner())
     }
 
-    /// Returns the report of the saved jobs, its stamp, and whether all blocks were intact. Damaged
-    /// blocks are deleted.
-    fn gather(&self) -> Result<(SearchReport, String, bool), Exit> {
+    /// Reads the saved jobs, and deletes damaged blocks.
+    fn gather(&self) -> Result<Gathered, Exit> {
         let list = self.saved.store.list().map_err(report_fatal)?;
         let gather = || self.saved.gather(&list, self.arguments.until_failure);
         let (mut report, damaged) =
             self.signals.interruptible_with(gather, abandon_runs).map_err(share_failure)?;
         remove_damaged(&damaged)?;
         report.catalogue = self.plugins.catalogue().clone();
-        Ok((report, SavedSearch::stamp(&list), damaged.is_empty()))
+        Ok(Gathered { report, stamp: SavedSearch::stamp(&list), is_intact: damaged.is_empty() })
     }
 
     /// Writes the output files and prints the summary, even if the files could not be written.
     fn write_and_show(&self, report: &SearchReport, guard: &MergeGuard<'_>) -> Result<(), Exit> {
-        let (arguments, dir) = (self.arguments, self.arguments.folder());
+        let arguments = self.arguments;
+        let dir = arguments.folder();
         let written = self.signals.finishing(|| {
             let home = folder_of(&arguments.run.file);
             let scenarios = report.reproductions().into_iter().map(|file| {
@@ -370,29 +427,23 @@ impl SearchWorker<'_> {
             let written = guard.folder()?.replace(&files, Vec::new());
             written.inspect(|written| keep_modes(self.search.files(), written))
         });
+
         let has_stopped = arguments.until_failure && !report.results.findings.is_empty();
         let stop_reason = match self.signals.received() {
             Some(_) => "interrupted",
             None if has_stopped => "stopped at the first finding",
             None => "the time budget ran out",
         };
-        let mut words = Vec::from_iter(arguments.budget.map(|time| time_option("--budget", time)));
-        words.extend((arguments.until_failure && !has_stopped).then(|| "--until-failure".into()));
-        words.extend(arguments.jobs.map(|jobs| format!("--jobs={jobs}")));
-        words.extend(["--out".into(), path_argument(&dir)]);
         let summary = SummaryExtras {
             wall_s: arguments.share.is_none().then(|| (self.elapsed)().as_secs_f64()),
             files: written.as_ref().cloned().unwrap_or_default(),
-            resume_commands: vec![report.command(&words)],
+            resume_commands: vec![report.command(&arguments.resume_words(has_stopped))],
             verbose: arguments.verbose,
             ..SummaryExtras::default()
         };
         let folder = written.is_ok().then_some(dir.as_path());
-        show(
-            report,
-            &SearchExtras { summary, folder, stop_reason: Some(stop_reason) },
-            arguments.format,
-        )?;
+        let extras = SearchExtras { summary, folder, stop_reason: Some(stop_reason) };
+        show(report, &extras, arguments.format)?;
         written.map(drop).map_err(output_failure)
     }
 }
@@ -423,7 +474,8 @@ fn fails_already(
     text: String,
     files: &[PathBuf],
 ) -> Result<Exit, Exit> {
-    let (dir, home) = (arguments.folder(), folder_of(&arguments.run.file));
+    let dir = arguments.folder();
+    let home = folder_of(&arguments.run.file);
     let written = SavedSearch::discard(&dir).and_then(|()| {
         let files = with_inputs(vec![(BASELINE_FILE.into(), text)], home, &files[1..])?;
         Ok(Folder::open_finished(&dir)?.replace(&files, Vec::new())?)
@@ -457,7 +509,7 @@ fn with_inputs(
     for (name, text) in scenarios {
         let (folder, _) = name.split_once('/').expect("a scenario is written to a subfolder");
         // An LMHOSTS file may include a file that does not exist.
-        for input in inputs.iter().filter(|it| it.is_file()) {
+        for input in inputs.iter().filter(|input| input.is_file()) {
             let beside = name_beside(home, input);
             // The contents of an included scenario are already part of the text.
             let is_needed = !beside.ends_with(".toml") || text.contains(&format!("{beside}\""));
@@ -478,25 +530,26 @@ fn with_inputs(
 fn name_beside(home: &Path, file: &Path) -> String {
     let written = file.strip_prefix(home).unwrap_or(file);
     let is_plain =
-        written.components().all(|it| matches!(it, Component::Normal(_) | Component::CurDir));
+        written.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
     let path = if is_plain { None } else { path_below(home, file) };
     let parts = path
         .as_deref()
         .unwrap_or(written)
         .components()
-        .filter(|it| matches!(it, Component::Normal(_)));
-    Vec::from_iter(parts.map(|it| it.as_os_str().to_string_lossy())).join("/")
+        .filter(|part| matches!(part, Component::Normal(_)));
+    Vec::from_iter(parts.map(|part| part.as_os_str().to_string_lossy())).join("/")
 }
 
 /// Returns the size of a search, and its duration as extrapolated from that of the `preparation`,
 /// whose runs are slower because they record the points.
 fn estimate(outline: &SearchOutline, preparation: Duration, threads: usize) -> String {
-    let points = pluralize(outline.classes.iter().map(|it| it.points).sum(), "single fault");
+    let points = pluralize(outline.classes.iter().map(|class| class.points).sum(), "single fault");
     let classes = pluralize(outline.classes.len() as u64, "class");
     let runs = outline.single_jobs + outline.pair_jobs.saturating_mul(outline.runs_per_pair_job);
     let each = preparation.as_secs_f64() / outline.preparation_runs.max(1) as f64;
     let time = duration((each * runs as f64 / threads as f64).ceil());
-    let (runs, threads) = (pluralize(runs, "run"), pluralize(threads as u64, "thread"));
+    let runs = pluralize(runs, "run");
+    let threads = pluralize(threads as u64, "thread");
     format!(
         "{points} in {classes}; planned: about {runs}, which probably take less than {time} on {threads}"
     )

@@ -42,7 +42,7 @@ impl SharedSweepWorker<'_> {
     pub(crate) fn main(&self) -> Result<Exit, Exit> {
         let share = SharedSweep::join(self.dir, self.empty_sweep).map_err(share_failure)?;
         let (existing, _) = share.gather(&BlockList::default()).map_err(share_failure)?;
-        if existing.options.iter().any(|it| it == "--coverage") != self.options.coverage {
+        if existing.options.iter().any(|option| option == "--coverage") != self.options.coverage {
             let with = if self.options.coverage { "without" } else { "with" };
             return Err(usage_error!(
                 "the sweep in `{}` was started {with} --coverage; start every worker the same way",
@@ -52,7 +52,9 @@ impl SharedSweepWorker<'_> {
         let all = share.store.list().map_err(report_fatal)?.seeds_with(&self.options.seeds);
         let seeds = (all.end() - all.start()).saturating_add(1);
         if seeds.saturating_mul(self.empty_sweep.combinations.len() as u64) > RUNS_MAX {
-            let (dir, from, until) = (self.dir.display(), all.start(), all.end());
+            let dir = self.dir.display();
+            let from = all.start();
+            let until = all.end();
             return Err(usage_error!(
                 "--seeds: together with the seeds already in {dir}, the range is {from}..{until}, \
                  which exceeds the limit of {RUNS_MAX} runs"
@@ -70,7 +72,8 @@ impl SharedSweepWorker<'_> {
 
     /// Claims and runs blocks, one per thread at a time.
     fn work(&self, share: &SharedSweep) -> Result<(), Exit> {
-        let (made, planned) = (AtomicU64::new(0), self.empty_sweep.planned());
+        let made = AtomicU64::new(0);
+        let planned = self.empty_sweep.planned();
         let bar = progress_bar(planned, "{wide_bar} {pos} of {len} runs, {eta} remaining");
         let next = |stopped: &(dyn Fn() -> bool + Sync)| {
             let claim = share.store.claim(&self.options.seeds).map_err(report_fatal)?;
@@ -90,11 +93,13 @@ impl SharedSweepWorker<'_> {
     /// Executes the runs of the claimed block, stores their results, and returns the number of runs
     /// completed.
     fn run(&self, claim: BlockClaim<'_>, stopped: &(dyn Fn() -> bool + Sync)) -> Result<u64, Exit> {
-        let (block, superseded) = (claim.block, AtomicBool::new(false));
+        let block = claim.block;
+        let superseded = AtomicBool::new(false);
         let stopped = || stopped() || superseded.load(Ordering::Relaxed);
         let options =
             SweepOptions { stopped: &stopped, seeds: self.options.seeds.clone(), ..*self.options };
-        let (mut writer, mut rows) = (RowWriter::default(), Vec::new());
+        let mut writer = RowWriter::default();
+        let mut rows = Vec::new();
         let runs = (block.combination, block.from..=block.until);
         sweep_block(self.plan, &options, self.empty_sweep.clone(), runs, |sweep, faults| {
             rows.push(writer.row(sweep, faults));

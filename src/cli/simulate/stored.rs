@@ -99,7 +99,8 @@ impl ScenarioInput {
             !inputs.overrides.contains(new)
                 || others.iter().any(|old| is_replaced(old, std::slice::from_ref(new)))
         });
-        let (file, is_intact) = (path.join(INPUTS).join(&inputs.scenario), inputs.check(path));
+        let file = path.join(INPUTS).join(&inputs.scenario);
+        let is_intact = inputs.check(path);
         let origin = Origin {
             run: inputs.run,
             varied: inputs.varied,
@@ -252,7 +253,8 @@ impl StoredInputs {
             return Ok(InputCopies::default());
         }
         let record = StoredInputs::read(folder)?;
-        let (mut inputs, mut originals) = (Vec::new(), Vec::new());
+        let mut inputs = Vec::new();
+        let mut originals = Vec::new();
         for StoredFile { name, .. } in &record.files {
             let path = folder.join(INPUTS).join(name);
             // A file that is gone keeps its checksum, so that its loss is reported when it is needed.

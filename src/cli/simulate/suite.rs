@@ -60,7 +60,9 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
             out.display()
         ));
     }
-    let (signals, mut cases, mut exits) = (Signals::listen(), Vec::new(), Vec::new());
+    let signals = Signals::listen();
+    let mut cases = Vec::new();
+    let mut exits = Vec::new();
     for entry in &entries {
         #[expect(
             clippy::disallowed_types,
@@ -121,7 +123,8 @@ fn write_index(out: &Path, entries: &[Entry], cases: &[SuiteCase]) -> Result<(),
     for (entry, case) in entries.iter().zip(cases) {
         runs.push(ListedRun { subfolder: entry.subfolder.clone(), error: case.error.clone() });
     }
-    let (file, json) = (out.join(INDEX), serde_json::to_string_pretty(&runs).expect("plain data"));
+    let file = out.join(INDEX);
+    let json = serde_json::to_string_pretty(&runs).expect("plain data");
     fs::create_dir_all(out)
         .and_then(|()| fs::write(&file, json + "\n"))
         .map_err(cannot_write(&file))
@@ -183,7 +186,8 @@ fn scenarios_in(plugins: &Plugins, folder: &Path) -> Result<Vec<PathBuf>, Exit> 
     files.retain(|file| {
         !file.is_dir() && file.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
     });
-    let (mut included, mut incomplete) = (Vec::new(), Vec::new());
+    let mut included = Vec::new();
+    let mut incomplete = Vec::new();
     for file in &files {
         match load_file(&plugins.allowing_programs(), file, &[]) {
             Ok(plan) => included.extend_from_slice(&plan.files[1..]),

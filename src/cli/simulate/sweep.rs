@@ -93,7 +93,37 @@ pub(crate) struct SweepArguments {
     report: ReportOptions,
 }
 
+/// The scenario of a sweep, with the values of `--set` and `--vary` that apply to it.
+struct SweepInput {
+    file: PathBuf,
+    overrides: Vec<String>,
+    varied: Vec<String>,
+}
+
 impl SweepArguments {
+    /// Combines the command line with the stored options, if FILE is an output folder.
+    fn input(&self) -> Result<SweepInput, Exit> {
+        if let Some(set) = seed_override(&self.set) {
+            return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
+        }
+        let ScenarioInput { file, mut overrides, origin } =
+            ScenarioInput::at(&self.file, &self.set)?;
+        let varied = match origin {
+            Some(mut origin) if self.vary.is_empty() => {
+                origin.varied.retain(|axis| !is_replaced(axis, &self.set));
+                origin.varied
+            }
+            _ => self.vary.clone(),
+        };
+        // The sweep's options replace the seed and the values with which a stored run was made.
+        let stored_seed = seed_override(&overrides).cloned();
+        overrides.retain(|set| {
+            let is_superseded = Some(set) == stored_seed.as_ref() || is_replaced(set, &varied);
+            self.set.contains(set) || !is_superseded
+        });
+        Ok(SweepInput { file, overrides, varied })
+    }
+
     /// Returns the range of seeds to run. Fails if running each seed with all `settings`
     /// combinations would exceed [`RUNS_MAX`] runs.
     fn seed_range(&self, settings: usize) -> Result<RangeInclusive<u64>, Exit> {
@@ -111,31 +141,16 @@ impl SweepArguments {
 }
 
 pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
-    let (budget, shard) = (arguments.budget, arguments.shard);
-    let (metrics, report) = (&arguments.metrics.resolve(plugins)?, arguments.report);
-    if let Some(set) = seed_override(&arguments.set) {
-        return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
-    }
-    let ScenarioInput { file, mut overrides, origin } =
-        ScenarioInput::at(&arguments.file, &arguments.set)?;
-    let varied = match origin {
-        Some(mut origin) if arguments.vary.is_empty() => {
-            origin.varied.retain(|axis| !is_replaced(axis, &arguments.set));
-            origin.varied
-        }
-        _ => arguments.vary.clone(),
-    };
-    // The options of the sweep replace the seed and the values with which a stored run was made.
-    let stored_seed = seed_override(&overrides).cloned();
-    overrides.retain(|set| {
-        arguments.set.contains(set)
-            || Some(set) != stored_seed.as_ref() && !is_replaced(set, &varied)
-    });
+    let &SweepArguments { budget, shard, report, .. } = arguments;
+    let metrics = &arguments.metrics.resolve(plugins)?;
+    let SweepInput { file, overrides, varied } = arguments.input()?;
     let plan = load_sweep(plugins, &file, &overrides, &varied).map_err(report_invalid_input)?;
     print_warnings(&plan.plan.notes);
     let seeds = arguments.seed_range(plan.combinations.len())?;
     let name = file.display().to_string();
-    let (signals, unwritable) = (Signals::listen(), AtomicBool::new(false));
+
+    let signals = Signals::listen();
+    let unwritable = AtomicBool::new(false);
     let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
     #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
     let started = std::time::Instant::now();
@@ -154,20 +169,28 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         coverage: arguments.coverage,
         stopped: &stopped,
     };
+
+    // The combination that needs the most memory limits the number of threads.
     let mut needs = Vec::new();
     let begin = || begin_sweep(&plan, &options, &mut |plan| needs.push(plan.memory()));
     let mut begun = signals.interruptible(begin).map_err(sweep_failure)?;
-    let need = needs.into_iter().max_by_key(|it| it.bytes).expect("a sweep has a combination");
+    let need = needs.into_iter().max_by_key(|need| need.bytes).expect("a sweep has a combination");
     options.threads = jobs(need, arguments.jobs, begun.planned())?;
+
     if let Some(dir) = &arguments.share {
         ensure_output_apart_from("--share", dir, &plan.plan.files)?;
-        let empty_sweep = &begun;
-
-        let (plan, options, signals) = (&plan, &options, &signals);
-        let worker =
-            SharedSweepWorker { dir, plan, options, empty_sweep, signals, metrics, report };
+        let worker = SharedSweepWorker {
+            dir,
+            plan: &plan,
+            options: &options,
+            empty_sweep: &begun,
+            signals: &signals,
+            metrics,
+            report,
+        };
         return worker.main();
     }
+
     let out = arguments.out.clone().unwrap_or_else(|| default_folder(&file));
     ensure_output_apart_from("--out", &out, &plan.plan.files)?;
     let folder = Folder::open(&out).map_err(output_failure)?;
@@ -178,14 +201,18 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     };
     let runs = || run_logged(&plan, &options, begun, &mut rows, template, &unwritable);
     let swept = signals.interruptible_with(runs, abandon_runs)?;
+
     if is_spent() && swept.missing() == 0 && swept.seeds != options.seeds {
         noteln!("the time budget ran out after seed {}", swept.seeds.end());
     }
     print_identical_settings(&swept);
-    let again = || winstorm_report::sweep_command(&swept, shard, metrics, &out);
+    let mut resume_commands = Vec::new();
+    if swept.missing() > 0 {
+        resume_commands.push(winstorm_report::sweep_command(&swept, shard, metrics, &out));
+    }
     let extras = SummaryExtras {
         wall_s: Some(started.elapsed().as_secs_f64()),
-        resume_commands: (swept.missing() > 0).then(again).into_iter().collect(),
+        resume_commands,
         metrics: metrics.clone(),
         ..report.extras()
     };
@@ -194,11 +221,16 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     if report.format == ReportFormat::Text {
         crate::cli::retire::print_hint(&file, &plan.plan)?;
     }
-    let interrupted = signals.received().filter(|_| may_end_early || swept.missing() > 0);
-    if interrupted.is_none() || may_end_early {
-        rows.remove(&folder)?;
+
+    match signals.received() {
+        Some(exit) if may_end_early => {
+            rows.remove(&folder)?;
+            return Err(exit);
+        }
+        // Keep the rows, from which the same command resumes.
+        Some(exit) if swept.missing() > 0 => return Err(exit),
+        _ => rows.remove(&folder)?,
     }
-    interrupted.map_or(Ok(()), Err)?;
     Ok(match sweep_exit_code(&swept) {
         Exit::Failed | Exit::Inconclusive if arguments.exit_zero => Exit::Success,
         exit => exit,
@@ -225,7 +257,8 @@ fn run_logged(
     unwritable: &AtomicBool,
 ) -> Result<Sweep, Exit> {
     let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
-    let (mut failed, mut kept) = (0u64, Ok(()));
+    let mut failed = 0u64;
+    let mut kept = Ok(());
     let swept = sweep(plan, options, begun, |sweep, faults| {
         bar.inc(1);
         failed += u64::from(has_just_failed(sweep));
@@ -290,7 +323,8 @@ impl RowLog {
         }
         let (path, file) = folder.create_rows().map_err(report_fatal)?;
         let mut rows = RowLog { path, file, writer: RowWriter::default() };
-        rows.append(&head).map(|()| rows).map_err(report_fatal)
+        rows.append(&head).map_err(report_fatal)?;
+        Ok(rows)
     }
 
     /// Appends the latest row of `sweep`.
@@ -352,7 +386,9 @@ pub(crate) fn print_identical_settings(sweep: &Sweep) {
         let runs = sweep.rows_of(place).iter();
         let histories: Vec<_> = runs.map(|run| (run.seed, run.digest, run.verdict)).collect();
         let name = combination.label(&sweep.axes);
-        if let Some(twin) = known.get(&histories).filter(|_| !histories.is_empty()) {
+        if !histories.is_empty()
+            && let Some(twin) = known.get(&histories)
+        {
             noteln!("note: the settings `{name}` and `{twin}` produced the same events");
         } else {
             known.insert(histories, name);
@@ -371,7 +407,8 @@ fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
         })
     };
     let (from, until) = text.split_once("..").unwrap_or((text, text));
-    let (from, until) = (number(from)?, number(until.strip_prefix('=').unwrap_or(until))?);
+    let from = number(from)?;
+    let until = number(until.strip_prefix('=').unwrap_or(until))?;
     if from > until {
         return Err(format!("the range ends before it starts; did you mean {until}..{from}?"));
     }
@@ -379,17 +416,16 @@ fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
 }
 
 fn parse_shard(text: &str) -> Result<(u32, u32), String> {
-    let parts = text.split_once('/').map(|(i, n)| (i.trim().parse(), n.trim().parse()));
-    match parts {
-        Some((Ok(i), Ok(n))) if (1..=n).contains(&i) && n <= SHARDS_MAX => Ok((i, n)),
-        Some((Ok(_), Ok(n))) if n > SHARDS_MAX => {
-            Err(format!("a sweep can have at most {SHARDS_MAX} parts"))
-        }
-        Some((Ok::<u32, _>(_), Ok::<u32, _>(n))) => {
-            Err(format!("the part must be from 1/{n} to {n}/{n}"))
-        }
-        _ => Err("expected I/N, such as 2/5 for the second of five parts".to_string()),
+    let number = |text: &str| text.trim().parse::<u32>().ok();
+    let numbers = text.split_once('/').and_then(|(part, count)| number(part).zip(number(count)));
+    let (part, count) = numbers.ok_or("expected I/N, such as 2/5 for the second of five parts")?;
+    if count > SHARDS_MAX {
+        return Err(format!("a sweep can have at most {SHARDS_MAX} parts"));
     }
+    if !(1..=count).contains(&part) {
+        return Err(format!("the part must be from 1/{count} to {count}/{count}"));
+    }
+    Ok((part, count))
 }
 
 #[cfg(test)]

@@ -57,8 +57,8 @@ impl<'a> TraceFiles<'a> {
     }
 
     fn write(&mut self, line: &TraceLine<'_>) -> io::Result<()> {
-        let (event, name) =
-            (&line.dispatched.event, |actor: ActorId| &self.actors[actor.0 as usize]);
+        let event = &line.dispatched.event;
+        let name = |actor: ActorId| &self.actors[actor.0 as usize];
         let [mut takes, mut sends, mut loses, mut incidents] = [const { Vec::new() }; 4];
         for mark in line.packet_events {
             match *mark {
@@ -79,17 +79,22 @@ impl<'a> TraceFiles<'a> {
                 }
                 PacketEvent::Lost { message, cause, missed_by } => {
                     self.perfetto.lost(event.time, message, cause)?;
-                    let (cause, missed_by) = (cause.to_string(), missed_by.map(name));
+                    let cause = cause.to_string();
+                    let missed_by = missed_by.map(name);
                     let loss =
                         json!({ "message": message, "cause": cause, "missed_by": missed_by });
                     loses.push(loss);
                 }
             }
         }
-        for it in line.incidents {
-            self.perfetto.incident(it)?;
-            let (by, says) = (name(it.actor), &it.description);
-            incidents.push(json!({ "by": by, "kind": it.kind, "says": says, "about": it.about }));
+        for incident in line.incidents {
+            self.perfetto.incident(incident)?;
+            incidents.push(json!({
+                "by": name(incident.actor),
+                "kind": incident.kind,
+                "says": incident.description,
+                "about": incident.about,
+            }));
         }
         let (kind, index) = kind_of(event.payload);
         let line = EventJson {

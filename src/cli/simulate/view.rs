@@ -59,8 +59,9 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ViewArguments) -> Result<Exit,
         if chosen.stored.is_some() || !chosen.set.is_empty() {
             chosen.check_digest(&chosen.load(plugins)?, None)?;
         }
-        (options.file, options.seed, options.overrides) =
-            (Some(chosen.file), chosen.seed, chosen.set);
+        options.file = Some(chosen.file);
+        options.seed = chosen.seed;
+        options.overrides = chosen.set;
     }
     let server = Server::bind(port, Session::new(plugins.clone(), options))
         .map_err(|error| report_fatal(format_args!("cannot listen on port {port}: {error}")))?;
