@@ -34,7 +34,8 @@ impl FromStr for Network {
             .map_err(|_| "expected an IPv4 address, a network such as 10.0.0.0/8, or `none`")?;
         // A mistyped prefix length must not silently admit a larger network.
         if network != network.trunc() {
-            let (whole, host) = (network.trunc(), network.addr());
+            let whole = network.trunc();
+            let host = network.addr();
             return Err(format!("host bits are set; use {whole} for the network, or {host} alone"));
         }
         Ok(Network(Some(network)))

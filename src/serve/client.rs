@@ -184,7 +184,8 @@ pub fn send_request(
     let id = RandomState::new().hash_one(server) as u16;
     let transaction =
         Transaction { id, request, name, scope, socket, local, start: Instant::now() };
-    let (bytes, mut progress) = (transaction.compose(), Progress::default());
+    let bytes = transaction.compose();
+    let mut progress = Progress::default();
     while progress.tries < tries.max(1) {
         progress.tries += 1;
         transaction.socket.send(&bytes).map_err(failed)?;
@@ -284,7 +285,9 @@ impl Transaction<'_> {
                 Err(error) => progress.malformed = Some(error),
                 Ok(packet) if !self.matches_request(&packet) => {}
                 Ok(packet) if packet.opcode() == Opcode::Wack => {
-                    if let Some(wack) = packet.answer.filter(|_| progress.wacks.len() < WACKS_MAX) {
+                    if let Some(wack) = packet.answer
+                        && progress.wacks.len() < WACKS_MAX
+                    {
                         progress.wacks.push(wack.ttl);
                         let pause = Duration::from_secs(wack.ttl.into()).min(WACK_MAX);
                         end = end.max(Instant::now() + pause);
@@ -310,7 +313,8 @@ impl Transaction<'_> {
     /// Converts `packet` to a reply, or returns `None` if it is not a valid response to this kind
     /// of request.
     fn reply(&self, packet: &NamePacket<'_>, progress: &Progress) -> Option<Reply> {
-        let (opcode, record) = (packet.opcode(), packet.answer.as_ref());
+        let opcode = packet.opcode();
+        let record = packet.answer.as_ref();
         // A refresh is answered like a registration, although some servers echo the request's
         // opcode.
         let fits = match self.request {
@@ -325,10 +329,12 @@ impl Transaction<'_> {
             Request::Release { .. } => opcode == Opcode::Release,
         };
         let rcode = packet.flags.rcode();
-        let table =
-            record.filter(|_| *self.request == Request::Status).and_then(|it| it.node_status());
-        let status =
-            table.map(|it| Status { names: it.names().collect(), statistics: it.statistics() });
+        let table = match (self.request, record) {
+            (Request::Status, Some(record)) => record.node_status(),
+            _ => None,
+        };
+        let status = table
+            .map(|table| Status { names: table.names().collect(), statistics: table.statistics() });
         let positive = rcode == Rcode::Ok;
         let lacks = match self.request {
             Request::Status => status.is_none(),

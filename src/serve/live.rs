@@ -239,8 +239,10 @@ impl LiveServer {
         }
         self.commit_and_wait()?;
         while !files.log_unlisted(self.wins_server(), &self.options) {}
-        let (name, listen) = (&settings.name, settings.listen);
-        let (names, replication) = (settings.name_port, settings.replication_port);
+        let name = &settings.name;
+        let listen = settings.listen;
+        let names = settings.name_port;
+        let replication = settings.replication_port;
         tracing::info!(
             records = self.wins_server().core().names.len(),
             profile = settings.profile,
@@ -254,8 +256,9 @@ impl LiveServer {
             );
         }
         self.warn_of_statics(settings);
-        let others = &self.options.other_addresses;
-        others.iter().for_each(|address| tracing::info!("also listening at {address}"));
+        for address in &self.options.other_addresses {
+            tracing::info!("also listening at {address}");
+        }
         warn_of_open_access(&self.options);
         Ok(())
     }
@@ -274,7 +277,8 @@ impl LiveServer {
         let partners: Vec<String> = partners.map(ToString::to_string).collect();
         let names = &self.wins_server().core().names;
         if !partners.is_empty()
-            && let Some(name) = names.iter().find(|record| record.is_static()).map(|it| it.name)
+            && let Some(name) =
+                names.iter().find(|record| record.is_static()).map(|record| record.name)
         {
             tracing::warn!(
                 name = %name.to_string_in(settings.code_page),
@@ -363,7 +367,7 @@ impl LiveServer {
 
     /// Returns the host's next deadline. Deadlines wait while the server is suspended.
     fn host_deadline(&self) -> Option<SimTime> {
-        self.host.next_deadline().filter(|_| self.effects.suspended.is_none())
+        if self.effects.suspended.is_some() { None } else { self.host.next_deadline() }
     }
 
     /// Returns how long to wait for an event.

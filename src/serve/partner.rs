@@ -101,7 +101,8 @@ struct Puller {
 impl Puller {
     /// Connects and opens an association.
     fn open(options: PullOptions) -> Result<Puller, ClientError> {
-        let (server, from) = (options.server, options.from);
+        let server = options.server;
+        let from = options.from;
         let bind = |error| {
             let advice = options.advise("; set --from to an address of this computer");
             ClientError::Local(format!("cannot connect from {from}: {error}{advice}"))
@@ -137,7 +138,8 @@ impl Puller {
             return Err(self.protocol_error("unexpected response to the owner-version map request"));
         };
         if owners.len() > OWNERS_MAX {
-            let (limit, advice) = (OWNERS_MAX as u64, "; the database is probably corrupt");
+            let limit = OWNERS_MAX as u64;
+            let advice = "; the database is probably corrupt";
             return Err(self.limit_error(limit, "owners", advice));
         }
         Ok(owners)
@@ -149,7 +151,8 @@ impl Puller {
         owner: &OwnerRecord,
         sink: &mut dyn FnMut(Ipv4Addr, Vec<ReplicaRecord>) -> Result<(), String>,
     ) -> Result<(), ClientError> {
-        let (mut from, upto) = (1, owner.version_max);
+        let mut from = 1;
+        let upto = owner.version_max;
         for _ in 0..ROUNDS_MAX {
             if from > upto {
                 return Ok(());
@@ -225,7 +228,8 @@ impl Puller {
                 .map_err(|error| self.server_error(format!("sent a malformed message: {error}")))?;
             match message.body {
                 ReplicationBody::Stop(reason) => {
-                    let (why, advice) = (describe_stop_reason(reason), self.rejection_advice());
+                    let why = describe_stop_reason(reason);
+                    let advice = self.rejection_advice();
                     let what = format!("ended the association ({why}): {advice}");
                     return Err(self.server_error(what));
                 }
@@ -244,7 +248,8 @@ impl Puller {
     }
 
     fn read_more(&mut self, end: Instant) -> Result<(), ClientError> {
-        let (timeout, pending) = (self.options.timeout, self.frames.pending_len());
+        let timeout = self.options.timeout;
+        let pending = self.frames.pending_len();
         let mut piece = [0; READ_CHUNK_LEN];
         let read = time_remaining(end).ok_or(ErrorKind::TimedOut.into()).and_then(|left| {
             self.socket.set_read_timeout(Some(left))?;
@@ -272,9 +277,10 @@ impl Puller {
     /// Returns advice for the case that a server closes the connection or sends a stop instead of
     /// responding.
     fn rejection_advice(&self) -> String {
-        let local = self.socket.local_addr().ok().and_then(|it| it.as_socket_ipv4());
+        let local = self.socket.local_addr().ok().and_then(|address| address.as_socket_ipv4());
         let or = self.options.advise(", or use --from");
-        let (own, server) = (*local.unwrap_or(self.options.from).ip(), self.options.server.ip());
+        let own = *local.unwrap_or(self.options.from).ip();
+        let server = self.options.server.ip();
         if own == *server {
             return format!(
                 "most servers respond only to configured partners, and cannot be their own partner. \

@@ -99,7 +99,8 @@ pub(super) fn restrict_files(options: &LiveOptions) {
     for file in files {
         let Some(found) = fs::metadata(&file).ok().filter(fs::Metadata::is_file) else { continue };
         let old = mode(&found);
-        let (new, path) = (old & FILE_MODE_MAX, file.display());
+        let new = old & FILE_MODE_MAX;
+        let path = file.display();
         if new != old {
             match set_mode(&file, new) {
                 Ok(()) => tracing::info!("changed the mode of {path} from {old:04o} to {new:04o}"),
@@ -117,8 +118,10 @@ fn set_aside(file: &Path) -> impl Iterator<Item = PathBuf> {
         rest.split(['.', '-']).any(|word| word == "damaged" || word == "old")
     };
     let entries = fs::read_dir(folder_of(file)).into_iter().flatten().flatten();
-    let files = entries.filter(|it| it.file_type().is_ok_and(|kind| kind.is_file()));
-    files.filter(move |it| is_copy(&it.file_name().to_string_lossy())).map(|it| it.path())
+    let files = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()));
+    files
+        .filter(move |entry| is_copy(&entry.file_name().to_string_lossy()))
+        .map(|entry| entry.path())
 }
 
 fn cannot_switch(error: nix::Error) -> ServeError {

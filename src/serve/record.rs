@@ -197,20 +197,21 @@ impl Recorder {
         journal: &StoreFile,
     ) -> io::Result<Recorder> {
         let mut file = File::create(path)?;
-        let (stored, journaled) = (store.digest()?, journal.digest()?);
+        let (store_len, store_digest) = store.digest()?;
+        let (journal_len, journal_digest) = journal.digest()?;
         let header = RecordingHeader {
             program: env!("CARGO_PKG_VERSION").to_string(),
             settings: settings.clone(),
             config: config_digest(config),
-            store: stored.1,
-            journal: journaled.1,
+            store: store_digest,
+            journal: journal_digest,
         };
         let header = serde_json::to_vec(&header)?;
         file.write_all(MAGIC)?;
         file.write_all(&[FORMAT])?;
         file.write_all(&(header.len() as u32).to_le_bytes())?;
         file.write_all(&header)?;
-        for (content, (length, _)) in [(store, stored), (journal, journaled)] {
+        for (content, length) in [(store, store_len), (journal, journal_len)] {
             file.write_all(&length.to_le_bytes())?;
             content.read_all(|bytes| file.write_all(bytes))?;
         }
@@ -220,7 +221,8 @@ impl Recorder {
             let outcome = buffers.iter().try_for_each(|bytes| file.write_all(&bytes));
             let _ = result.send(outcome.and_then(|()| file.sync_all()));
         })?;
-        let (path, cursor) = (path.into(), RecordingCursor::default());
+        let path = path.into();
+        let cursor = RecordingCursor::default();
         Ok(Recorder { path, queue: Some(queue), written, buffer: Vec::new(), cursor, failed: None })
     }
 
@@ -237,7 +239,8 @@ impl Recorder {
             push_varint(zigzag(offset.wrapping_sub(cursor.offset)), buffer);
         }
         push_payload(input, buffer);
-        (cursor.time, cursor.offset) = (now.time, offset);
+        cursor.time = now.time;
+        cursor.offset = offset;
         cursor.inputs += 1;
         buffer.extend(cursor.check(&buffer[begin..]).to_le_bytes());
         buffer.extend((digest as u32).to_le_bytes());

@@ -118,7 +118,8 @@ pub fn replay_tapped(
                 effects.tap.input(input, now.wall);
                 feed(&mut host, input, now, &mut effects);
                 if host.digest() as u32 != digest {
-                    break Err(differs(number, now.time, kind(&input).1));
+                    let (_, description) = kind(&input);
+                    break Err(differs(number, now.time, description));
                 }
             }
         }
@@ -127,7 +128,8 @@ pub fn replay_tapped(
     effects.store.close()?;
     let store = std::mem::take(&mut *file.bytes());
     let (inputs, time) = recording.progress();
-    let (digest, replayed) = (host.digest(), digest_of(&store));
+    let digest = host.digest();
+    let replayed = digest_of(&store);
     let verdict = match end {
         Err(early) => early,
         Ok(end) if end.digest != digest => {
@@ -206,10 +208,10 @@ impl MemoryFile {
     fn range(&self, offset: u64, length: usize) -> io::Result<std::ops::Range<usize>> {
         let start = usize::try_from(offset).unwrap_or(usize::MAX);
         let end = start.saturating_add(length);
-        match end <= self.bytes().len() {
-            true => Ok(start..end),
-            false => Err(io::Error::new(ErrorKind::UnexpectedEof, "read past the end of the file")),
+        if end > self.bytes().len() {
+            return Err(io::Error::new(ErrorKind::UnexpectedEof, "read past the end of the file"));
         }
+        Ok(start..end)
     }
 }
 

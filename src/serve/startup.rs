@@ -186,9 +186,10 @@ fn open_backup(
 /// Without a new backup, the latest backup could be newer than the restored database. The server
 /// would then refuse to start after a crash.
 pub(super) fn back_up_restored(options: &LiveOptions, store: &WinsStore) -> Result<(), ServeError> {
-    let Some(path) = options.backup.as_ref().filter(|_| options.settings.restored) else {
+    if !options.settings.restored {
         return Ok(());
-    };
+    }
+    let Some(path) = &options.backup else { return Ok(()) };
     let begun = store.begin_backup().map_err(|error| error.to_string());
     let records = begun
         .and_then(|backup| write_backup(backup, path))

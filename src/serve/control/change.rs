@@ -111,6 +111,7 @@ impl Key {
     }
 
     fn parts(&self) -> Option<(NetbiosName, ScopeId)> {
-        Some((NetbiosName::from_bytes(self.0), ScopeId::replicated(&self.1).ok()?))
+        let Key(name, scope) = self;
+        Some((NetbiosName::from_bytes(*name), ScopeId::replicated(scope).ok()?))
     }
 }

@@ -107,7 +107,8 @@ impl ControlClient {
             push_line(&slice, &mut encoded);
             let fits = encoded.len() + LINE_MAX <= REQUEST_MAX;
             for records in slice.chunks(if fits { SLICE } else { REQUEST_MAX / LINE_MAX - 1 }) {
-                let (code_page, records) = (export.code_page, records.to_vec());
+                let code_page = export.code_page;
+                let records = records.to_vec();
                 let result = send(Request::RestoreRecords { code_page, records })?;
                 for (key, count) in &mut counts {
                     *count += result[*key].as_u64().unwrap_or(0);

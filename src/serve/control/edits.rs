@@ -27,19 +27,24 @@ pub(super) enum Removal {
 
 pub(super) fn add(target: &mut impl Target, new: &NewName) -> Result<Value, String> {
     let wins = target.wins();
-    let (core, mapping) = (wins.core(), mapping(wins, new)?);
+    let core = wins.core();
+    let mapping = mapping(wins, new)?;
     let names: Vec<NetbiosName> = mapping.names(core.profile.version).collect();
-    let (label, scope, kind) = (name_list(wins, &names), &mapping.scope, new.kind);
+    let label = name_list(wins, &names);
+    let scope = &mapping.scope;
+    let kind = new.kind;
     if names.iter().any(|name| !core.may_store(name, scope)) {
         return Err(format!("{label}: the name or its scope would change in replication"));
     }
+
     let stored = names.iter().filter_map(|name| core.names.get(name, scope));
     let active: Vec<_> = stored.filter(|record| record.is_active()).collect();
-    let other_owner = active.iter().find(|it| it.is_static() && it.owner != core.own);
-    let notes = Vec::from_iter(other_owner.map(|it| static_replica_note(it.owner)));
+    let other_owner = active.iter().find(|record| record.is_static() && record.owner != core.own);
+    let notes = Vec::from_iter(other_owner.map(|record| static_replica_note(record.owner)));
     if !new.dynamic {
-        let (key, exact) = (Key::new(&mapping.name, scope), mapping.exact);
-        let change = Change::AddStatic { key, kind, exact, addresses: mapping.addresses };
+        let key = Key::new(&mapping.name, scope);
+        let change =
+            Change::AddStatic { key, kind, exact: mapping.exact, addresses: mapping.addresses };
         if let Some(error) = target.apply(&change) {
             let mut why = format!("{error}; delete the existing record first");
             target.wins().code_page.decode_escapes(&mut why);
@@ -54,10 +59,11 @@ pub(super) fn add(target: &mut impl Target, new: &NewName) -> Result<Value, Stri
         let is_group = kind == MappingType::Group;
         let addresses = if is_group { vec![Ipv4Addr::BROADCAST] } else { mapping.addresses };
         for name in &names {
-            let (key, addresses) = (Key::new(name, scope), addresses.clone());
-            target.apply(&Change::AddDynamic { key, kind, addresses });
+            let key = Key::new(name, scope);
+            target.apply(&Change::AddDynamic { key, kind, addresses: addresses.clone() });
         }
     }
+
     let origin = if new.dynamic { "dynamic" } else { "static" };
     let addresses: String = new.addresses.iter().map(|address| format!(" {address}")).collect();
     Ok(completed(&format!("added {label} ({origin}){addresses}"), &notes))
@@ -71,7 +77,9 @@ pub(super) fn remove(
 ) -> Result<Value, String> {
     let records = find(target.wins(), name, &parse_scope(scope.unwrap_or_default())?)?;
     let own = target.wins().core().own;
-    let (mut deleted, mut tombstoned, mut notes) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let mut deleted = Vec::new();
+    let mut tombstoned = Vec::new();
+    let mut notes = BTreeSet::new();
     for record in records {
         let key = Key::new(&record.name, &record.scope);
         let is_tombstoned = match removal {
@@ -88,10 +96,14 @@ pub(super) fn remove(
         }
         notes.extend(removal_notes(target, &record, is_tombstoned));
     }
-    let parts = [("tombstoned", tombstoned), ("deleted", deleted)];
-    let parts = parts.iter().filter(|(_, names)| !names.is_empty());
-    let parts = parts.map(|(verb, names)| format!("{verb} {}", name_list(target.wins(), names)));
-    Ok(completed(&Vec::from_iter(parts).join("; "), &Vec::from_iter(notes)))
+
+    let mut parts = Vec::new();
+    for (verb, names) in [("tombstoned", tombstoned), ("deleted", deleted)] {
+        if !names.is_empty() {
+            parts.push(format!("{verb} {}", name_list(target.wins(), &names)));
+        }
+    }
+    Ok(completed(&parts.join("; "), &Vec::from_iter(notes)))
 }
 
 /// Checks that `owner` is another server that the database knows.
@@ -136,7 +148,7 @@ pub(super) fn replicate(
     change: &Change,
     activity: &str,
 ) -> Result<Value, String> {
-    let all = target.wins().replication().partners().iter().map(|it| it.address);
+    let all = target.wins().replication().partners().iter().map(|partner| partner.address);
     let chosen = all.filter(|&address| partner.is_none_or(|one| one == address));
     let chosen: Vec<String> = chosen.map(|address| address.to_string()).collect();
     if chosen.is_empty() {
@@ -159,6 +171,7 @@ fn mapping(wins: &WinsServer, new: &NewName) -> Result<StaticMapping, String> {
     if scope.as_bytes().len() > ScopeId::STORED_MAX {
         return Err(format!("a scope has at most {} bytes", ScopeId::STORED_MAX));
     }
+
     let addresses = new.addresses.clone();
     match (new.kind, addresses.len()) {
         (MappingType::Unique, 0 | 2..) => {
@@ -178,7 +191,9 @@ fn mapping(wins: &WinsServer, new: &NewName) -> Result<StaticMapping, String> {
             return Err(format!("{address} is listed twice"));
         }
     }
-    let (name, exact) = (parsed.with_default_suffix(Suffix::SERVER), parsed.suffix().is_some());
+
+    let name = parsed.with_default_suffix(Suffix::SERVER);
+    let exact = parsed.suffix().is_some();
     if name.suffix() == Suffix::DOMAIN_CONTROLLERS && matches!(new.kind, MappingType::Unique) {
         return Err(
             "a unique <1C> name would lock out the domain controllers; use --type domain".into()
@@ -190,10 +205,12 @@ fn mapping(wins: &WinsServer, new: &NewName) -> Result<StaticMapping, String> {
 /// Returns the records that `text` denotes. If there are none, the error suggests other suffixes.
 fn find(wins: &WinsServer, text: &str, scope: &ScopeId) -> Result<Vec<NameRecord>, String> {
     let parsed = ParsedName::parse_in(text, wins.code_page).map_err(|error| error.to_string())?;
-    let mut wanted = Vec::from(Suffix::OF_COMPUTER.map(|it| parsed.with_default_suffix(it)));
+    let mut wanted =
+        Vec::from(Suffix::OF_COMPUTER.map(|suffix| parsed.with_default_suffix(suffix)));
     wanted.dedup();
     let get = |name: &NetbiosName| wins.core().names.get(name, scope);
-    let found: Vec<NameRecord> = wanted.iter().filter_map(get).map(|it| it.into_owned()).collect();
+    let found: Vec<NameRecord> =
+        wanted.iter().filter_map(get).map(|record| record.into_owned()).collect();
     if !found.is_empty() {
         return Ok(found);
     }
@@ -208,7 +225,8 @@ fn find(wins: &WinsServer, text: &str, scope: &ScopeId) -> Result<Vec<NameRecord
 
 /// Describes what replication and the static files will do after `record` has been removed.
 fn removal_notes(target: &impl Target, record: &NameRecord, is_tombstoned: bool) -> Vec<String> {
-    let (owner, is_own) = (record.owner, record.owner == target.wins().core().own);
+    let owner = record.owner;
+    let is_own = owner == target.wins().core().own;
     let mut notes = Vec::new();
     if !is_own && !is_tombstoned {
         notes.push(format!(

@@ -262,7 +262,7 @@ pub(super) fn parse_scope(text: &str) -> Result<ScopeId, String> {
     let mut bytes = Vec::from(parts.next().unwrap_or_default());
     for part in parts {
         let (digits, rest) =
-            part.strip_prefix('x').and_then(|it| it.split_at_checked(2)).ok_or_else(invalid)?;
+            part.strip_prefix('x').and_then(|hex| hex.split_at_checked(2)).ok_or_else(invalid)?;
         bytes.push(u8::from_str_radix(digits, 16).map_err(|_| invalid())?);
         bytes.extend(rest.bytes());
     }
@@ -273,9 +273,12 @@ pub(super) fn parse_scope(text: &str) -> Result<ScopeId, String> {
 }
 
 fn scope_text(scope: &ScopeId) -> String {
-    let escape = |&byte: &u8| match byte.is_ascii_graphic() && byte != b'\\' {
-        true => char::from(byte).to_string(),
-        false => format!("\\x{byte:02x}"),
+    let escape = |&byte: &u8| {
+        if byte.is_ascii_graphic() && byte != b'\\' {
+            char::from(byte).to_string()
+        } else {
+            format!("\\x{byte:02x}")
+        }
     };
     scope.as_bytes().iter().map(escape).collect()
 }

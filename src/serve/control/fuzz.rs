@@ -47,7 +47,8 @@ impl MemoryServer {
         let settings = Settings { backup_every_ns: None, ..settings };
         let config = settings.config().expect("the settings are valid");
         let host = served_host(&settings, config, LoadedStore::default()).expect("a valid name");
-        let (effects, time) = (MemoryEffects::default(), SimTime::ZERO);
+        let effects = MemoryEffects::default();
+        let time = SimTime::ZERO;
         let mut server = MemoryServer { host, effects, settings, time, disk_error: None };
         server.input(HostInput::Start);
         server.commit();
@@ -56,7 +57,8 @@ impl MemoryServer {
 
     /// Performs the complete requests in `bytes`, and returns the responses.
     pub(super) fn converse(&mut self, bytes: &[u8]) -> Vec<u8> {
-        let (mut session, mut responses) = (Session::new(self.time), Vec::new());
+        let mut session = Session::new(self.time);
+        let mut responses = Vec::new();
         session.receive(bytes);
         while !session.wants_input() && !session.is_finished() {
             if !session.step(self) {

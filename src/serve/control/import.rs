@@ -60,7 +60,9 @@ pub(super) fn records(
 ) -> Result<Value, String> {
     check_size(lines.len())?;
     let records: Result<Vec<_>, _> = lines.iter().map(|line| line.to_record(page)).collect();
-    let (mut restored, mut skipped, mut blocked) = (0, 0, 0);
+    let mut restored = 0;
+    let mut skipped = 0;
+    let mut blocked = 0;
     for record in records? {
         let core = target.wins().core();
         let resolves = record.is_active() || record.kind == NameKind::Group;

@@ -29,7 +29,8 @@ impl Listing {
 
     /// Starts an export by appending its header and its owners to `out`.
     pub(super) fn export(wins: &WinsServer, out: &mut Vec<u8>) -> Listing {
-        let (server, code_page) = (wins.core().own.address(), wins.code_page);
+        let server = wins.core().own.address();
+        let code_page = wins.code_page;
         push_line(&ExportLine::WinstormExport { version: FORMAT_VERSION, server, code_page }, out);
         for (owner, version) in wins.core().owner_versions() {
             let owner = OwnerLine { address: owner.address(), version: version.0 };
@@ -65,7 +66,7 @@ impl Listing {
             && owner.is_none_or(|owner| record.owner.address() == owner)
             && state.is_none_or(|state| record.state == state.into())
             && (!only_static || record.is_static())
-            && self.pattern.as_ref().is_none_or(|it| it.matches(record, self.code_page))
+            && self.pattern.as_ref().is_none_or(|pattern| pattern.matches(record, self.code_page))
     }
 }
 
@@ -81,8 +82,9 @@ impl Pattern {
         if text.chars().count() > PATTERN_MAX {
             return Err(format!("a name pattern has at most {PATTERN_MAX} characters"));
         }
+        let is_quoted = text.ends_with('"');
         let bracketed = text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<'));
-        let split = bracketed.or_else(|| text.rsplit_once('#').filter(|_| !text.ends_with('"')));
+        let split = if is_quoted { None } else { bracketed.or_else(|| text.rsplit_once('#')) };
         let Some((base, digits)) = split else {
             return Ok(Pattern { base: folded(text), suffix: None });
         };
@@ -104,14 +106,28 @@ fn folded(text: &str) -> Vec<char> {
 /// Matches `text` against a pattern with `*` and `?`. Only the last `*` is retried, so the cost is
 /// at most the product of the two lengths.
 fn wildcard_match(pattern: &[char], text: &[char]) -> bool {
-    let (mut in_pattern, mut in_text, mut last_star) = (0, 0, None);
+    let mut in_pattern = 0;
+    let mut in_text = 0;
+    // The positions in the pattern and in the text that follow the last `*`.
+    let mut after_star = None;
     while in_text < text.len() {
-        (in_pattern, in_text) = match (pattern.get(in_pattern), last_star) {
-            (Some('*'), _) => *last_star.insert((in_pattern + 1, in_text)),
-            (Some(&it), _) if it == '?' || it == text[in_text] => (in_pattern + 1, in_text + 1),
-            (_, Some((after, from))) => *last_star.insert((after, from + 1)),
-            (_, None) => return false,
-        };
+        match pattern.get(in_pattern) {
+            Some('*') => {
+                in_pattern += 1;
+                after_star = Some((in_pattern, in_text));
+            }
+            Some(&symbol) if symbol == '?' || symbol == text[in_text] => {
+                in_pattern += 1;
+                in_text += 1;
+            }
+            _ => {
+                // Let the last `*` match one more character.
+                let Some((star_end, matched_end)) = after_star else { return false };
+                in_pattern = star_end;
+                in_text = matched_end + 1;
+                after_star = Some((in_pattern, in_text));
+            }
+        }
     }
-    pattern[in_pattern..].iter().all(|&it| it == '*')
+    pattern[in_pattern..].iter().all(|&symbol| symbol == '*')
 }

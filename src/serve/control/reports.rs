@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 use winstorm_base::SimTime;
 
 pub(super) fn status(target: &impl Target) -> Value {
-    let (core, settings, problems) = (target.wins().core(), target.settings(), target.problems());
+    let core = target.wins().core();
+    let settings = target.settings();
+    let problems = target.problems();
     let owners = core
         .owner_versions()
         .map(|(owner, version)| json!({ "address": owner.address(), "version": version.0 }));

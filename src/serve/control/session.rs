@@ -206,9 +206,10 @@ impl Job {
             Job::Renumber { result, upto, .. } => {
                 let is_done = import::renumber_step(target, upto);
                 let operations = target.unsaved_operations().end;
-                match is_done {
-                    true => Job::Commit { result, operations },
-                    false => Job::Renumber { result, upto, operations },
+                if is_done {
+                    Job::Commit { result, operations }
+                } else {
+                    Job::Renumber { result, upto, operations }
                 }
             }
             Job::Backup { is_own: false, .. } => Job::backup(target),
@@ -245,7 +246,7 @@ impl Job {
                 | Request::Scavenge { .. }
                 | Request::Check {}
         );
-        if let Some(why) = target.disk_error().filter(|_| starts_changes) {
+        if starts_changes && let Some(why) = target.disk_error() {
             return Err(format!("the database cannot be written: {why}"));
         }
         let result = match request {

@@ -88,8 +88,11 @@ impl ControlPort {
 
     /// Notes that the listener or a connection may be ready, or that a backup has ended.
     pub(crate) fn wake(&mut self) {
-        (self.may_accept, self.is_busy) = (true, true);
-        self.connections.iter_mut().for_each(|connection| connection.is_blocked = false);
+        self.may_accept = true;
+        self.is_busy = true;
+        for connection in &mut self.connections {
+            connection.is_blocked = false;
+        }
     }
 
     /// Returns `true` if [`ControlPort::serve`] should be called again without waiting.
@@ -135,8 +138,9 @@ impl ControlPort {
             return;
         };
         if self.connections.len() >= CONNECTIONS_MAX {
-            let idle = self.connections.iter().enumerate().filter(|it| !it.1.session.is_working());
-            let Some((oldest, _)) = idle.min_by_key(|it| it.1.session.active_at) else {
+            let sessions = self.connections.iter().map(|connection| &connection.session);
+            let idle = sessions.enumerate().filter(|(_, session)| !session.is_working());
+            let Some((oldest, _)) = idle.min_by_key(|(_, session)| session.active_at) else {
                 let why = format!("the server is busy with {CONNECTIONS_MAX} other requests");
                 let mut line = Vec::new();
                 push_line(&Outcome::Failed(why), &mut line);

@@ -54,7 +54,10 @@ pub(crate) fn check_backup_path(path: &Path) -> io::Result<()> {
 /// would create a second database with the same ID.
 pub(crate) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Result<(), String> {
     let existing = backup_generations(backup).into_iter().find(|path| path.exists());
-    let Some(existing) = existing.filter(|_| !has_content(store)) else { return Ok(()) };
+    let Some(existing) = existing else { return Ok(()) };
+    if has_content(store) {
+        return Ok(());
+    }
     let is_absent = !store.exists() && !journal_path(store).exists();
     let (store, existing) = (store.display(), existing.display());
     if existing_backups(Some(backup)).is_empty() {

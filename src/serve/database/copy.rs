@@ -53,12 +53,17 @@ pub fn copy_database(
     })?;
     let copied = fill(options, file.clone(), path, profile).and_then(|copy| {
         accept(&copy)?;
-        let moved = fs::rename(&part, path).and_then(|()| sync_parent_dir(path));
-        moved.map(|()| copy).map_err(|error| write_error(path, error))
+        fs::rename(&part, path).map_err(|error| write_error(path, error))?;
+        sync_parent_dir(path).map_err(|error| write_error(path, error))?;
+        Ok(copy)
     });
-    copied.inspect_err(|_| drop(fs::remove_file(&part)))
+    if copied.is_err() {
+        let _ = fs::remove_file(&part);
+    }
+    copied
 }
 
+/// Replaces the contents of `file` with the pulled database. `path` is the name shown in errors.
 fn fill(
     options: PullOptions,
     file: StoreFile,
@@ -67,9 +72,13 @@ fn fill(
 ) -> Result<DatabaseCopy, ClientError> {
     file.set_len(0).map_err(|error| write_error(path, error))?;
     let mut store = WinsStore::open(file).map_err(|error| write_error(path, error))?;
-    let (wall, mut records, mut statics) = (time_of_day(), 0, 0);
+
+    let wall = time_of_day();
+    let mut records = 0;
+    let mut statics = 0;
     let map = pull(options, &mut |owner, pulled: Vec<ReplicaRecord>| {
-        for record in pulled.iter().filter_map(|it| from_wire(it, Owner(owner), profile, wall)) {
+        for replica in &pulled {
+            let Some(record) = from_wire(replica, Owner(owner), profile, wall) else { continue };
             put(&mut store, &record);
             records += 1;
             statics += u64::from(record.is_static());
@@ -79,21 +88,24 @@ fn fill(
         }
         Ok(())
     })?;
+
     // Storing the highest version of a skipped owner would prevent its records from ever being
     // pulled.
-    for known in map.iter().filter(|it| options.owner.is_none_or(|only| only == it.owner)) {
-        let (owner, version) = (Owner(known.owner), VersionId(known.version_max));
-        store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
+    for known in map.iter().filter(|known| options.owner.is_none_or(|only| only == known.owner)) {
+        set_maximum(&mut store, Owner(known.owner), VersionId(known.version_max));
     }
-    let own = map.iter().find(|it| it.owner == *options.server.ip());
+    let own = map.iter().find(|known| known.owner == *options.server.ip());
     if own.is_none() {
         // A server that owns no records must still be identifiable in its copy.
-        let (owner, version) = (Owner(*options.server.ip()), VersionId::ZERO);
-        store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
+        set_maximum(&mut store, Owner(*options.server.ip()), VersionId::ZERO);
     }
-    reserve_above(&mut store, VersionId(own.map_or(0, |it| it.version_max)));
+    reserve_above(&mut store, VersionId(own.map_or(0, |own| own.version_max)));
     store.close().map_err(|error| write_error(path, error))?;
     Ok(DatabaseCopy { map, records, statics })
+}
+
+fn set_maximum(store: &mut WinsStore, owner: Owner, version: VersionId) {
+    store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
 }
 
 fn write_error(path: &Path, error: impl Display) -> ClientError {

@@ -84,7 +84,7 @@ impl Disk {
     /// Returns `true` if the database or its journal has been deleted or replaced. Writing to it
     /// would still succeed, but the data would be gone at the next start.
     fn has_deleted_file(&self) -> bool {
-        lock(&self.files).iter().filter_map(Weak::upgrade).any(|it| it.file.is_deleted())
+        lock(&self.files).iter().filter_map(Weak::upgrade).any(|open| open.file.is_deleted())
     }
 
     /// Returns the number of failed attempts so far.
@@ -146,9 +146,11 @@ impl RetryingFile {
         let FileState { file, disk, overlay, unsynced } = &*self.0;
         let apply = || lock(unsynced).apply(change, file);
         if disk.may_wait.load(SeqCst) {
-            disk.retry(|| match matches!(change, Change::Sync) && disk.has_deleted_file() {
-                true => Err(io::Error::other(DELETED)),
-                false => apply(),
+            disk.retry(|| {
+                if matches!(change, Change::Sync) && disk.has_deleted_file() {
+                    return Err(io::Error::other(DELETED));
+                }
+                apply()
             });
             return Ok(());
         }
@@ -221,7 +223,9 @@ impl Unsynced {
     fn apply(&mut self, change: Change<&[u8]>, file: &impl StorageBackend) -> io::Result<()> {
         let Unsynced { changes, bytes, may_be_lost } = self;
         if *may_be_lost {
-            changes.iter().try_for_each(|it| it.map(|at| &bytes[at.clone()]).apply(file))?;
+            for change in changes.iter() {
+                change.map(|range| &bytes[range.clone()]).apply(file)?;
+            }
             *may_be_lost = false;
         }
         let is_sync = matches!(change, Change::Sync);

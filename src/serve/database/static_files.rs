@@ -80,12 +80,13 @@ impl StaticFiles {
         if !record.is_static() || record.state != RecordState::Active || !record.scope.is_none() {
             return None;
         }
-        if self.listed.binary_search_by_key(&record.name, |it| it.0).is_err() {
+        if self.listed.binary_search_by_key(&record.name, |&(name, _)| name).is_err() {
             return Some(("is not in any --static file; to remove it".into(), ""));
         }
         let is_listed = |address| self.listed.binary_search(&(record.name, address)).is_ok();
-        let mut members = record.members.as_slice().iter().filter(|it| it.stamp == WallTime::NEVER);
-        let address = members.find(|it| !is_listed(it.address))?.address;
+        let mut members =
+            record.members.as_slice().iter().filter(|member| member.stamp == WallTime::NEVER);
+        let address = members.find(|member| !is_listed(member.address))?.address;
         let problem = format!("has {address}, which is not in any --static file; to remove it");
         (record.kind != NameKind::Group).then_some((problem, " and reload"))
     }

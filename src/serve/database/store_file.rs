@@ -37,7 +37,7 @@ pub(crate) fn append_to_path(path: &Path, end: &str) -> PathBuf {
 
 /// Returns `true` if `path` exists and is not empty.
 pub(crate) fn has_content(path: &Path) -> bool {
-    path.metadata().is_ok_and(|it| it.len() > 0)
+    path.metadata().is_ok_and(|metadata| metadata.len() > 0)
 }
 
 /// Returns the directory that contains `file`.
@@ -66,7 +66,7 @@ impl StoreFile {
     /// Returns `true` if the file no longer has a name in any directory.
     #[cfg(unix)]
     pub(crate) fn is_deleted(&self) -> bool {
-        self.file.metadata().is_ok_and(|it| crate::platform::link_count(&it) == 0)
+        self.file.metadata().is_ok_and(|metadata| crate::platform::link_count(&metadata) == 0)
     }
 
     /// Opens and locks an existing file.
@@ -75,10 +75,10 @@ impl StoreFile {
     ///
     /// Fails if the file does not exist, and under the same conditions as [`StoreFile::open`].
     pub fn open_existing(path: &Path) -> Result<StoreFile, StoreError> {
-        match path.is_file() {
-            true => StoreFile::open(path),
-            false => Err(StoreError::Io("no such file".into())),
+        if !path.is_file() {
+            return Err(StoreError::Io("no such file".into()));
         }
+        StoreFile::open(path)
     }
 
     /// Opens a file for reading, treating a missing file as empty.
@@ -130,7 +130,8 @@ impl StoreFile {
     ///
     /// Returns an error if the file cannot be read.
     pub fn digest(&self) -> io::Result<(u64, u64)> {
-        let (mut digest, mut length) = (Digest::default(), 0);
+        let mut digest = Digest::default();
+        let mut length = 0;
         self.read_all(|bytes| {
             length += bytes.len() as u64;
             digest.fold_bytes(bytes);
@@ -160,7 +161,9 @@ impl StoreFile {
 /// Returns the digest that a file containing `bytes` would have.
 pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
     let mut digest = Digest::default();
-    bytes.chunks(CHUNK_BYTES).for_each(|chunk| digest.fold_bytes(chunk));
+    for chunk in bytes.chunks(CHUNK_BYTES) {
+        digest.fold_bytes(chunk);
+    }
     digest.value()
 }
 

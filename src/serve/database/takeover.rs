@@ -58,6 +58,7 @@ pub(crate) fn prepare(
         return Ok(());
     }
     check_options(options)?;
+
     let held = Cell::new(statics_in_copy(store, old)?);
     let accept = |copy: &DatabaseCopy| match held.get() {
         held @ 1.. if copy.statics == 0 => Err(ClientError::Failed(format!(
@@ -69,9 +70,10 @@ pub(crate) fn prepare(
     };
     let takes_address = settings.listen == old;
     let from = if takes_address { Ipv4Addr::UNSPECIFIED } else { settings.listen };
-    let retry = match takes_address {
-        true => "wait for the next copy before you stop that server",
-        false => "repeat the takeover with a new --store",
+    let retry = if takes_address {
+        "wait for the next copy before you stop that server"
+    } else {
+        "repeat the takeover with a new --store"
     };
     let copy = || match copy_database(pull_options(settings, old, from), store, profile, accept) {
         Ok(DatabaseCopy { map, records, statics }) => {
@@ -92,6 +94,7 @@ pub(crate) fn prepare(
         }
         Err(error) => Err(ServeError::TakeOver(old, error)),
     };
+
     copy()?;
     if takes_address {
         wait_for_address(settings, copy)?;
@@ -106,9 +109,10 @@ fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
         scrape::try_port(at, options.settings.listen)?;
     }
     if let Some(path) = &options.record {
-        let tried = match path.exists() {
-            true => fs::File::options().append(true).open(path).map(drop),
-            false => fs::File::create_new(path).and_then(|_| fs::remove_file(path)),
+        let tried = if path.exists() {
+            fs::File::options().append(true).open(path).map(drop)
+        } else {
+            fs::File::create_new(path).and_then(|_| fs::remove_file(path))
         };
         tried.map_err(|error| ServeError::Record(path.clone(), error))?;
     }
@@ -126,20 +130,20 @@ fn statics_in_copy(store: &Path, old: Ipv4Addr) -> Result<u64, ServeError> {
     }
     let loaded = StoreFile::open(store).and_then(|file| WinsStore::open(file)?.load());
     let loaded = loaded.map_err(|error| ServeError::Store(store.to_path_buf(), error))?;
-    if !loaded.maxima.iter().any(|it| it.0 == Owner(old)) {
+    if !loaded.maxima.iter().any(|&(owner, _)| owner == Owner(old)) {
         let store = store.display();
         let why =
             format!("--store {store} is a copy of a different server and has no records of {old}");
         return Err(ServeError::Settings(vec![why + "; specify a new file"]));
     }
-    Ok(loaded.records.iter().filter(|it| it.is_static()).count() as u64)
+    Ok(loaded.records.iter().filter(|record| record.is_static()).count() as u64)
 }
 
 /// Returns `true` if `store` is absent, empty, or a copy that no server has claimed.
 fn is_unclaimed(store: &Path) -> bool {
     let identity = || identify(&StoreFile::read_only(store).ok()?).ok()?;
     !has_content(&journal_path(store))
-        && (!has_content(store) || identity().is_some_and(|it| it.address.is_none()))
+        && (!has_content(store) || identity().is_some_and(|identity| identity.address.is_none()))
 }
 
 fn pull_options(settings: &Settings, server: Ipv4Addr, from: Ipv4Addr) -> PullOptions {
@@ -153,6 +157,7 @@ fn pull_options(settings: &Settings, server: Ipv4Addr, from: Ipv4Addr) -> PullOp
     }
 }
 
+/// Blocks until this server can listen on its address, and repeats `copy` in the meantime.
 fn wait_for_address(
     settings: &Settings,
     copy: impl Fn() -> Result<(), ServeError>,
@@ -179,31 +184,38 @@ fn wait_for_address(
 ///
 /// Any other socket error gives `false`, and is reported when the server starts.
 fn is_held_elsewhere(settings: &Settings) -> bool {
-    let at = |port| SocketAddrV4::new(settings.listen, port);
-    let (tcp, udp) = (at(settings.replication_port), at(settings.name_port));
-    as_root(|| sockets::tcp(tcp).and_then(|_| sockets::udp(udp, true)))
-        .is_err_and(|it| matches!(it.kind(), ErrorKind::AddrNotAvailable | ErrorKind::AddrInUse))
+    let tcp = SocketAddrV4::new(settings.listen, settings.replication_port);
+    let udp = SocketAddrV4::new(settings.listen, settings.name_port);
+    as_root(|| sockets::tcp(tcp).and_then(|_| sockets::udp(udp, true))).is_err_and(|error| {
+        matches!(error.kind(), ErrorKind::AddrNotAvailable | ErrorKind::AddrInUse)
+    })
 }
 
 /// Takes ownership of the old server's records in one commit. The records keep their versions, but
 /// their timers restart, because replication carries no time stamps.
 fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreError> {
-    let (own, wall) = (Owner(options.settings.listen), time_of_day());
+    let own = Owner(options.settings.listen);
+    let wall = time_of_day();
     let mut store = WinsStore::open(StoreFile::open(&options.store)?)?;
     let loaded = store.load()?;
-    let copied = loaded.maxima.iter().find(|it| it.0 == own).map_or(VersionId::ZERO, |it| it.1);
+    let own_maximum = loaded.maxima.iter().find(|&&(owner, _)| owner == own);
+    let copied = own_maximum.map_or(VersionId::ZERO, |&(_, version)| version);
+
     let key = |record: &NameRecord| (record.name, record.scope.clone());
-    let mut records = SortedMap::from_iter(loaded.records.into_iter().map(|it| (key(&it), it)));
+    let mut records =
+        SortedMap::from_iter(loaded.records.into_iter().map(|record| (key(&record), record)));
     let mut highest = copied;
     for late in known_to_partners(&options.settings, copied, profile) {
         highest = highest.max(late.version);
         // Another owner's record already lost to this one, both at the old server and at the
         // partner.
-        if records.get(&key(&late)).is_none_or(|it| it.owner != own || it.version < late.version) {
+        let held = records.get(&key(&late));
+        if held.is_none_or(|held| held.owner != own || held.version < late.version) {
             records.insert(key(&late), late);
         }
     }
-    for record in records.into_values().filter(|it| it.owner == own) {
+
+    for record in records.into_values().filter(|record| record.owner == own) {
         put(&mut store, &restamp_as_owned(record, profile, wall));
     }
     reserve_above(&mut store, highest);
@@ -217,13 +229,15 @@ fn known_to_partners(
     copied: VersionId,
     profile: &WinsProfile,
 ) -> Vec<NameRecord> {
-    let (own, wall, mut late) = (settings.listen, time_of_day(), Vec::new());
+    let own = settings.listen;
+    let wall = time_of_day();
+    let mut late = Vec::new();
     for &partner in &settings.partners {
         let all = pull_options(settings, partner, own);
         let ours = PullOptions { owner: Some(own), timeout: PARTNER_TIMEOUT, ..all };
         let pulled = pull(ours, &mut |_, records| {
-            let newer = records.iter().filter(|it| it.version > copied.0);
-            late.extend(newer.filter_map(|it| from_wire(it, Owner(own), profile, wall)));
+            let newer = records.iter().filter(|record| record.version > copied.0);
+            late.extend(newer.filter_map(|record| from_wire(record, Owner(own), profile, wall)));
             Ok(())
         });
         if let Err(error) = pulled {

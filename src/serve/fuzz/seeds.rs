@@ -71,7 +71,8 @@ pub fn replication_seeds() -> Vec<Vec<u8>> {
         script.step(Operation::Accept, from, &[]).step(Operation::Bytes, 0, &request);
         script.message(&Message::map_request(0));
         script.message(&Message::records_request(0, OwnerRecord::new(SERVER, 1, 100)));
-        let (owners, initiator) = (owners.clone(), peer(from));
+        let owners = owners.clone();
+        let initiator = peer(from);
         let notification = Notification { propagate: true, persistent: false, owners, initiator };
         script.message(&Message::notification(0, notification));
         script.message(&Message::records_response(0, replicas()));
@@ -130,8 +131,11 @@ impl Script {
         name: &NetbiosName,
         group: bool,
     ) {
-        let (scope, nb_flags) = (&ScopeId::none(), NbFlags::new(group, NodeType::H));
-        let (id, address, mut bytes) = (from.into(), peer(from), Vec::new());
+        let scope = &ScopeId::none();
+        let nb_flags = NbFlags::new(group, NodeType::H);
+        let id = from.into();
+        let address = peer(from);
+        let mut bytes = Vec::new();
         write(&Claim { id, name, scope, nb_flags, address, ttl: 0, broadcast: false }, &mut bytes);
         self.step(Operation::Datagram, from, &bytes).commit();
     }
@@ -143,7 +147,9 @@ impl Script {
     }
 
     fn answer_challenge(&mut self, name: &NetbiosName, defended: bool) {
-        let (node, scope, out) = (Responder::EndNode, &ScopeId::none(), &mut Vec::new());
+        let node = Responder::EndNode;
+        let scope = &ScopeId::none();
+        let out = &mut Vec::new();
         if defended {
             let entry = NbEntry { flags: NbFlags::new(false, NodeType::H), address: peer(HOLDER) };
             compose::positive_query_response(0, node, name, scope, 0, &[entry], out);

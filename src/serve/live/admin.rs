@@ -52,7 +52,9 @@ impl Control {
     }
 
     pub(super) fn wake(&mut self) {
-        self.port.iter_mut().for_each(ControlPort::wake);
+        if let Some(port) = &mut self.port {
+            port.wake();
+        }
     }
 
     /// Returns `true` if the event loop must not wait for an event.

@@ -25,7 +25,8 @@ impl LiveServer {
             let partners = wins.map_or(&[][..], |wins| wins.replication().partners());
             let is_partner = |peer| partners.iter().any(|partner| partner.address == peer);
             let now = self.effects.now.time;
-            let accept = |it| self.effects.streams.accept(it, is_partner, NON_PARTNERS, now);
+            let accept =
+                |listener| self.effects.streams.accept(listener, is_partner, NON_PARTNERS, now);
             match self.listeners.iter().find_map(accept) {
                 None => {
                     self.more_connections = false;

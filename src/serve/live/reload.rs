@@ -53,7 +53,10 @@ const MAPPINGS_PER_STEP: usize = 128;
 const POLL_INTERVAL: SimDuration = SimDuration::from_millis(10);
 
 /// The validated result of reading all files.
-type Loaded = (LiveOptions, StaticFiles);
+struct Loaded {
+    options: LiveOptions,
+    statics: StaticFiles,
+}
 
 /// The state of reloading.
 pub(super) struct Reloader {
@@ -76,14 +79,24 @@ impl Reloader {
     pub(super) fn new(load: OptionLoader) -> io::Result<Reloader> {
         let requested = reload_flag()?;
         let notifier = Notifier::from_environment()?;
-        let (reader, statics, is_postponed, error) = Default::default();
-        Ok(Reloader { load, requested, reader, statics, is_postponed, error, notifier })
+        Ok(Reloader {
+            load,
+            requested,
+            reader: None,
+            statics: None,
+            is_postponed: false,
+            error: None,
+            notifier,
+        })
     }
 
     /// Returns the outcome of the most recent reload, or `None` while it is in progress.
     pub(super) fn outcome(&self) -> Option<Result<(), String>> {
-        let has_mappings = self.statics.as_ref().is_some_and(|it| it.mappings.len() > 0);
-        (self.reader.is_none() && !has_mappings).then(|| self.error.clone().map_or(Ok(()), Err))
+        let has_mappings = self.statics.as_ref().is_some_and(|files| files.mappings.len() > 0);
+        if self.reader.is_some() || has_mappings {
+            return None;
+        }
+        Some(self.error.clone().map_or(Ok(()), Err))
     }
 }
 
@@ -110,13 +123,16 @@ impl LiveServer {
         if let Some(notifier) = &self.reloader.notifier {
             notifier.reloading();
         }
-        self.read_files().transpose().map_or(Ok(()), |loaded| self.finish_reload(loaded))
+        match self.read_files().transpose() {
+            Some(loaded) => self.finish_reload(loaded),
+            None => Ok(()),
+        }
     }
 
     /// Handles SIGHUP, advances a reload in progress, and reports to systemd if a report is due.
     pub(super) fn continue_reload(&mut self) {
         // Errors have already been logged, and there is no caller to return them to.
-        if let Some(reader) = self.reloader.reader.take_if(|it| it.is_finished()) {
+        if let Some(reader) = self.reloader.reader.take_if(|reader| reader.is_finished()) {
             let panicked = |_| Err("the thread that reads the --static files failed".into());
             let _ = self.finish_reload(reader.join().unwrap_or_else(panicked));
         }
@@ -137,7 +153,10 @@ impl LiveServer {
     pub(super) fn reload_deadline(&self) -> Option<SimTime> {
         let Reloader { reader, statics, .. } = &self.reloader;
         let now = self.effects.now.time;
-        if statics.as_ref().is_some_and(|it| it.mappings.len() == 0 || self.has_spare_versions()) {
+        if statics
+            .as_ref()
+            .is_some_and(|files| files.mappings.len() == 0 || self.has_spare_versions())
+        {
             Some(now)
         } else if statics.is_some() || reader.is_some() {
             Some(now + POLL_INTERVAL)
@@ -149,27 +168,21 @@ impl LiveServer {
     /// Reads and validates all files. Returns `None` if a thread has been started to finish this.
     fn read_files(&mut self) -> Result<Option<Loaded>, String> {
         let mut options = (self.reloader.load)()?.effective();
-        let refused = changed_options(&self.options, &options).into_iter();
-        let refused = refused.filter(|option| !RELOADABLE.contains(option)).map(|option| {
-            let [old, new] = [&self.options, &options].map(|it| shown_value(it, option));
-            format!("changing `{option}` from {old} to {new} requires a restart")
-        });
-        let refused = Vec::from_iter(refused);
-        if !refused.is_empty() {
-            return Err(refused.join("; "));
-        }
+        ensure_reloadable(&self.options, &options)?;
         // The defaults of these two settings can differ each time that the options are parsed.
         options.settings.seed = self.options.settings.seed;
         options.settings.name.clone_from(&self.options.settings.name);
         let version = options.config().map_err(|all| all.join("; "))?.profile.version;
+
         // A pipe has no size, and opening it may block.
         let sizes = options.statics.iter().filter_map(|path| path.metadata().ok());
-        let sizes = sizes.map(|it| if it.is_file() { it.len() } else { u64::MAX });
+        let sizes =
+            sizes.map(|metadata| if metadata.is_file() { metadata.len() } else { u64::MAX });
         let is_small = sizes.fold(0, u64::saturating_add) <= INLINE_BYTES_MAX;
         let read = move || {
             let page = options.settings.code_page;
             let texts = read_statics(&options.statics, page).map_err(|error| error.to_string())?;
-            Ok((options, StaticFiles::parse(&texts, page, version)))
+            Ok(Loaded { options, statics: StaticFiles::parse(&texts, page, version) })
         };
         if is_small {
             return read().map(Some);
@@ -190,7 +203,7 @@ impl LiveServer {
             )),
             None => loaded,
         };
-        let outcome = loaded.map(|(options, statics)| self.apply_reload(options, statics));
+        let outcome = loaded.map(|loaded| self.apply_reload(loaded.options, loaded.statics));
         if let Err(why) = &outcome {
             tracing::error!("reload failed; the running settings are unchanged: {why}");
             self.reloader.error = Some(why.clone());
@@ -212,7 +225,8 @@ impl LiveServer {
         if every != old.counters_every {
             self.next_counters = self.effects.now.time + every.unwrap_or(SimDuration::MAX);
         }
-        (self.reloader.statics, self.reloader.error) = (Some(statics), None);
+        self.reloader.statics = Some(statics);
+        self.reloader.error = None;
         self.compare_statics();
         let changed = Vec::from_iter(changed_options(&old, &self.options)).join(",");
         tracing::info!(changed = (!changed.is_empty()).then_some(changed), "reloaded");
@@ -256,10 +270,25 @@ impl LiveServer {
         let Some(mut notifier) = self.reloader.notifier.take() else { return };
         let mut status = vec![format!("serving {} records", self.wins_server().core().names.len())];
         status.extend(self.health_problems());
-        status.extend(self.reloader.error.is_some().then(|| "the last reload failed".into()));
+        if self.reloader.error.is_some() {
+            status.push("the last reload failed".into());
+        }
         notifier.report(&status.join("; "), self.reloader.reader.is_none(), self.effects.now.time);
         self.reloader.notifier = Some(notifier);
     }
+}
+
+/// Checks that only [`RELOADABLE`] options have changed. The error lists all other changes.
+fn ensure_reloadable(old: &LiveOptions, new: &LiveOptions) -> Result<(), String> {
+    let mut refused = Vec::new();
+    for option in changed_options(old, new) {
+        if !RELOADABLE.contains(&option) {
+            let from = shown_value(old, option);
+            let to = shown_value(new, option);
+            refused.push(format!("changing `{option}` from {from} to {to} requires a restart"));
+        }
+    }
+    if refused.is_empty() { Ok(()) } else { Err(refused.join("; ")) }
 }
 
 /// Returns the long names of the options whose values differ.

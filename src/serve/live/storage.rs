@@ -72,8 +72,9 @@ impl LiveServer {
     /// Suspends or resumes the server according to the state of the disk. `is_waiting` is whether
     /// the server waits for the database thread. If so, it stays suspended until the wait is over.
     pub(super) fn check_disk(&mut self, is_waiting: bool) {
-        let (storage, now) = (&mut self.storage, self.effects.now.time);
-        let progress = storage.disk.progress().filter(|_| is_waiting);
+        let storage = &mut self.storage;
+        let now = self.effects.now.time;
+        let progress = if is_waiting { storage.disk.progress() } else { None };
         if progress != storage.progress.map(|(ended, _)| ended) {
             storage.progress = progress.map(|ended| (ended, now));
         }
@@ -164,7 +165,9 @@ impl LiveServer {
     }
 
     fn begin_backup_if_due(&mut self) {
-        if let Some(path) = self.options.backup.as_ref().filter(|_| self.effects.backup_due) {
+        if self.effects.backup_due
+            && let Some(path) = &self.options.backup
+        {
             self.effects.backup_due = !self.effects.committer.back_up(path.clone());
         }
     }
@@ -238,12 +241,12 @@ impl LiveServer {
             let store = self.options.store.clone();
             if let Some(why) = self.effects.suspended.clone() {
                 let loses = !self.options.settings.strict && self.has_unsaved_changes();
-                let outcome = match loses {
-                    _ if why == crate::database::disk::DELETED => {
-                        "The changes since the last backup may be lost"
-                    }
-                    true => "The changes since the last commit are lost (--commit lazy)",
-                    false => "Every acknowledged change is saved",
+                let outcome = if why == crate::database::disk::DELETED {
+                    "The changes since the last backup may be lost"
+                } else if loses {
+                    "The changes since the last commit are lost (--commit lazy)"
+                } else {
+                    "Every acknowledged change is saved"
                 };
                 return Err(ServeError::Unclosed { store, why, outcome });
             }

@@ -94,7 +94,8 @@ pub(super) fn report_suppressed() {
         (std::mem::take(&mut site.suppressed), std::mem::take(&mut site.example))
     };
     // Logging takes the lock too, so collect the counts first.
-    let counts: Vec<_> = lock().sites.iter_mut().map(take).filter(|it| it.0 > 0).collect();
+    let counts: Vec<_> =
+        lock().sites.iter_mut().map(take).filter(|&(left_out, _)| left_out > 0).collect();
     for (left_out, example) in counts {
         tracing::warn!(target: BULK, left_out, example, "similar log lines were suppressed");
     }

@@ -92,7 +92,8 @@ fn push(bytes: &[u8]) -> bool {
 }
 
 fn write_lines(lines: &Receiver<Vec<u8>>) {
-    let (mut clock, mut next_report) = (RealClock::start(), SimTime::ZERO + REPORT_INTERVAL);
+    let mut clock = RealClock::start();
+    let mut next_report = SimTime::ZERO + REPORT_INTERVAL;
     loop {
         if let Ok(line) = lines.recv_timeout(SLEEP_MAX) {
             if io::stderr().write_all(&line).is_err() {

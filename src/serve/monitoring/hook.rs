@@ -173,13 +173,16 @@ impl HookCall {
         name: &NetbiosName,
         change: Option<RecordTransition>,
     ) -> Option<HookCall> {
-        change.filter(|it| it.before == Some(RecordState::Active))?;
+        if change?.before != Some(RecordState::Active) {
+            return None;
+        }
         HookCall::new("delete", name, 0)
     }
 
     /// Creates a call without addresses, or returns `None` if the name is unsafe.
     fn new(operation: &str, name: &NetbiosName, ttl: u64) -> Option<HookCall> {
-        let (base, suffix) = (safe_name(name)?.into(), format!("{:02x}", name.suffix().0));
+        let base = safe_name(name)?.into();
+        let suffix = format!("{:02x}", name.suffix().0);
         Some(HookCall { arguments: vec![operation.into(), base, suffix, ttl.to_string()] })
     }
 }
@@ -190,7 +193,7 @@ fn safe_name(name: &NetbiosName) -> Option<&str> {
     let safe = |b: &u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.');
     // A leading hyphen would be interpreted as an option, and a leading dot as a path.
     let fits = !base.is_empty() && base.iter().all(safe) && !b"-.".contains(&base[0]);
-    std::str::from_utf8(base).ok().filter(|_| fits)
+    if fits { std::str::from_utf8(base).ok() } else { None }
 }
 
 /// Runs the program once and waits for it to exit. Kills its process group after `TIME_MAX`, or
@@ -210,7 +213,8 @@ fn run(
         .stdout(Stdio::null())
         .stderr(std::os::fd::OwnedFd::from(writer))
         .spawn()?;
-    let (mut waited, mut interval) = (Duration::ZERO, POLL_INTERVAL_MIN);
+    let mut waited = Duration::ZERO;
+    let mut interval = POLL_INTERVAL_MIN;
     loop {
         let status = child.try_wait()?;
         // The read fails as soon as the pipe is empty, and keeps the bytes that it has received.

@@ -78,8 +78,8 @@ pub(crate) fn exposition(c: &LiveCounters, health: &Health, wins: &WinsServer, n
         ("release", c.releases),
         ("query", c.queries),
     ];
-    let requests = kinds.into_iter().flat_map(|(kind, it)| {
-        [("ok", it.ok), ("failed", it.failed), ("dropped", it.dropped)]
+    let requests = kinds.into_iter().flat_map(|(kind, counts)| {
+        [("ok", counts.ok), ("failed", counts.failed), ("dropped", counts.dropped)]
             .map(|(result, count)| (format!("{{kind=\"{kind}\",result=\"{result}\"}}"), count))
     });
     family(&mut text, "requests_total", "Client requests.", requests);
@@ -94,9 +94,9 @@ pub(crate) fn exposition(c: &LiveCounters, health: &Health, wins: &WinsServer, n
     let lags = pulls.map(|(from, at)| (format!("{{partner=\"{from}\"}}"), now.since(at).secs()));
     let help = "Time since the last complete pull from a partner, or since the server started.";
     family(&mut text, "replication_lag_seconds", help, lags);
-    let pulls = wins.replication().partner_statuses().filter_map(|it| {
-        let labels = format!("{{partner=\"{}\"}}", it.partner.address);
-        let ago = now.since(it.last_success?);
+    let pulls = wins.replication().partner_statuses().filter_map(|status| {
+        let labels = format!("{{partner=\"{}\"}}", status.partner.address);
+        let ago = now.since(status.last_success?);
         Some((labels, SimDuration(wall.0.saturating_sub(ago.0)).secs()))
     });
     let help = "Unix time of the last successful pull from a partner since the server started.";

@@ -60,7 +60,7 @@ impl SecurityLog {
         match *observation {
             Observation::Refused { name, from, reason } => {
                 if let Some(left_out) = self.refusals.entry(reason).or_default().admit(now)
-                    && let Some((.., why)) = REFUSALS.iter().find(|known| known.0 == reason)
+                    && let Some((.., why)) = REFUSALS.iter().find(|(known, ..)| *known == reason)
                 {
                     let name = name.map(|name| display(name.to_string_in(page)));
                     let left_out = (left_out > 0).then_some(left_out);
@@ -69,7 +69,9 @@ impl SecurityLog {
             }
             Observation::HolderChanged { name, old, new, source } => {
                 let (cause, sender) = describe(source);
-                let shown = |it: Option<Ipv4Addr>| it.map_or("none".into(), |it| it.to_string());
+                let shown = |address: Option<Ipv4Addr>| {
+                    address.map_or("none".into(), |address| address.to_string())
+                };
                 macro_rules! log {
                     () => {
                         tracing::info!(
@@ -113,7 +115,7 @@ impl SecurityLog {
 pub(crate) fn warn_of_open_access(options: &LiveOptions) {
     let settings = &options.settings;
     let mut addresses = [&settings.listen].into_iter().chain(&options.other_addresses);
-    if let Some(listen) = addresses.find(|it| !it.is_loopback())
+    if let Some(listen) = addresses.find(|address| !address.is_loopback())
         && settings.allow_register.is_empty()
     {
         tracing::warn!(

@@ -28,7 +28,8 @@ impl Notifier {
         let address = local_address(name)?;
         let socket = Socket::new(Domain::UNIX, Type::DGRAM, None)?;
         socket.set_nonblocking(true)?;
-        let timeout = sd_notify::watchdog_enabled().and_then(|it| it.as_nanos().try_into().ok());
+        let timeout =
+            sd_notify::watchdog_enabled().and_then(|timeout| timeout.as_nanos().try_into().ok());
         let interval = REPORT_INTERVAL.min(SimDuration(timeout.unwrap_or(u64::MAX) / 2));
         Ok(Some(Notifier { socket, address, interval, next_report: SimTime::ZERO }))
     }
@@ -44,7 +45,9 @@ impl Notifier {
         self.next_report = now + self.interval;
         let status = status.replace(char::is_control, " ");
         let mut states = vec![NotifyState::Watchdog, NotifyState::Status(&status)];
-        states.extend(is_ready.then_some(NotifyState::Ready));
+        if is_ready {
+            states.push(NotifyState::Ready);
+        }
         self.send(&states);
     }
 

@@ -77,7 +77,7 @@ impl LiveEffects {
     /// Requests are dropped rather than refused, so that clients turn to their secondary server.
     fn screen<'a>(&mut self, host: &NameHost, input: HostInput<'a>) -> Option<HostInput<'a>> {
         let is_suspended = self.suspended.is_some();
-        let burst_queue = || host.wins().map_or(0, |it| it.core().profile.burst_queue_size);
+        let burst_queue = || host.wins().map_or(0, |wins| wins.core().profile.burst_queue_size);
         let refuses =
             is_suspended || (self.disk_is_slow && host.answers_waiting() >= burst_queue() as usize);
         match input {
@@ -158,7 +158,7 @@ impl Effects for LiveEffects {
 
     fn stream_send(&mut self, stream: StreamId, bytes: &[u8]) {
         let is_records_request =
-            |it: Message| matches!(it.body, ReplicationBody::RecordsRequest(_));
+            |message: Message| matches!(message.body, ReplicationBody::RecordsRequest(_));
         if bytes.len() <= RECORDS_REQUEST_LEN_MAX
             && Message::decode(bytes).is_ok_and(is_records_request)
         {

@@ -38,7 +38,8 @@ pub(crate) struct NameSockets {
 
 /// Binds the name service port and the replication port of every listen address.
 pub(crate) fn bind(options: &LiveOptions) -> Result<(NameSockets, Vec<TcpListener>), ServeError> {
-    let (mut names, mut listeners) = (NameSockets::default(), Vec::new());
+    let mut names = NameSockets::default();
+    let mut listeners = Vec::new();
     let settings = &options.settings;
     for &address in [settings.listen].iter().chain(&options.other_addresses) {
         let [udp, tcp] = [settings.name_port, settings.replication_port]
@@ -53,7 +54,10 @@ pub(crate) fn bind(options: &LiveOptions) -> Result<(NameSockets, Vec<TcpListene
 impl NameSockets {
     /// Registers all sockets under the same `token`.
     pub(crate) fn register(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
-        self.sockets.iter_mut().try_for_each(|it| registry.register(it, token, Interest::READABLE))
+        for socket in &mut self.sockets {
+            registry.register(socket, token, Interest::READABLE)?;
+        }
+        Ok(())
     }
 
     /// Receives a datagram, taking the sockets in turn. Fails with [`ErrorKind::WouldBlock`] only
@@ -85,7 +89,8 @@ impl NameSockets {
             _ if is_request(bytes) && self.addresses.contains(&to) => return Ok(bytes.len()),
             _ if is_request(bytes) => 0,
             [high, low, flags, ..] if flags & OPCODE_MASK != 0 => {
-                *self.requests.iter().find_map(|it| it.get(&(to, [high, low]))).unwrap_or(&0)
+                let key = (to, [high, low]);
+                *self.requests.iter().find_map(|requests| requests.get(&key)).unwrap_or(&0)
             }
             _ => self.current,
         };

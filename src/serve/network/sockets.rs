@@ -72,7 +72,7 @@ fn count_sockets(list: &str, at: SocketAddrV4) -> usize {
     let address = u32::from_ne_bytes(at.ip().octets());
     let local = format!("{address:08X}:{:04X}", at.port());
     let rows = list.lines().filter(|line| line.split_whitespace().nth(1) == Some(&local));
-    winstorm_base::SortedSet::from_iter(rows.map(|it| it.split_whitespace().nth(INODE_COLUMN)))
+    winstorm_base::SortedSet::from_iter(rows.map(|row| row.split_whitespace().nth(INODE_COLUMN)))
         .len()
 }
 

@@ -181,8 +181,9 @@ impl StreamTable {
 
     /// Returns the streams of non-partners, including those that are closing, with their slots.
     fn non_partners(&self) -> impl Iterator<Item = (usize, &PeerStream)> {
-        let streams = self.slots.iter().enumerate();
-        streams.filter_map(|(slot, it)| Some((slot, it.as_ref().filter(|it| !it.partner)?)))
+        let slots = self.slots.iter().enumerate();
+        let streams = slots.filter_map(|(slot, stream)| Some((slot, stream.as_ref()?)));
+        streams.filter(|(_, stream)| !stream.partner)
     }
 
     /// Closes the least recently active `eligible` stream of a non-partner. Returns `false` if
@@ -193,6 +194,21 @@ impl StreamTable {
         let Some((slot, _)) = oldest else { return false };
         self.evict(slot, why);
         true
+    }
+
+    /// Closes streams of non-partners until `length` more bytes fit in their shared limit for
+    /// unread responses, or none of them has any.
+    fn make_room_for(&mut self, length: usize) {
+        loop {
+            let buffered: usize = self.non_partners().map(|(_, stream)| stream.out.len()).sum();
+            if buffered + length <= NON_PARTNER_OUT_BYTES_MAX {
+                return;
+            }
+            let has_unread = |stream: &PeerStream| !stream.out.is_empty();
+            if !self.evict_least_active(has_unread, "too many responses are unread") {
+                return;
+            }
+        }
     }
 
     fn evict(&mut self, slot: usize, why: &str) {
@@ -316,7 +332,8 @@ impl StreamTable {
         now: SimTime,
     ) -> Option<(StreamId, usize)> {
         loop {
-            let stream = self.slots[slot].as_mut().filter(|it| it.connected && !it.closing)?;
+            let stream =
+                self.slots[slot].as_mut().filter(|stream| stream.connected && !stream.closing)?;
             match stream.socket.read(buffer) {
                 Ok(0) => self.end(slot),
                 Ok(count) => {
@@ -337,11 +354,7 @@ impl StreamTable {
         // The peer may have closed the stream before the host has learned of it.
         let Some(&slot) = self.by_id.get(&id) else { return };
         if self.slots[slot].as_ref().is_some_and(|stream| !stream.partner) {
-            while self.non_partners().map(|(_, it)| it.out.len()).sum::<usize>() + bytes.len()
-                > NON_PARTNER_OUT_BYTES_MAX
-                && self.evict_least_active(|it| !it.out.is_empty(), "too many responses are unread")
-            {
-            }
+            self.make_room_for(bytes.len());
         }
         let Some(stream) = self.slots[slot].as_mut() else { return };
         if stream.out.is_empty() {
@@ -355,7 +368,9 @@ impl StreamTable {
     }
 
     fn flush(&mut self, slot: usize, now: SimTime) {
-        let Some(stream) = self.slots[slot].as_mut().filter(|it| it.connected) else { return };
+        let Some(stream) = self.slots[slot].as_mut().filter(|stream| stream.connected) else {
+            return;
+        };
         while stream.out_at < stream.out.len() {
             match stream.socket.write(&stream.out[stream.out_at..]) {
                 Ok(count) => {
@@ -390,9 +405,10 @@ impl StreamTable {
         if let Some(stream) = self.remove(slot)
             && !stream.closing
         {
-            self.pending_events.push(match stream.connected {
-                true => HostInput::StreamClosed { stream: stream.id },
-                false => HostInput::StreamRefused { stream: stream.id },
+            self.pending_events.push(if stream.connected {
+                HostInput::StreamClosed { stream: stream.id }
+            } else {
+                HostInput::StreamRefused { stream: stream.id }
             });
         }
     }

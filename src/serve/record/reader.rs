@@ -61,7 +61,8 @@ impl Recording {
     /// Returns a [`RecordingError`] if the file cannot be read, is not a recording of this format,
     /// or is damaged.
     pub fn read(path: &Path) -> Result<Recording, RecordingError> {
-        let (mut file, mut bytes) = (std::fs::File::open(path)?, Vec::new());
+        let mut file = std::fs::File::open(path)?;
+        let mut bytes = Vec::new();
         // Check the magic before reading the rest, because some other kind of file may be endless.
         (&file).take(MAGIC.len() as u64).read_to_end(&mut bytes)?;
         if bytes == MAGIC {
@@ -73,6 +74,7 @@ impl Recording {
             Some(&other) => return Err(RecordingError::OtherFormat(other)),
             None => return Err(RecordingError::NotARecording),
         }
+
         let damaged = |at: usize, why| RecordingError::Damaged { input: 0, at: at as u64, why };
         let short = |_: BadEntry| damaged(bytes.len(), "the header is truncated");
         let mut reader = ByteReader::new(&bytes);
@@ -83,16 +85,19 @@ impl Recording {
         let header: RecordingHeader =
             serde_json::from_slice(reader.take(length as usize).map_err(short)?)
                 .map_err(|_| damaged(reader.position(), "the header cannot be parsed"))?;
+
         let mut content = |digest: u64| {
             let length = reader.u64().map_err(short)?.try_into().unwrap_or(usize::MAX);
             let start = reader.position();
-            match digest_of(reader.take(length).map_err(short)?) == digest {
-                true => Ok(start..reader.position()),
-                false => Err(damaged(start, "the initial database snapshot was modified")),
+            if digest_of(reader.take(length).map_err(short)?) != digest {
+                return Err(damaged(start, "the initial database snapshot was modified"));
             }
+            Ok(start..reader.position())
         };
-        let (store, journal) = (content(header.store)?, content(header.journal)?);
-        let (at, cursor) = (reader.position(), RecordingCursor::default());
+        let store = content(header.store)?;
+        let journal = content(header.journal)?;
+        let at = reader.position();
+        let cursor = RecordingCursor::default();
         Ok(Recording { header, bytes, store, journal, at, cursor })
     }
 
@@ -118,7 +123,8 @@ impl Recording {
     ///
     /// Returns [`RecordingError::Damaged`] if this entry or an earlier one is corrupt.
     pub(crate) fn next_entry(&mut self) -> Result<RecordingEntry<'_>, RecordingError> {
-        let (input, at) = (self.cursor.inputs + 1, self.at as u64);
+        let input = self.cursor.inputs + 1;
+        let at = self.at as u64;
         let is_complete = self.has_trailer();
         self.entry().or_else(|error| match error {
             BadEntry::Short if is_complete => {
@@ -146,7 +152,8 @@ impl Recording {
     }
 
     fn entry(&mut self) -> Result<RecordingEntry<'_>, BadEntry> {
-        let (bytes, cursor) = (&self.bytes[self.at..], &mut self.cursor);
+        let bytes = &self.bytes[self.at..];
+        let cursor = &mut self.cursor;
         let changed = BadEntry::Damaged("checksum mismatch");
         let r = &mut ByteReader::<BadEntry>::new(bytes);
         let kind = r.u8()?;
@@ -158,14 +165,17 @@ impl Recording {
                 store: r.u64()?,
             };
             let is_sound = cursor.check(&bytes[..r.position()]) == r.u32()?;
-            return is_sound.then_some(RecordingEntry::End(end)).ok_or(changed);
+            return if is_sound { Ok(RecordingEntry::End(end)) } else { Err(changed) };
         }
+
         cursor.time = SimTime(cursor.time.0.saturating_add(varint(r)?));
         if kind & WALL_CHANGED != 0 {
             cursor.offset = cursor.offset.wrapping_add(unzigzag(varint(r)?));
         }
         let input = input(kind & !WALL_CHANGED, r)?;
-        let (entry, check, digest) = (&bytes[..r.position()], r.u32()?, r.u32()?);
+        let entry = &bytes[..r.position()];
+        let check = r.u32()?;
+        let digest = r.u32()?;
         if cursor.check(entry) != check {
             return Err(changed);
         }
@@ -215,6 +225,7 @@ fn length_prefixed<'a>(r: &mut ByteReader<'a, BadEntry>) -> Result<&'a [u8], Bad
     if length > INPUT_MAX { Err(BadEntry::Damaged(BAD_LENGTH)) } else { r.take(length as usize) }
 }
 
+/// Reads an unsigned LEB128 number: seven bits in each byte, the lowest first.
 fn varint(r: &mut ByteReader<'_, BadEntry>) -> Result<u64, BadEntry> {
     let mut number = 0;
     for shift in (0..64).step_by(7) {
@@ -227,6 +238,7 @@ fn varint(r: &mut ByteReader<'_, BadEntry>) -> Result<u64, BadEntry> {
     Ok(number)
 }
 
+/// Decodes a zigzag-encoded number, whose lowest bit is the sign.
 fn unzigzag(number: u64) -> i64 {
     (number >> 1) as i64 ^ -((number & 1) as i64)
 }

@@ -65,12 +65,21 @@ impl<'a> HostDiscovery<'a> {
         let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
         socket.set_broadcast(true)?;
         let _ = socket2::SockRef::from(&socket).set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
-        let each = |it: &'_ Prefix| {
-            Vec::from_iter((it.network()..=it.broadcast()).filter(|&ip| it.has_host(ip)))
+        let each = |subnet: &Prefix| {
+            let addresses = subnet.network()..=subnet.broadcast();
+            Vec::from_iter(addresses.filter(|&ip| subnet.has_host(ip)))
         };
         let queries = swept.iter().flat_map(each).map(|ip| ((Query::Status, ip), TRIES)).collect();
-        let (id, (wins_responded, hosts, backups)) = (time_of_day().0 as u16, Default::default());
-        Ok(Self { options, broadcasts, socket, id, wins_responded, queries, hosts, backups })
+        Ok(Self {
+            options,
+            broadcasts,
+            socket,
+            id: time_of_day().0 as u16,
+            wins_responded: false,
+            queries,
+            hosts: SortedMap::new(),
+            backups: SortedMap::new(),
+        })
     }
 
     /// Runs the discovery. Returns the responding hosts in address order, and whether the WINS
@@ -81,14 +90,23 @@ impl<'a> HostDiscovery<'a> {
         self.ask_subnets(NetbiosName::ANY);
         self.ask_subnets(NetbiosName::MSBROWSE);
         self.ask_about(to_netbios_name(b"WORKGROUP", Suffix::WORKSTATION));
-        self.options.workgroups.iter().for_each(|&workgroup| self.ask_about(workgroup));
+        for &workgroup in &self.options.workgroups {
+            self.ask_about(workgroup);
+        }
         for _ in 0..ROUNDS_MAX {
-            let open = self.queries.iter().filter(|(_, left)| **left > 0);
-            // Treat a host to which sending fails as one that does not respond.
-            if open.filter(|((query, to), _)| self.send(*query, *to).is_ok()).count() == 0 {
+            let mut has_sent = false;
+            for (&(query, to), &tries_left) in &self.queries {
+                // Treat a host to which sending fails as one that does not respond.
+                if tries_left > 0 && self.send(query, to).is_ok() {
+                    has_sent = true;
+                }
+            }
+            if !has_sent {
                 break;
             }
-            self.queries.values_mut().for_each(|left| *left = left.saturating_sub(1));
+            for tries_left in self.queries.values_mut() {
+                *tries_left = tries_left.saturating_sub(1);
+            }
             self.listen()?;
         }
         for host in self.hosts.values_mut() {
@@ -117,7 +135,9 @@ impl<'a> HostDiscovery<'a> {
     }
 
     fn send(&self, query: Query, to: Ipv4Addr) -> io::Result<usize> {
-        let (id, scope, bytes) = (self.id, &self.options.scope, &mut Vec::new());
+        let id = self.id;
+        let scope = &self.options.scope;
+        let bytes = &mut Vec::new();
         match query {
             Query::Holders(name) => {
                 compose::query(id, &name, scope, self.broadcasts.contains(&to), bytes)
@@ -142,14 +162,16 @@ impl<'a> HostDiscovery<'a> {
         MailslotWrite::new(MailslotStyle::NtBrowser, BROWSE, frame).encode(data);
         let scoped = |name| (name, self.options.scope.clone());
         let section = DataSection { from: scoped(SURVEY_CLIENT_NAME), to: scoped(master), data };
-        let (kind, flags) = (DatagramKind::Unique, DatagramFlags::for_node_type(NodeType::B));
+        let kind = DatagramKind::Unique;
+        let flags = DatagramFlags::for_node_type(NodeType::B);
         let body = DatagramBody::Whole { kind, length_counts_header: false, section };
         DatagramPacket { flags, id: self.id, source, body, trailing: &[] }.encode(bytes);
         self.socket.send_to(bytes, (to, datagram::PORT))
     }
 
     fn listen(&mut self) -> io::Result<()> {
-        let (mut clock, mut buffer) = (RealClock::start(), [0; 1 << 16]);
+        let mut clock = RealClock::start();
+        let mut buffer = [0; 1 << 16];
         let end = clock.now().time + self.options.timeout;
         while let Some(left) = Some(end.since(clock.now().time)).filter(|left| !left.is_zero()) {
             self.socket.set_read_timeout(Some(duration(left)))?;
@@ -182,8 +204,10 @@ impl<'a> HostDiscovery<'a> {
         let is_of_wins =
             Some(from) == self.options.wins && packet.name()?.0.suffix() == Suffix::DOMAIN_MASTER;
         self.wins_responded |= is_of_wins;
-        let record =
-            packet.answer.filter(|_| packet.id == self.id && packet.flags.rcode() == Rcode::Ok)?;
+        if packet.id != self.id || packet.flags.rcode() != Rcode::Ok {
+            return None;
+        }
+        let record = packet.answer?;
         match record.rr_type {
             TYPE_NB if is_of_wins => {
                 self.add_query(Query::Status, record.entries().next()?.address)

@@ -40,15 +40,18 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], options: &SurveyOptions) -
         keep_connection: timeout,
         timeout,
     };
-    let (mut sessions, mut out) =
-        (ListSessions::new(profile, SURVEY_CLIENT_NAME), Outbox::default());
+    let mut sessions = ListSessions::new(profile, SURVEY_CLIENT_NAME);
+    let mut out = Outbox::default();
     sessions.scope = options.scope.clone();
-    let (mut poll, mut events, mut clock) =
-        (Poll::new()?, Events::with_capacity(256), RealClock::start());
+    let mut poll = Poll::new()?;
+    let mut events = Events::with_capacity(256);
+    let mut clock = RealClock::start();
     let mut streams = StreamTable::new(poll.registry().try_clone()?, 0);
-    let (mut now, mut open) = (clock.now().time, 0);
+
+    let mut now = clock.now().time;
+    let mut open = 0;
     let end = now + timeout;
-    let due = (0..).zip(&mut *hosts).filter(|(_, it)| it.is_browser() && it.lists.is_none());
+    let due = (0..).zip(&mut *hosts).filter(|(_, host)| host.is_browser() && host.lists.is_none());
     for (request, host) in due {
         host.lists = Some(Err(FetchFailure::TimedOut));
         sessions.fetch(fetch_request(request, host), now, &mut out);

@@ -67,9 +67,16 @@ pub(super) struct SurveyedHost {
 /// The lists that a browser returned.
 #[derive(Default)]
 pub(super) struct BrowserLists {
-    servers: SortedMap<NetbiosName, (ServerType, String)>,
+    servers: SortedMap<NetbiosName, ListedServer>,
     workgroups: Vec<String>,
     is_truncated: bool,
+}
+
+/// What a browse list says about a server.
+#[derive(Default)]
+struct ListedServer {
+    server_type: ServerType,
+    comment: String,
 }
 
 impl BrowserLists {
@@ -78,11 +85,13 @@ impl BrowserLists {
         let entries = |place| lists.get(place).into_iter().flat_map(FetchedList::iter);
         let name = |field: PaddedName| field.name(Suffix::WORKSTATION);
         let letter = |&byte: &u8| page.decode(byte).filter(|c| !c.is_control()).unwrap_or('?');
-        let servers = entries(0usize)
-            .map(|it| (name(it.name), (it.server_type, it.comment.iter().map(letter).collect())));
+        let servers = entries(0usize).map(|entry| {
+            let comment = entry.comment.iter().map(letter).collect();
+            (name(entry.name), ListedServer { server_type: entry.server_type, comment })
+        });
         BrowserLists {
             servers: servers.collect(),
-            workgroups: entries(1).map(|it| name(it.name).text_in(page)).collect(),
+            workgroups: entries(1).map(|entry| name(entry.name).text_in(page)).collect(),
             is_truncated: lists.iter().any(|list| list.is_truncated),
         }
     }
@@ -95,15 +104,17 @@ impl SurveyedHost {
         address: Ipv4Addr,
         names: impl Iterator<Item = NodeStatusName>,
     ) -> Option<SurveyedHost> {
-        let held = names.filter(|it| !it.flags.is_conflict() && !it.flags.is_deregistering());
+        let held =
+            names.filter(|entry| !entry.flags.is_conflict() && !entry.flags.is_deregistering());
         let held = Vec::from_iter(held);
         let find = |suffix, is_group| {
             let found = held
                 .iter()
-                .find(|it| it.name.suffix() == suffix && it.flags.is_group() == is_group);
-            found.map(|it| it.name.with_suffix(Suffix::WORKSTATION))
+                .find(|entry| entry.name.suffix() == suffix && entry.flags.is_group() == is_group);
+            found.map(|entry| entry.name.with_suffix(Suffix::WORKSTATION))
         };
-        let (server, master) = (find(Suffix::SERVER, false), find(Suffix::LOCAL_MASTER, false));
+        let server = find(Suffix::SERVER, false);
+        let master = find(Suffix::LOCAL_MASTER, false);
         Some(SurveyedHost {
             address,
             name: server.or(find(Suffix::WORKSTATION, false))?,
@@ -124,7 +135,7 @@ impl SurveyedHost {
         self.lists.as_ref()?.as_ref().ok()
     }
 
-    fn listed(&self) -> impl Iterator<Item = (&NetbiosName, &(ServerType, String))> {
+    fn listed(&self) -> impl Iterator<Item = (&NetbiosName, &ListedServer)> {
         self.fetched_lists().into_iter().flat_map(|lists| &lists.servers)
     }
 
@@ -139,7 +150,7 @@ impl SurveyedHost {
             },
             servers: self
                 .fetched_lists()
-                .map(|lists| lists.servers.keys().map(|it| it.text_in(page)).collect()),
+                .map(|lists| lists.servers.keys().map(|name| name.text_in(page)).collect()),
             workgroups: self.fetched_lists().map(|lists| lists.workgroups.clone()),
         }
     }
@@ -148,9 +159,12 @@ impl SurveyedHost {
 /// Marks the hosts that any browse list flags as backup browsers.
 pub(super) fn mark_backups(hosts: &mut [SurveyedHost]) {
     let listed = hosts.iter().flat_map(SurveyedHost::listed);
-    let backups = listed.filter(|(_, (bits, _))| bits.contains(ServerType::BACKUP_BROWSER));
+    let backups =
+        listed.filter(|(_, server)| server.server_type.contains(ServerType::BACKUP_BROWSER));
     let backups = SortedSet::from_iter(backups.map(|(name, _)| *name));
-    hosts.iter_mut().for_each(|host| host.is_backup |= backups.contains(&host.name));
+    for host in hosts {
+        host.is_backup |= backups.contains(&host.name);
+    }
 }
 
 pub(super) fn workgroups(
@@ -187,14 +201,35 @@ fn master_count_problem(
     }
 }
 
-/// Returns a workgroup's servers, and appends a sentence to `problems` for each browser whose list
-/// is incomplete.
-///
-/// A browser's list should contain every server on the browser's subnet that responded, and every
-/// server that a master browser on that subnet lists.
+/// Returns the servers that the list of `browser` should contain: every server on the browser's
+/// subnet that responded, and every server that a master browser on that subnet lists.
 ///
 /// If the workgroup has a domain master browser, servers on other subnets are expected too. Without
 /// one, browse lists do not cross routers (Q117633).
+fn expected_servers(
+    browser: &SurveyedHost,
+    members: &[&SurveyedHost],
+    subnets: &[Prefix],
+) -> Vec<NetbiosName> {
+    let has_domain_master = members.iter().any(|host| host.is_domain_master);
+    let subnet_of = |host: &SurveyedHost| subnets.iter().position(|on| on.contains(host.address));
+    let mut expected = Vec::new();
+    for host in members {
+        if !has_domain_master && subnet_of(host) != subnet_of(browser) {
+            continue;
+        }
+        if host.is_server {
+            expected.push(host.name);
+        }
+        if host.is_master {
+            expected.extend(host.listed().map(|(name, _)| *name));
+        }
+    }
+    expected
+}
+
+/// Returns a workgroup's servers, and appends a sentence to `problems` for each browser whose list
+/// is incomplete.
 fn servers(
     page: CodePage,
     members: &[&SurveyedHost],
@@ -202,8 +237,6 @@ fn servers(
     problems: &mut Vec<String>,
 ) -> Vec<SurveyedServer> {
     let mut all: SortedMap<NetbiosName, SurveyedServer> = SortedMap::new();
-    let spans = members.iter().any(|host| host.is_domain_master);
-    let subnet_of = |host: &SurveyedHost| subnets.iter().position(|on| on.contains(host.address));
     for host in members {
         if host.is_server {
             all.entry(host.name).or_default().address = Some(host.address);
@@ -215,15 +248,13 @@ fn servers(
             problems.push(problem);
         }
         let Some(lists) = host.fetched_lists() else { continue };
-        for (name, (_, comment)) in &lists.servers {
+        for (name, listed) in &lists.servers {
             let server = all.entry(*name).or_default();
-            server.comment.clone_from(comment);
+            server.comment.clone_from(&listed.comment);
             server.listed_by.push(browser.clone());
         }
-        let near = || members.iter().filter(|other| spans || subnet_of(other) == subnet_of(host));
-        let known =
-            near().filter(|it| it.is_master).flat_map(|it| it.listed()).map(|(name, _)| *name);
-        let due = near().filter(|it| it.is_server).map(|it| it.name).chain(known);
+
+        let due = expected_servers(host, members, subnets).into_iter();
         let missing = SortedSet::from_iter(due.filter(|name| !lists.servers.contains_key(name)));
         for name in &missing {
             all.entry(*name).or_default().missing_from.push(browser.clone());
@@ -232,7 +263,7 @@ fn servers(
             problems.push(format!("{browser} returned only part of its browse list"));
         }
         if !missing.is_empty() {
-            let names = Vec::from_iter(missing.iter().map(|it| it.text_in(page))).join(", ");
+            let names = Vec::from_iter(missing.iter().map(|name| name.text_in(page))).join(", ");
             problems.push(format!("the browse list of {browser} is missing {names}"));
         }
     }

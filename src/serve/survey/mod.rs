@@ -75,7 +75,7 @@ pub fn survey(options: &SurveyOptions) -> Result<Survey, ClientError> {
         return Err(ClientError::Local(message.into()));
     }
     let (small, large): (Vec<Prefix>, _) =
-        options.subnets.iter().partition(|it| it.bits() >= SWEEP_BITS_MIN);
+        options.subnets.iter().partition(|subnet| subnet.bits() >= SWEEP_BITS_MIN);
     if let Some(far) = large.iter().find(|subnet| !own.contains(subnet)) {
         return Err(ClientError::Local(format!(
             "{far} is not a local subnet and is too large to scan address by address; specify \
@@ -86,13 +86,18 @@ pub fn survey(options: &SurveyOptions) -> Result<Survey, ClientError> {
         subnets.iter().filter(|subnet| own.contains(subnet)).map(|subnet| subnet.broadcast());
     let discovery = HostDiscovery::new(options, near.collect(), &small).map_err(failed)?;
     let (mut hosts, wins_responded) = discovery.hosts().map_err(failed)?;
-    let silent =
-        options.subnets.iter().filter(|on| hosts.iter().all(|it| !on.contains(it.address)));
-    let silent =
-        silent.map(|on| format!("no computer responded on {on}; check routing and UDP port 137"));
-    let wins = options.wins.filter(|_| !wins_responded);
-    let problems =
-        silent.chain(wins.map(|at| format!("WINS server {at} did not respond"))).collect();
+
+    let mut problems = Vec::new();
+    for on in &options.subnets {
+        if !hosts.iter().any(|host| on.contains(host.address)) {
+            problems.push(format!("no computer responded on {on}; check routing and UDP port 137"));
+        }
+    }
+    if let Some(wins) = options.wins
+        && !wins_responded
+    {
+        problems.push(format!("WINS server {wins} did not respond"));
+    }
     hosts.retain(|host| {
         options.workgroups.is_empty() || options.workgroups.contains(&host.workgroup)
     });
