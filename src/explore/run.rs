@@ -91,9 +91,11 @@ impl kernel::Actors for RunState {
             self.observers
                 .with_evaluator(&self.world, |evaluator, view| evaluator.observe(event.time, view));
         }
+
         // A queue can shrink only when a processor finishes some work.
         let worked = (event.payload == kind::CPU).then_some(HostId(event.target.0));
-        let (now, is_step) = (event.time, event.payload & !kind::INDEX == kind::STEP);
+        let now = event.time;
+        let is_step = event.payload & !kind::INDEX == kind::STEP;
         if let Some(event) = self.world.on_event(event, kernel) {
             if self.driver.suppresses(event) {
                 return;
@@ -105,6 +107,7 @@ impl kernel::Actors for RunState {
             self.driver.on_event(event, &mut self.world, kernel, &mut self.observers.timeline);
             self.observers.lanes.refresh(now, event.target, &self.world);
         }
+
         let happened = !self.world.events.is_empty();
         if happened || worked.is_some() {
             self.deliver_events(now, worked, kernel);
@@ -196,7 +199,8 @@ pub fn first_difference(
 ) -> Result<Option<String>, RunError> {
     let options = || RunOptions { seed, until, ..RunOptions::default() };
     let (mut first, mut second) = (RunTrace::default(), RunTrace::default());
-    let result = rehearse_and_execute(name, plan, options(), Firings::new(), Some(&mut first))?.0;
+    let (result, _) =
+        rehearse_and_execute(name, plan, options(), Firings::new(), Some(&mut first))?;
     rehearse_and_execute(name, plan, options(), Firings::new(), Some(&mut second))?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
     Ok(first.difference(&second).map(|difference| describe_difference(&difference, &names)))
@@ -207,9 +211,10 @@ fn describe_difference(difference: &trace::Difference, names: &[&str]) -> String
     let locate = |event: Event| format!("{} at {} on {}", event.id, event.time, who(event.target));
     let [first, second] = [&difference.first, &difference.second].map(|traced| {
         let Some(traced) = traced else { return "no event (the run had ended)".to_string() };
-        let cause = traced.cause.map_or("the start of the run".into(), |it| locate(it.event));
+        let cause = traced.cause.map_or("the start of the run".into(), |cause| locate(cause.event));
         let event = traced.dispatched.event;
-        format!("{} ({}), caused by {cause}", locate(event), kind::kind_of(event.payload).0)
+        let (kind_name, ..) = kind::kind_of(event.payload);
+        format!("{} ({kind_name}), caused by {cause}", locate(event))
     });
     let n = difference.ordinal;
     format!("event {n} is the first that differs\n  first run   {first}\n  second run  {second}")
@@ -225,9 +230,9 @@ fn rehearse_and_execute(
 ) -> Result<(RunResult, World), RunError> {
     let RunOptions { seed, without, fork, .. } = options;
     while let Some(waiting) = waiting_entries(plan, seed, fork, &fired) {
-        let (mut rehearsal, skipped) =
-            (Rehearsal::new(plan.clone(), &waiting), options.skipped.clone());
-        let progress = options.progress.as_mut().map(|it| &mut **it as _);
+        let mut rehearsal = Rehearsal::new(plan.clone(), &waiting);
+        let skipped = options.skipped.clone();
+        let progress = options.progress.as_mut().map(|progress| &mut **progress as _);
         let same = RunOptions {
             seed,
             without,
@@ -258,11 +263,17 @@ fn waiting_entries(
     let _fork_guard = streams.activate_fork(SimTime::ZERO);
     let (_, mut waiting) = occurrences(plan, streams, fork, fired);
     let steps = (0..).map(StepRef).map(EntryRef::Step).zip(&plan.steps);
-    let steps = steps.filter_map(|(entry, step)| Some((entry, step.trigger.as_ref()?.1)));
-    waiting.extend(steps.filter(|(entry, _)| !fired.contains_key(entry)));
-    Some(waiting).filter(|it| !it.is_empty())
+    for (entry, step) in steps {
+        if let Some((_, since)) = &step.trigger
+            && !fired.contains_key(&entry)
+        {
+            waiting.push((entry, *since));
+        }
+    }
+    if waiting.is_empty() { None } else { Some(waiting) }
 }
 
+/// Builds the world, runs it and evaluates it. A trigger fires only if `fired` has its time.
 fn execute(
     name: &str,
     plan: &Arc<Plan>,
@@ -282,6 +293,7 @@ fn execute(
     if options.coverage {
         *world.shared_mut() = CoverageRecorder::enabled();
     }
+
     let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
     let detail = match (options.tracers.is_empty(), &options.investigation) {
         (true, None) => Detail::Metrics,
@@ -297,13 +309,17 @@ fn execute(
     observers.investigation =
         options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);
     observers.timeline.operator = actors.operator;
+
     let mut driver = Driver::new(plan.clone(), streams, actors, occurrences);
     driver.without = options.without;
     driver.skipped = options.skipped;
     driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
     driver.schedule_images(&mut world, &mut kernel);
     driver.schedule(&step_times, &mut kernel);
-    monitor.iter_mut().for_each(|it| it.begin(&mut world, &mut observers));
+
+    if let Some(monitor) = &mut monitor {
+        monitor.begin(&mut world, &mut observers);
+    }
     observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));
     observers.probes.begin(&observers.histories.view(plan, &world));
     if options.name_history.is_some() {
@@ -314,12 +330,18 @@ fn execute(
     let is_observed = is_monitored || !options.skips_evaluation || options.investigation.is_some();
     let mut state = RunState { world, driver, observers, is_observed };
     let faults: Vec<_> = state.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
-    options.tracers.iter_mut().for_each(|tracer| tracer.begin(&actor_names, &faults));
+    for tracer in &mut options.tracers {
+        tracer.begin(&actor_names, &faults);
+    }
+
+    // Run slice by slice, and each slice in batches of events.
     let planned = SimTime::ZERO + plan.duration;
     let end = options.until.unwrap_or(planned).min(planned);
     let step = SimDuration((end.0 / SLICES).max(1));
-    let (mut at, mut events_by_time) = (SimTime::ZERO, Vec::new());
-    let (mut stalls, mut proceeds) = (StallDetector::default(), true);
+    let mut at = SimTime::ZERO;
+    let mut events_by_time = Vec::new();
+    let mut stalls = StallDetector::default();
+    let mut proceeds = true;
     let mut progress = |at| options.progress.as_mut().is_none_or(|progress| progress(at));
     // An external program can end the run at any event.
     let batch = if plan.has_programs() { 1 } else { BATCH };
@@ -338,17 +360,20 @@ fn execute(
                 };
                 let events = run.run_some(at, batch, &mut kernel);
                 if run.is_stopped {
-                    (at, proceeds) = (kernel.now(), false);
+                    at = kernel.now();
+                    proceeds = false;
                     break;
                 }
                 events
             } else {
                 kernel.run_some(at, batch, &mut state)
             };
+
             match &state.world.halt {
                 Some(Halt::Error(why)) => return Err(RunError::Program(why.clone())),
                 Some(Halt::Failed) => {
-                    (at, proceeds) = (kernel.now(), false);
+                    at = kernel.now();
+                    proceeds = false;
                     break;
                 }
                 None => {}
@@ -357,6 +382,7 @@ fn execute(
                 proceeds = progress(at);
                 break;
             }
+
             let packets = state.world.net.packets_live();
             if (batch == BATCH || kernel.events_dispatched().is_multiple_of(BATCH))
                 && let Some(stall) = stalls.check(&kernel, &actor_names, plan.hosts.len(), packets)
@@ -365,19 +391,24 @@ fn execute(
             }
             // A run that stopped among its last events would appear to be complete.
             if kernel.now() < end && !progress(kernel.now()) {
-                (at, proceeds) = (kernel.now(), false);
+                at = kernel.now();
+                proceeds = false;
             }
         }
         events_by_time.push((at, kernel.events_dispatched()));
     }
+
+    // End the run, and hand over what the caller has asked for.
     state.observers.meet_deadlines(at + SimDuration(1), &mut state.driver, &state.world);
-    monitor.iter_mut().for_each(|it| it.end(at, &state.observers));
+    if let Some(monitor) = &mut monitor {
+        monitor.end(at, &state.observers);
+    }
     if let Some(at_end) = &mut options.at_end {
         at_end(&state.world);
     }
-    state
-        .observers
-        .investigate(&state.world, |it, view| it.end(at, view, &state.driver.occurrences));
+    state.observers.investigate(&state.world, |investigation, view| {
+        investigation.end(at, view, &state.driver.occurrences)
+    });
     if let Some((wanted, done)) = options.investigation.zip(state.observers.investigation.take()) {
         *wanted = *done;
     }
@@ -387,13 +418,13 @@ fn execute(
     if let Some((wanted, drawn)) = options.drawn.take().zip(driver.action_state.drawn.take()) {
         *wanted = drawn;
     }
+
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
-    let evaluated = match options.skips_evaluation {
-        true => RunResult::default(),
-        false => {
-            let unfired = firing::warnings(plan, fired, streams, planned);
-            evaluate(plan, at, &world, driver, observers, unfired)
-        }
+    let evaluated = if options.skips_evaluation {
+        RunResult::default()
+    } else {
+        let unfired = firing::warnings(plan, fired, streams, planned);
+        evaluate(plan, at, &world, driver, observers, unfired)
     };
     let mut result = RunResult {
         scenario: name.to_string(),
@@ -444,14 +475,17 @@ fn evaluate(
         impact,
         failovers: _,
     } = readings;
+
     let mut metrics: Vec<_> =
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
-    metrics
-        .extend(plan.triggers().next().map(|_| faults::UNFIRED.count(&[], unfired.len() as f64)));
-    warnings.extend(unfired);
+    if plan.triggers().next().is_some() {
+        metrics.push(faults::UNFIRED.count(&[], unfired.len() as f64));
+    }
+    warnings.extend_from_slice(&unfired);
     let assumptions = assumptions(plan);
     mark_assumed_metrics(&mut metric_caveats, &metrics, &assumptions, plan);
     observers.probes.charts(&mut series);
+
     let mut expectations = observers.with_evaluator(world, |evaluator, view| {
         evaluator.verdicts(end, &metrics, &metric_caveats, &assumptions, view)
     });
@@ -461,6 +495,7 @@ fn evaluate(
         violation.host_names =
             violation.hosts.iter().map(|&host| plan.name_of(host).into()).collect();
     }
+
     let (lanes, activity) =
         observers.lanes.finish(plan, &observers.histories, resource_lanes, lanes, activity);
     RunResult {
@@ -474,10 +509,10 @@ fn evaluate(
         headlines,
         storms: plan.storms().filter(|storm| storm.from <= end).collect(),
         evaluated_lookups: EVALUATED_RESULTS
-            .map(|it| observers.histories.lookups.counts.total(it))
+            .map(|result| observers.histories.lookups.counts.total(result))
             .iter()
             .sum(),
-        expected_metrics: plan.expects.iter().filter_map(|it| it.metric_name()).collect(),
+        expected_metrics: plan.expects.iter().filter_map(|expect| expect.metric_name()).collect(),
         metric_caveats,
         labels,
         series,
@@ -488,6 +523,7 @@ fn evaluate(
         notable: observers.timeline.notable,
         notes: plan.notes.clone(),
         warnings,
+        trigger_warnings: unfired,
         impact,
         lanes,
         activity,

@@ -30,7 +30,8 @@ impl Firing {
             return Some(SimTime(time.0.saturating_sub(1)));
         }
         let mut stream = streams.stream(&format!("trigger/{}/delay", plan.label_of(entry)));
-        let delay = trigger.delay.map_or(SimDuration::ZERO, |it| stream.duration(it.low, it.high));
+        let delay =
+            trigger.delay.map_or(SimDuration::ZERO, |range| stream.duration(range.low, range.high));
         // At the same instant, the order of the lanes could put the entry before its trigger.
         Some(time + delay.max(SimDuration(1)))
     }
@@ -49,9 +50,6 @@ pub(crate) fn step_times(
     });
     times.collect()
 }
-
-/// The words by which the [`warnings`] can be told from others.
-pub(crate) const NEVER_OCCURRED: &str = "never occurred: it waits for";
 
 /// Returns a warning for each fault and step that had not occurred by `end` because of its trigger.
 pub(crate) fn warnings(
@@ -78,14 +76,15 @@ pub(crate) fn warnings(
                 let is_enabled =
                     !fault.is_manual() && fault.is_enabled_by(&swarm.families_of(streams));
                 let is_late = is_enabled && firing.due(entry, plan, streams) >= Some(swarm.heal_at);
-                is_late.then(|| {
-                    format!("which occurred at {time}, too late for the swarm's `heal_at`")
-                })?
+                if !is_late {
+                    return None;
+                }
+                format!("which occurred at {time}, too late for the swarm's `heal_at`")
             }
         };
         let noun = if matches!(entry, EntryRef::Step(_)) { "step" } else { "fault" };
         let label = plan.label_of(entry);
-        Some(format!("the {noun} `{label}` {NEVER_OCCURRED} {awaited}, {reason}"))
+        Some(format!("the {noun} `{label}` never occurred: it waits for {awaited}, {reason}"))
     };
     fired.iter().filter_map(warning).collect()
 }

@@ -7,7 +7,7 @@ use super::point::{Part, Point, PointFault};
 use super::recorder::{Recorder, Scope};
 use super::verdict::{has_changed_course, is_bug, is_documented};
 use crate::diagnosis::{Diagnosis, DiagnosisError};
-use crate::execution::firing::{Firings, NEVER_OCCURRED};
+use crate::execution::firing::Firings;
 use crate::pool::catch_panic;
 use crate::run::run_watched;
 use crate::shrink::{comment, pretty_toml_of};
@@ -388,10 +388,8 @@ impl Search {
                 notes.push(format!("`{title}` does not pass in the run {run}: {detail}."));
             }
         }
-        for warning in &result.warnings {
-            if warning.contains(NEVER_OCCURRED) {
-                notes.push(format!("In the run {run}, {warning}."));
-            }
+        for warning in &result.trigger_warnings {
+            notes.push(format!("In the run {run}, {warning}."));
         }
     }
 

@@ -83,6 +83,8 @@ pub struct RunResult {
     pub notes: Vec<Note>,
     /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
     pub warnings: Vec<String>,
+    /// Those of `warnings` that report a fault or step which never occurred because of its trigger.
+    pub trigger_warnings: Vec<String>,
     /// Whether the absence of warnings was one of the expectations, as with `--deny-warnings`.
     pub denies_warnings: bool,
     /// The state coverage, if requested.
@@ -116,6 +118,7 @@ impl RunResult {
         });
         let needs = self.impact.iter_mut().flat_map(|impact| &mut impact.needs);
         (verdicts.chain(lanes).chain(self.labels.values_mut()).chain(&mut self.warnings))
+            .chain(&mut self.trigger_warnings)
             .chain(needs.map(|need| &mut need.name))
             .chain(self.series.iter_mut().flat_map(|it| [&mut it.chart, &mut it.line]))
             .chain(self.faults.iter_mut().map(|fault| &mut fault.hit))
