@@ -46,6 +46,7 @@ pub(super) enum ActionTrigger {
     Other,
 }
 
+/// A tracer that keeps the actions of a run, up to a size limit.
 pub(super) struct CausalTrace {
     plan: Arc<Plan>,
     actors: Vec<String>,
@@ -63,26 +64,27 @@ pub(super) struct CausalTrace {
     pub actions: Vec<TracedAction>,
     /// Maps each message's number to the index in `actions` of the action that sent the message.
     message_indices: SortedMap<u64, usize>,
-    /// The current microsecond, and the number of messages that each host has sent in it.
-    sent: (u64, SortedMap<ActorId, u32>),
+    /// The microsecond in which the latest message was sent.
+    microsecond: u64,
+    /// The number of messages that each host has sent in `microsecond`.
+    sent: SortedMap<ActorId, u32>,
 }
 
 impl CausalTrace {
     pub(super) fn new(plan: Arc<Plan>, from: SimTime) -> CausalTrace {
         let marked = plan.steps.iter().map(|step| step.at).collect();
-        let (actors, actions, message_indices, size, sent) = Default::default();
-        let (until, size_max) = (SimTime::MAX, usize::MAX);
         CausalTrace {
             plan,
-            actors,
+            actors: Vec::new(),
             from,
-            until,
-            size_max,
-            size,
+            until: SimTime::MAX,
+            size_max: usize::MAX,
+            size: 0,
             marked,
-            actions,
-            message_indices,
-            sent,
+            actions: Vec::new(),
+            message_indices: SortedMap::new(),
+            microsecond: 0,
+            sent: SortedMap::new(),
         }
     }
 
@@ -118,19 +120,24 @@ impl CausalTrace {
     }
 
     /// Returns an excerpt of the trace around the action at index `index`. The excerpt covers the
-    /// time from action `place - before` to action `place + after`.
+    /// time from action `index - before` to action `index + after`.
     pub(super) fn excerpt(&self, index: usize, before: usize, after: usize) -> Option<Excerpt> {
         let at = |index: usize| {
             self.actions.get(index).or(self.actions.last()).map(|action| action.incident.at)
         };
-        let (from, until) = (at(index.saturating_sub(before))?.max(self.from), at(index + after)?);
+        let from = at(index.saturating_sub(before))?.max(self.from);
+        let until = at(index + after)?;
+        if from > until {
+            return None;
+        }
+
         let first = self.actions.partition_point(|action| action.incident.at < from);
         let within = self.actions[first..].iter().take_while(|action| action.incident.at <= until);
         // Limit the rows, because a storm can have any number of actions at one instant.
         let rows = within
             .take(2 * (before + after))
             .map(|action| (action.incident.clone(), action.message.clone()));
-        (from <= until).then(|| Excerpt { from, until, rows: rows.collect() })
+        Some(Excerpt { from, until, rows: rows.collect() })
     }
 
     /// Removes and returns all recorded actions.
@@ -141,25 +148,34 @@ impl CausalTrace {
 
     /// Records the incidents and packet events of a dispatched event.
     pub(super) fn add(&mut self, line: &TraceLine<'_>) {
-        let (at, payload) = (line.dispatched.event.time, line.dispatched.event.payload);
-        let (index, of) = (payload & kind::INDEX, payload & !kind::INDEX);
-        let trigger_of = |actor| match (line.received_by(actor), of) {
+        let event = line.dispatched.event;
+        let at = event.time;
+        let index = event.payload & kind::INDEX;
+        let event_kind = event.payload & !kind::INDEX;
+        let trigger_of = |actor| match (line.received_by(actor), event_kind) {
             (Some(number), _) => ActionTrigger::Message(number),
             (None, kind::TIMER) => ActionTrigger::Deadline,
             (None, kind::BEGIN) => ActionTrigger::Fault,
             (None, _) => ActionTrigger::Other,
         };
+
         // A fault or step is always the first incident of its event.
-        let mut suspect = match of {
+        let mut suspect = match event_kind {
             kind::BEGIN => Some(Suspect::Fault(index as usize)),
             kind::STEP => Some(Suspect::Step(StepRef(index))),
             _ => None,
         };
         for incident in line.incidents.iter().cloned() {
-            let (trigger, suspect) = (trigger_of(incident.actor), suspect.take());
-            let (message, is_broadcast) = (None, false);
-            self.actions.push(TracedAction { incident, message, is_broadcast, suspect, trigger });
+            let trigger = trigger_of(incident.actor);
+            self.actions.push(TracedAction {
+                incident,
+                message: None,
+                is_broadcast: false,
+                suspect: suspect.take(),
+                trigger,
+            });
         }
+
         for mark in line.packet_events {
             match *mark {
                 PacketEvent::Sent { message: number, by, to, ref header, ref payload } => {
@@ -175,7 +191,6 @@ impl CausalTrace {
                         if is_routine { IncidentKind::Routine } else { IncidentKind::Change };
                     let incident =
                         Incident { at, actor: by, kind, description, about, topic: None };
-                    let (taken, lost, trigger) = (Vec::new(), Vec::new(), trigger_of(by));
                     let position = self.next_position(at, by);
                     let message = Some(MessageDelivery {
                         number,
@@ -184,29 +199,32 @@ impl CausalTrace {
                         label,
                         transaction,
                         to,
-                        taken,
-                        lost,
+                        taken: Vec::new(),
+                        lost: Vec::new(),
                     });
                     self.message_indices.insert(number, self.actions.len());
-                    let (address, suspect) = (*header.destination.ip(), None);
-                    let mut subnets = self.plan.subnets.iter().filter(|_| to.is_none());
+                    let address = *header.destination.ip();
+                    let mut subnets = self.plan.subnets.iter();
                     let is_broadcast = address.is_broadcast()
-                        || subnets.any(|it| it.prefix.broadcast() == address);
+                        || to.is_none()
+                            && subnets.any(|subnet| subnet.prefix.broadcast() == address);
                     self.actions.push(TracedAction {
                         incident,
                         message,
                         is_broadcast,
-                        suspect,
-                        trigger,
+                        suspect: None,
+                        trigger: trigger_of(by),
                     });
                 }
                 PacketEvent::Taken { message, by } => {
-                    self.message_mut(message).into_iter().for_each(|it| it.taken.push((by, at)));
+                    if let Some(delivery) = self.message_mut(message) {
+                        delivery.taken.push((by, at));
+                    }
                 }
                 PacketEvent::Lost { message, cause, missed_by } => {
-                    self.message_mut(message)
-                        .into_iter()
-                        .for_each(|it| it.lost.push((cause, missed_by)));
+                    if let Some(delivery) = self.message_mut(message) {
+                        delivery.lost.push((cause, missed_by));
+                    }
                 }
             }
         }
@@ -214,10 +232,12 @@ impl CausalTrace {
 
     /// Counts a message of `sender`, and returns its [`MessageDelivery::position`].
     fn next_position(&mut self, at: SimTime, sender: ActorId) -> u32 {
-        if self.sent.0 != at.0.div_ceil(1000) {
-            self.sent = (at.0.div_ceil(1000), SortedMap::new());
+        let microsecond = at.0.div_ceil(1000);
+        if self.microsecond != microsecond {
+            self.microsecond = microsecond;
+            self.sent.clear();
         }
-        let count = self.sent.1.entry(sender).or_default();
+        let count = self.sent.entry(sender).or_default();
         std::mem::replace(count, *count + 1)
     }
 
@@ -226,32 +246,39 @@ impl CausalTrace {
         self.actions[*self.message_indices.get(&number)?].message.as_mut()
     }
 
+    /// Discards the older half of the actions, except for faults and steps.
     fn forget_half(&mut self) {
         let half = self.actions.len() / 2;
         self.from = self.from.max(self.actions[half].incident.at);
-        self.actions.extract_if(..half, |it| it.suspect.is_none()).for_each(drop);
+        self.actions.extract_if(..half, |action| action.suspect.is_none()).for_each(drop);
         self.reindex();
     }
 
     /// Restores the trace's size and message index after actions have been removed.
     pub(super) fn reindex(&mut self) {
         self.size = size_of_actions(&self.actions);
-        let numbers = self.actions.iter().map(|action| action.message.as_ref().map(|it| it.number));
-        self.message_indices = numbers.zip(0..).filter_map(|(n, at)| Some((n?, at))).collect();
+        let actions = self.actions.iter().enumerate();
+        self.message_indices = actions
+            .filter_map(|(index, action)| Some((action.message.as_ref()?.number, index)))
+            .collect();
     }
 }
 
 /// Returns the size of those of `actions` that may be discarded.
 fn size_of_actions(actions: &[TracedAction]) -> usize {
-    let own = actions.iter().filter(|it| it.suspect.is_none());
-    own.map(|it| 1 + it.incident.about.len() / NAMES_PER_ACTION).sum()
+    let own = actions.iter().filter(|action| action.suspect.is_none());
+    own.map(|action| 1 + action.incident.about.len() / NAMES_PER_ACTION).sum()
 }
 
 impl Tracer for CausalTrace {
     fn begin(&mut self, actors: &[String], faults: &[(SimTime, Option<SimTime>)]) {
         self.actors = actors.to_vec();
-        self.marked
-            .extend(faults.iter().flat_map(|&(from, until)| until.into_iter().chain([from])));
+        for &(from, until) in faults {
+            self.marked.insert(from);
+            if let Some(until) = until {
+                self.marked.insert(until);
+            }
+        }
     }
 
     fn wants(&mut self, now: SimTime) -> bool {

@@ -61,22 +61,25 @@ impl Diagnosis<'_> {
                 return Ok(Ok(other));
             }
         }
+
         let fix = self.why()?.findings.fix;
         if !fix.is_empty() {
             return Ok(Ok(ComparisonRun::WithSettings(fix)));
         }
+
         let mut passing = Vec::new();
         for seed in (1..=runs as u64).map(|n| self.result.seed.wrapping_add(n)) {
             let other = self.rerun(options_of(&ComparisonRun::Seed(seed)))?;
-            passing.extend(
-                (other.verdict_in_sweep() == Verdict::Pass).then(|| (self.distance(&other), seed)),
-            );
+            if other.verdict_in_sweep() == Verdict::Pass {
+                passing.push((self.distance(&other), seed));
+            }
             if passing.len() == SEEDS_COMPARED {
                 break;
             }
         }
         let nearest = passing.into_iter().min().map(|(_, seed)| ComparisonRun::Seed(seed));
-        let (faults, steps) = (begun.min(runs), steps.len().min(runs));
+        let faults = begun.min(runs);
+        let steps = steps.len().min(runs);
         Ok(nearest.ok_or(NoPassingRun { faults, steps, seeds: runs }))
     }
 
@@ -88,7 +91,9 @@ impl Diagnosis<'_> {
         for (run, sign) in [(self.result, 1), (other, -1)] {
             let before =
                 run.faults.iter().filter(|span| span.from <= self.violation.at.as_secs_f64());
-            before.for_each(|span| *balance.entry((&span.name, &span.hosts)).or_default() += sign);
+            for span in before {
+                *balance.entry((&span.name, &span.hosts)).or_default() += sign;
+            }
         }
         balance.into_values().map(i32::unsigned_abs).sum()
     }
@@ -116,8 +121,8 @@ impl Diagnosis<'_> {
         let verdict = theirs.rerun(RunOptions { until, ..options_of(&other) })?.verdict_in_sweep();
         let their_trace = theirs.causal_trace(at, options_of(&other))?;
         // A focus refers to hosts by number, which a setting can change.
-        let has_same_hosts =
-            plan.hosts.iter().map(|it| &it.name).eq(self.plan.hosts.iter().map(|it| &it.name));
+        let our_hosts = self.plan.hosts.iter().map(|host| &host.name);
+        let has_same_hosts = plan.hosts.iter().map(|host| &host.name).eq(our_hosts);
         let their_focus = (!has_same_hosts).then(|| Focus::of(&theirs, at, &their_trace, &[]));
         let theirs = moments(&their_trace, their_focus.as_ref().unwrap_or(&focus));
         let rows = side_by_side(moments(&trace, &focus), theirs, &other);
@@ -132,6 +137,12 @@ fn options_of(other: &ComparisonRun) -> RunOptions<'static> {
         ComparisonRun::Seed(seed) => RunOptions { seed: Some(seed), ..RunOptions::default() },
         ComparisonRun::WithoutFault(occurrence) => without(Suspect::Fault(occurrence)),
     }
+}
+
+/// A row with an action of the failing run that has no counterpart yet.
+struct OpenRow {
+    index: usize,
+    at_ns: u64,
 }
 
 /// Aligns the actions of the failing run (`ours`) and of the comparison run (`theirs`) in rows
@@ -153,21 +164,28 @@ fn side_by_side(
         let key = |moment: &Moment| {
             (moment.likeness.clone(), is_exact.then(|| moment.reason.description.clone()))
         };
-        let mut open: SortedMap<_, VecDeque<(u64, usize)>> = SortedMap::new();
-        for (place, moment) in ours.iter().enumerate() {
-            if rows[place][1].is_none() {
-                open.entry(key(moment)).or_default().push_back((moment.reason.at.0, place));
+        let mut open: SortedMap<_, VecDeque<OpenRow>> = SortedMap::new();
+        for (index, moment) in ours.iter().enumerate() {
+            if let [_, None] = rows[index] {
+                let row = OpenRow { index, at_ns: moment.reason.at.0 };
+                open.entry(key(moment)).or_default().push_back(row);
             }
         }
         left.retain(|moment @ Moment { reason, .. }| {
             let Some(twins) = open.get_mut(&key(moment)) else { return true };
-            twins
-                .drain(..twins.partition_point(|twin| twin.0.saturating_add(within) < reason.at.0));
-            let is_near = twins.front().is_some_and(|twin| twin.0.abs_diff(reason.at.0) <= within);
-            let twin = if is_near { twins.pop_front() } else { None };
-            twin.inspect(|twin| rows[twin.1][1] = Some(reason.clone())).is_none()
+            let at_ns = reason.at.0;
+            let too_early = twins.partition_point(|twin| twin.at_ns.saturating_add(within) < at_ns);
+            twins.drain(..too_early);
+            let Some(twin) = twins.front().filter(|twin| twin.at_ns.abs_diff(at_ns) <= within)
+            else {
+                return true;
+            };
+            rows[twin.index][1] = Some(reason.clone());
+            twins.pop_front();
+            false
         });
     }
+
     rows.extend(left.into_iter().map(|moment| [None, Some(moment.reason.clone())]));
     sort_by_key(&mut rows, |row| row.iter().flatten().next().map(|reason| reason.at));
     let first = rows.iter().position(|row| row.contains(&None));

@@ -45,7 +45,8 @@ impl ExcerptRecorder {
     /// Creates a recorder for a run of `plan`. The interval `asked` is recorded in full, however
     /// many events it has.
     pub fn new(plan: &Arc<Plan>, asked: Option<(SimTime, SimTime)>) -> ExcerptRecorder {
-        let (trace, start) = (CausalTrace::new(plan.clone(), SimTime::ZERO), SimTime::ZERO);
+        let trace = CausalTrace::new(plan.clone(), SimTime::ZERO);
+        let start = SimTime::ZERO;
         let (allowances, taken) = Default::default();
         ExcerptRecorder {
             trace,
@@ -67,7 +68,12 @@ impl ExcerptRecorder {
 
     fn close(&mut self, until: SimTime) {
         if let Some(from) = self.since.take() {
-            let rows = self.trace.take().into_iter().map(|it| (it.incident, it.message)).collect();
+            let rows = self
+                .trace
+                .take()
+                .into_iter()
+                .map(|action| (action.incident, action.message))
+                .collect();
             self.taken.push(Excerpt { from, until, rows });
         }
     }
@@ -92,9 +98,10 @@ impl Tracer for ExcerptRecorder {
         }
         let wants =
             self.left > 0 || self.asked.is_some_and(|(from, until)| (from..=until).contains(&now));
-        match wants {
-            true => _ = self.since.get_or_insert(now),
-            false => self.close(self.last_event),
+        if wants {
+            self.since.get_or_insert(now);
+        } else {
+            self.close(self.last_event);
         }
         wants
     }

@@ -69,7 +69,8 @@ impl<'a> Diagnosis<'a> {
         failure: &'a ExpectationResult,
         stopped: &'a (dyn Fn() -> bool + Sync),
     ) -> Option<Diagnosis<'a>> {
-        let (violation, skipped) = (failure.violation.as_ref()?, Vec::new());
+        let violation = failure.violation.as_ref()?;
+        let skipped = Vec::new();
         Some(Diagnosis { plan, result, failure, violation, is_quick: false, skipped, stopped })
     }
 
@@ -143,7 +144,7 @@ impl<'a> Diagnosis<'a> {
     /// Returns `None` if `other` does not violate it.
     pub(super) fn violation_in<'r>(&self, other: &'r RunResult) -> Option<&'r Violation> {
         let violation = self.outcome_in(other)?.violation.as_ref();
-        violation.filter(|it| it.invariant == self.violation.invariant)
+        violation.filter(|violation| violation.invariant == self.violation.invariant)
     }
 
     /// Returns whether the violation `other` occurs early enough to be the one being diagnosed.
@@ -165,21 +166,25 @@ impl<'a> Diagnosis<'a> {
     /// The budget is a number of events rather than an amount of real time, so that a diagnosis
     /// gives the same result on every computer.
     pub(super) fn runs_within(&self, events: u64) -> usize {
-        let cost = match self.plan.has_programs() {
-            true => PROGRAM_START_EVENTS + self.result.events * PROGRAM_EVENT_COST,
-            false => self.result.events.max(1),
+        let cost = if self.plan.has_programs() {
+            PROGRAM_START_EVENTS + self.result.events * PROGRAM_EVENT_COST
+        } else {
+            self.result.events.max(1)
         };
         (events / cost) as usize
     }
 
     /// Returns how many replays may be spent on one kind of trial.
     pub(super) fn trial_runs(&self) -> usize {
-        match self.is_quick {
+        if self.failure_index().is_none() {
             // Trials compare verdicts, and a single lookup has none.
-            _ if self.failure_index().is_none() => 0,
-            true if self.result.events > QUICK_EVENTS_MAX => 0,
-            true => self.runs_within(QUICK_TRIAL_EVENTS),
-            false => self.runs_within(TRIAL_EVENTS),
+            0
+        } else if !self.is_quick {
+            self.runs_within(TRIAL_EVENTS)
+        } else if self.result.events > QUICK_EVENTS_MAX {
+            0
+        } else {
+            self.runs_within(QUICK_TRIAL_EVENTS)
         }
     }
 
@@ -190,19 +195,23 @@ impl<'a> Diagnosis<'a> {
         until: SimTime,
         options: RunOptions<'_>,
     ) -> Result<CausalTrace, DiagnosisError> {
-        let (events, slices) = (self.result.events, &self.result.events_by_time);
-        let traced = match self.is_quick && events > QUICK_EVENTS_MAX {
-            true => TRACED_EVENTS.min(events / QUICK_TRACED_SHARE),
-            false => TRACED_EVENTS,
+        let events = self.result.events;
+        let slices = &self.result.events_by_time;
+        let traced = if self.is_quick && events > QUICK_EVENTS_MAX {
+            TRACED_EVENTS.min(events / QUICK_TRACED_SHARE)
+        } else {
+            TRACED_EVENTS
         };
         let earlier = &slices[..slices.partition_point(|&(end, _)| end <= until)];
         let skipped = earlier.last().map_or(0, |&(_, events)| events.saturating_sub(traced));
         let from = earlier.iter().find(|&&(_, events)| skipped > 0 && events >= skipped);
         let from = from.map_or(0, |(end, _)| end.0.min(until.0.saturating_sub(TRACED_TIME_MIN.0)));
         let mut trace = CausalTrace::new(self.timed_plan(), SimTime(from));
-        (trace.until, trace.size_max) = (until, traced as usize * 3);
+        trace.until = until;
+        trace.size_max = traced as usize * 3;
         let RunOptions { seed, without, skipped, investigation, .. } = options;
-        let (until, tracers) = (options.until.or(Some(until)), vec![&mut trace as _]);
+        let until = options.until.or(Some(until));
+        let tracers = vec![&mut trace as _];
         let rest = RunOptions::default();
         self.rerun(RunOptions { seed, without, skipped, until, tracers, investigation, ..rest })?;
         Ok(trace)

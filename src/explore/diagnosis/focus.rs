@@ -88,6 +88,7 @@ impl Focus {
             hosts.insert(last.incident.actor);
             objects.extend_from_slice(&last.incident.about);
         }
+
         let topic = match diagnosis.expectation().map(|expect| &expect.condition.evaluation) {
             Some(ConditionEvaluation::Event(_, id)) => Some(Topic::Logged(*id)),
             _ => None,
@@ -107,38 +108,48 @@ impl Focus {
             lookup: None,
             other_clients: SortedSet::new(),
         };
+
         if let Some(lookup) = &violation.lookup {
-            let (client, name) = (ActorId(lookup.client.0), lookup.name.to_string());
+            let client = ActorId(lookup.client.0);
+            let name = lookup.name.to_string();
             let incidents = trace.actions.iter().map(|action| &action.incident);
-            let lookups = incidents.filter(|it| it.about.contains(&name) && it.is_lookup_result());
+            let lookups = incidents
+                .filter(|incident| incident.about.contains(&name) && incident.is_lookup_result());
             // A server may perform lookups too, but its actions are part of the path.
-            let is_client = |it: &ActorId| !diagnosis.plan.hosts[it.0 as usize].has_server;
-            let others = lookups.map(|it| it.actor).filter(|it| *it != client && is_client(it));
-            (focus.lookup, focus.other_clients) =
-                (Some((client, lookup.started)), others.collect());
+            let is_client = |actor: &ActorId| !diagnosis.plan.hosts[actor.0 as usize].has_server;
+            let actors = lookups.map(|incident| incident.actor);
+            focus.other_clients =
+                actors.filter(|actor| *actor != client && is_client(actor)).collect();
+            focus.lookup = Some((client, lookup.started));
         }
         if focus.objects.is_empty() {
             // The failure names no object, so use the objects of the message that triggered it.
-            let mut last = trace.actions.iter().rev().take_while(|action| action.incident.at == at);
-            let trigger = last.find_map(|action| {
-                trace.triggered_by(action).filter(|_| focus.hosts.contains(&action.incident.actor))
-            });
-            focus.objects.extend(trigger.iter().flat_map(|message| message.incident.about.clone()));
+            let last = trace.actions.iter().rev().take_while(|action| action.incident.at == at);
+            let mut own = last.filter(|action| focus.hosts.contains(&action.incident.actor));
+            if let Some(message) = own.find_map(|action| trace.triggered_by(action)) {
+                focus.objects.clone_from(&message.incident.about);
+            }
         }
+        focus.find_involved_hosts(trace);
+        focus
+    }
+
+    /// Fills in `involved`, `survivors` and `quiet_since` from the latest actions on the objects.
+    fn find_involved_hosts(&mut self, trace: &CausalTrace) {
         let latest_first = trace.actions.iter().rev();
-        let near = latest_first.filter(|action| focus.relevance(action) >= Some(Relevance::Object));
-        let quiet = near.clone().next().map_or(at, |action| action.incident.at);
-        focus.involved = near.take(INVOLVING_ACTIONS).flat_map(parties).collect();
+        let near = latest_first.filter(|action| self.relevance(action) >= Some(Relevance::Object));
+        let quiet = near.clone().next().map_or(self.at, |action| action.incident.at);
+        self.involved = near.take(INVOLVING_ACTIONS).flat_map(parties).collect();
+
         let since = trace.actions.iter().rev().take_while(|action| action.incident.at > quiet);
-        let is_lost_call = |it: &MessageDelivery| {
-            !it.lost.is_empty() && it.to.is_some_and(|to| focus.involved.contains(&to))
+        let is_lost_call = |delivery: &MessageDelivery| {
+            !delivery.lost.is_empty() && delivery.to.is_some_and(|to| self.involved.contains(&to))
         };
         let calls = since.filter(|action| {
             action.incident.about.is_empty() && action.message.as_ref().is_some_and(is_lost_call)
         });
-        focus.survivors = calls.map(|action| action.incident.actor).collect();
-        focus.quiet_since = quiet;
-        focus
+        self.survivors = calls.map(|action| action.incident.actor).collect();
+        self.quiet_since = quiet;
     }
 
     /// Returns whether an action is of the kind that the expectation tests, such as the logging of
@@ -170,15 +181,13 @@ impl Focus {
 
     /// Returns whether `action` belongs to another client's lookup of the same name.
     pub(super) fn is_of_other_client(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
-        let actors = [Some(action), trace.triggered_by(action)].into_iter().flatten();
-        let mut ends = actors.flat_map(|it| {
-            it.message
-                .as_ref()
-                .and_then(|message| message.to)
-                .into_iter()
-                .chain([it.incident.actor])
-        });
-        ends.any(|host| self.other_clients.contains(&host))
+        let involves_other_client = |action: &TracedAction| {
+            let receiver = action.message.as_ref().and_then(|message| message.to);
+            receiver.is_some_and(|host| self.other_clients.contains(&host))
+                || self.other_clients.contains(&action.incident.actor)
+        };
+        involves_other_client(action)
+            || trace.triggered_by(action).is_some_and(involves_other_client)
     }
 
     /// Returns whether the failure names `host`.
@@ -193,22 +202,22 @@ impl Focus {
         // An event that the timeline shows matters to its host as a whole, whatever it is about.
         let is_of_host = incident.about.is_empty() || incident.kind == IncidentKind::Notable;
         let is_whole = is_of_host || self.objects.is_empty();
+
         // The event that the expectation tests is relevant whichever name it concerns.
-        match self.is_about_object(action) || self.is_on_topic(action) {
-            true if is_named => Some(Relevance::Both),
-            true => Some(Relevance::Object),
-            false if self.objects.is_empty() && (is_named || self.hosts.is_empty()) => {
-                // A host has many names and files, most of which are unrelated to the failure.
-                Some(if is_of_host { Relevance::Object } else { Relevance::Host })
-            }
-            false if is_whole && is_named => Some(Relevance::Host),
-            false => {
-                let survives =
-                    self.survivors.contains(&incident.actor) && incident.at > self.quiet_since;
-                (survives || is_whole && self.involved.contains(&incident.actor))
-                    .then_some(Relevance::Involved)
-            }
+        if self.is_about_object(action) || self.is_on_topic(action) {
+            return Some(if is_named { Relevance::Both } else { Relevance::Object });
         }
+        if self.objects.is_empty() && (is_named || self.hosts.is_empty()) {
+            // A host has many names and files, most of which are unrelated to the failure.
+            return Some(if is_of_host { Relevance::Object } else { Relevance::Host });
+        }
+        if is_whole && is_named {
+            return Some(Relevance::Host);
+        }
+
+        let survives = self.survivors.contains(&incident.actor) && incident.at > self.quiet_since;
+        let is_involved = survives || is_whole && self.involved.contains(&incident.actor);
+        is_involved.then_some(Relevance::Involved)
     }
 
     /// Returns `true` if the fault or step in `action` directly targets the subject of the failure.
@@ -247,8 +256,9 @@ fn is_victim(host: ActorId, action: &TracedAction, trace: &CausalTrace) -> bool 
 /// Returns the actor of an action, and its actual and intended recipients.
 fn parties(action: &TracedAction) -> impl Iterator<Item = ActorId> + '_ {
     let others = action.message.iter().flat_map(|delivery| {
-        let missed = delivery.lost.iter().filter_map(|lost| lost.1);
-        delivery.to.into_iter().chain(delivery.taken.iter().map(|taken| taken.0)).chain(missed)
+        let missed = delivery.lost.iter().filter_map(|&(_, missed_by)| missed_by);
+        let receivers = delivery.taken.iter().map(|&(receiver, _)| receiver);
+        delivery.to.into_iter().chain(receivers).chain(missed)
     });
     others.chain([action.incident.actor])
 }

@@ -38,8 +38,11 @@ pub fn explain_impact(
     let mut findings = SortedMap::new();
     for (number, own) in of_lookups {
         let (lookup, name) = &affected.selected[number];
-        findings.extend(rows.explained_by(lookup, *name).map(|index| (index, own)));
+        if let Some(index) = rows.explained_by(lookup, *name) {
+            findings.insert(index, own);
+        }
     }
+
     if let Some(last_missed) = rows.keep_missed(&affected) {
         let select =
             move |ended: &CompletedLookup<'_>| rows.explained_by(&ended.lookup, ended.name);
@@ -56,6 +59,7 @@ pub fn explain_impact(
         run(&result.scenario, plan, options)?;
         findings.extend(replay.of_lookups);
     }
+
     for (index, own) in findings {
         let worst = impact.needs[index].worst.as_mut().expect("only harmed needs are selected");
         worst.cause = main_cause(own, plan);
@@ -67,7 +71,7 @@ fn main_cause(mut findings: Findings, plan: &Plan) -> Option<ImpactCause> {
     tidy(&mut findings.causes, plan);
     // An event is usually the planned change itself. The reader wants to know why no other method
     // takes over.
-    let first = findings.causes.into_iter().min_by_key(|it| it.kind == CauseKind::Event);
+    let first = findings.causes.into_iter().min_by_key(|cause| cause.kind == CauseKind::Event);
     let Cause { code, host, summary, settings, .. } = first?;
     Some(ImpactCause { code: code.into(), host, summary, settings })
 }
@@ -91,11 +95,13 @@ impl Rows {
     fn new(plan: &Arc<Plan>, impact: &Impact) -> Rows {
         let needs = impact.needs.iter().enumerate();
         let mut harmed =
-            Vec::from_iter(needs.filter_map(|(n, it)| Some((n, it, it.worst.as_ref()?))));
+            Vec::from_iter(needs.filter_map(|(n, need)| Some((n, need, need.worst.as_ref()?))));
         sort_by_key(&mut harmed, |(_, need, worst)| (worst.harm, !need.is_of_domain));
         let mut by_start: SortedMap<SimTime, Vec<Row>> = SortedMap::new();
         for (index, need, worst) in harmed.into_iter().take(ROWS_MAX) {
-            let (who, name, hosts) = (need.who.clone(), need.name.clone(), worst.named.clone());
+            let who = need.who.clone();
+            let name = need.name.clone();
+            let hosts = worst.named.clone();
             by_start.entry(SimTime(worst.last_ns)).or_default().push(Row {
                 index,
                 who,
@@ -108,13 +114,16 @@ impl Rows {
 
     /// Returns the index of the row of which `lookup` is the last affected lookup.
     fn explained_by(&self, lookup: &Lookup, name: NetbiosName) -> Option<usize> {
-        let rows = self.by_start.get(&lookup.started).filter(|_| lookup.harm().is_some())?;
-        let (plan, client) = (&self.plan, HostId(lookup.client));
-        let key = row_key(plan, plan.hosts[client.index()].group, name);
+        let rows = self.by_start.get(&lookup.started)?;
+        // A lookup without harm is not affected.
+        lookup.harm()?;
+        let plan = &self.plan;
+        let client = HostId(lookup.client);
+        let (who, name) = row_key(plan, plan.hosts[client.index()].group, name);
         let row = rows.iter().find(|row| {
             let is_named =
-                row.hosts.is_empty() || row.hosts.iter().any(|it| it == plan.name_of(client));
-            (&*row.who, &row.name) == (key.0, &key.1) && is_named
+                row.hosts.is_empty() || row.hosts.iter().any(|host| host == plan.name_of(client));
+            row.who == who && row.name == name && is_named
         });
         row.map(|row| row.index)
     }
@@ -124,9 +133,12 @@ impl Rows {
     fn keep_missed(&mut self, affected: &AffectedLookups) -> Option<SimTime> {
         let mut seen: SortedMap<_, (Option<SimTime>, SimTime)> = SortedMap::new();
         for (&(group, name), row) in &affected.rows {
-            let known = seen.entry(row_key(&self.plan, group, name)).or_default();
-            *known = (known.0.max(row.last_skipped), known.1.max(row.last_ended));
+            let (last_skipped, last_ended) =
+                seen.entry(row_key(&self.plan, group, name)).or_default();
+            *last_skipped = row.last_skipped.max(*last_skipped);
+            *last_ended = row.last_ended.max(*last_ended);
         }
+
         let mut until = None;
         for (&started, rows) in &mut self.by_start {
             rows.retain(|row| {

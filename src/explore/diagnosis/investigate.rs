@@ -24,6 +24,9 @@ const CANDIDATES_IN_FULL: u64 = 32;
 /// The maximum number of hosts that are examined when an event was not logged.
 const SILENT_HOSTS_MAX: usize = 4;
 
+/// The number under which the findings about the representative lookup are stored.
+const REPRESENTATIVE: usize = 0;
+
 impl Diagnosis<'_> {
     /// Returns the causes of the failure, at the cost of at most one replay. No fix is tested.
     ///
@@ -42,31 +45,38 @@ impl Diagnosis<'_> {
         &self,
         replay: impl FnOnce(RunOptions<'_>) -> Result<T, DiagnosisError>,
     ) -> Result<(T, Findings), DiagnosisError> {
-        let (expect, violation) = (self.expectation().cloned(), self.violation.clone());
+        let expect = self.expectation().cloned();
+        let violation = self.violation.clone();
         let is_wanted = self.failure.kind != ExpectationKind::Never;
         let needs_lookup = violation.lookup.is_none() && violation.invariant.is_none();
-        let select = expect.clone().filter(|_| needs_lookup).map(representative_lookup);
+        let select = if needs_lookup { expect.clone().map(representative_lookup) } else { None };
         let mut investigation = Investigation::new(select);
         investigation.last_questions = Some(Box::new(move |inquiry| {
             inquiry.is_wanted = is_wanted;
             inquiry.violation = Some(violation.clone());
             ask_first_questions(&violation, expect.as_deref(), inquiry);
         }));
-        let (until, attached) = (Some(self.violation.at), Some(&mut investigation));
-        let value = replay(RunOptions { until, investigation: attached, ..RunOptions::default() })?;
+
+        let value = replay(RunOptions {
+            until: Some(self.violation.at),
+            investigation: Some(&mut investigation),
+            ..RunOptions::default()
+        })?;
+
         let at_end = &mut investigation.at_end;
         if self.violation.hosts.is_empty() && at_end.subjects.is_empty() {
             at_end.subjects = at_end.causes.iter().map(|cause| cause.host.clone()).collect();
         }
-        let of_lookup = investigation.of_lookups.remove(&0);
+        let of_lookup = investigation.of_lookups.remove(&REPRESENTATIVE);
         let mut findings = match of_lookup {
             Some(findings) if investigation.at_end.causes.is_empty() => findings,
             _ => investigation.at_end,
         };
         tidy(&mut findings.causes, self.plan);
         sort_by_key(&mut findings.causes, |cause| !self.is_change_in_period(cause));
-        let hops = findings.ruled_out.iter_mut();
-        hops.for_each(|hop| self.plan.code_page.decode_escapes(&mut hop.description));
+        for hop in &mut findings.ruled_out {
+            self.plan.code_page.decode_escapes(&mut hop.description);
+        }
         Ok((value, findings))
     }
 
@@ -87,8 +97,10 @@ pub(super) fn tidy(causes: &mut Vec<Cause>, plan: &Plan) {
     let mut seen = SortedSet::new();
     causes.retain(|cause| seen.insert(cause.summary.clone()));
     for Cause { summary, path, .. } in causes {
-        let texts = path.iter_mut().map(|hop| &mut hop.description).chain([summary]);
-        texts.for_each(|text| plan.code_page.decode_escapes(text));
+        for hop in path {
+            plan.code_page.decode_escapes(&mut hop.description);
+        }
+        plan.code_page.decode_escapes(summary);
     }
 }
 
@@ -134,7 +146,9 @@ fn ask_first_questions(
 /// Returns a selector for the lookup that best represents the failure of an expectation that no
 /// single lookup has violated: the latest of the worst lookups.
 fn representative_lookup(expect: Arc<ExpectPlan>) -> LookupSelector {
-    let (mut worst, mut count, mut next) = (SimDuration::ZERO, 0, 1);
+    let mut worst = SimDuration::ZERO;
+    let mut count = 0;
+    let mut next = 1;
     let is_wanted = expect.kind.keyword() != ExpectationKind::Never;
     Box::new(move |ended| {
         let severity = match &expect.condition.evaluation {
@@ -156,10 +170,11 @@ fn representative_lookup(expect: Arc<ExpectPlan>) -> LookupSelector {
         count += 1;
         let is_due = count >= next || severity > worst * 2;
         worst = severity;
-        is_due.then(|| {
-            next = count + 1 + count / CANDIDATES_IN_FULL;
-            0
-        })
+        if !is_due {
+            return None;
+        }
+        next = count + 1 + count / CANDIDATES_IN_FULL;
+        Some(REPRESENTATIVE)
     })
 }
 
@@ -170,7 +185,10 @@ fn severity_for(
     is_wanted: bool,
     ended: &CompletedLookup<'_>,
 ) -> Option<SimDuration> {
-    let definition = metric.definition.filter(|_| is_too_bad(metric, is_wanted) == Some(true))?;
+    if is_too_bad(metric, is_wanted) != Some(true) {
+        return None;
+    }
+    let definition = metric.definition?;
     let is = |results: &[LookupResult]| results.contains(&ended.lookup.answer);
     let harm = ended.lookup.harm();
     let worsens = match definition.name {

@@ -51,7 +51,8 @@ pub(super) struct Shape {
 
 impl Shape {
     fn of(action: &TracedAction, trace: &CausalTrace) -> Shape {
-        let (incident, message) = (&action.incident, action.message.as_ref());
+        let incident = &action.incident;
+        let message = action.message.as_ref();
         Shape {
             actor: trace.actor_label(action).into(),
             receiver: message.and_then(|message| Some(trace.name(message.to?).into())),
@@ -97,19 +98,23 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
         let is_decision = incident.kind == IncidentKind::Decision && !incident.is_lookup_result();
         (focus.is_expectation && is_decision && focus.is_about_object(action)).then_some(index)
     });
+
     for (i, &(index, action, relevance)) in near.iter().enumerate() {
-        let (at, who) = (action.incident.at, trace.actor_label(action).to_string());
+        let at = action.incident.at;
+        let who = trace.actor_label(action).to_string();
         let mut description = describe_action(action, trace);
         let shape = Shape::of(action, trace);
         let role = if focus.names(action.incident.actor) { &who } else { role_of(&who) };
         let role_shape = Shape { actor: role.into(), ..shape.clone() };
         let mut recent = clues.iter_mut().rev().take(REPEATS_WITHIN);
         let repeats = action.message.is_some() || action.incident.kind == IncidentKind::Routine;
-        if let Some(known) = recent.find(|known| repeats && known.shape == shape) {
-            (known.times, known.since) = (known.times + 1, at);
+        if repeats && let Some(known) = recent.find(|known| known.shape == shape) {
+            known.times += 1;
+            known.since = at;
             continue;
         }
-        let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|near| near.1);
+
+        let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|&(_, action, _)| action);
         let trigger = describe_trigger(action, earlier, trace);
         // The failed lookup is the failure itself. Only what it was waiting for is informative.
         let is_denied = action.trigger != ActionTrigger::Deadline
@@ -118,6 +123,7 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
             continue;
         }
         description.extend(trigger);
+
         let own = weight_of(action)
             + weight_at(relevance)
             + ON_TOPIC * usize::from(focus.is_on_topic(action));
@@ -139,6 +145,7 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
         let clue = Clue { reason: Reason { at, who, description }, index, role_shape, weight };
         clues.push(Repeated { clue, shape, times: 1, since: at });
     }
+
     let counted = |Repeated { mut clue, times, since, .. }| {
         if times > 1 {
             clue.reason.description += &format!("; occurred {times} times since {since}");
@@ -168,15 +175,14 @@ fn is_lost_or_late(action: &TracedAction) -> bool {
 /// Returns whether the action is a lost message other than a routine one, such as a heartbeat.
 pub(super) fn is_lost(action: &TracedAction) -> bool {
     action.incident.kind != IncidentKind::Routine
-        && action.message.as_ref().is_some_and(|it| !it.lost.is_empty())
+        && action.message.as_ref().is_some_and(|delivery| !delivery.lost.is_empty())
 }
 
+/// Returns the transit time of a message, if it exceeds [`LATE`].
 fn lateness(action: &TracedAction, delivery: &MessageDelivery) -> Option<SimDuration> {
-    delivery
-        .taken
-        .first()
-        .map(|taken| taken.1.since(action.incident.at))
-        .filter(|&took| took > LATE)
+    let (_, received_at) = delivery.taken.first()?;
+    let transit = received_at.since(action.incident.at);
+    (transit > LATE).then_some(transit)
 }
 
 fn weight_of(action: &TracedAction) -> usize {
@@ -209,7 +215,8 @@ fn weight_at(relevance: Relevance) -> usize {
 fn describe_action(action: &TracedAction, trace: &CausalTrace) -> String {
     let Some(delivery) = &action.message else { return action.incident.description.clone() };
     let message = &action.incident.description;
-    let fate = fate(action, delivery, trace).map_or(String::new(), |it| format!(", which {it}"));
+    let fate =
+        fate(action, delivery, trace).map_or(String::new(), |fate| format!(", which {fate}"));
     match delivery.to {
         Some(to) => format!("sends {} {message}{fate}", trace.name(to)),
         None if action.is_broadcast => format!("broadcasts {message}{fate}"),
@@ -220,14 +227,15 @@ fn describe_action(action: &TracedAction, trace: &CausalTrace) -> String {
 /// Describes the loss or delay of a message as a predicate, such as `is lost in transit`. Returns
 /// `None` if the message arrived on time.
 fn fate(action: &TracedAction, delivery: &MessageDelivery, trace: &CausalTrace) -> Option<String> {
-    Some(match (delivery.lost.first(), delivery.to) {
-        (Some((cause, Some(_))), _) => {
-            let missed = delivery.lost.iter().filter_map(|lost| lost.1).map(|it| trace.name(it));
-            format!("does not reach {} {}", abbreviate_list(missed), because(*cause))
+    Some(match delivery.lost.first() {
+        Some((cause, Some(_))) => {
+            let missed = delivery.lost.iter().filter_map(|&(_, missed_by)| missed_by);
+            let names = missed.map(|host| trace.name(host));
+            format!("does not reach {} {}", abbreviate_list(names), because(*cause))
         }
-        (Some((DropCause::Loss | DropCause::RuleLoss, _)), _) => "is lost in transit".into(),
-        (Some((cause, _)), _) => format!("is dropped {}", because(*cause)),
-        (None, _) => format!("takes {} to arrive", lateness(action, delivery)?),
+        Some((DropCause::Loss | DropCause::RuleLoss, _)) => "is lost in transit".into(),
+        Some((cause, _)) => format!("is dropped {}", because(*cause)),
+        None => format!("takes {} to arrive", lateness(action, delivery)?),
     })
 }
 
@@ -264,31 +272,39 @@ fn describe_trigger<'a>(
         let from = trace.name(message.incident.actor);
         return Some(format!("; triggered by `{}` from {from}", message.message.as_ref()?.label));
     }
+    if action.trigger != ActionTrigger::Deadline {
+        return None;
+    }
+
     let host = action.incident.actor;
-    let has_taken = |delivery: &MessageDelivery| delivery.taken.iter().any(|taken| taken.0 == host);
+    let has_taken = |delivery: &MessageDelivery| delivery.taken.iter().any(|&(by, _)| by == host);
     let is_own = |other: &&TracedAction| {
-        let is_party = |it: &MessageDelivery| {
-            other.incident.actor == host || it.to == Some(host) || has_taken(it)
+        let is_party = |delivery: &MessageDelivery| {
+            other.incident.actor == host || delivery.to == Some(host) || has_taken(delivery)
         };
         other.message.as_ref().is_some_and(is_party)
             && action.incident.at.since(other.incident.at) < SimDuration::from_mins(1)
             && other.incident.about.iter().any(|object| action.incident.about.contains(object))
     };
-    let awaited = earlier.find(is_own).filter(|_| action.trigger == ActionTrigger::Deadline)?;
+    let awaited = earlier.find(is_own)?;
     let delivery = awaited.message.as_ref()?;
-    if has_taken(delivery) || !is_lost_or_late(awaited) {
-        // The host was waiting for its disk, or for objections.
-        let (time, from) =
-            (action.incident.at.since(awaited.incident.at), trace.name(awaited.incident.actor));
-        return has_taken(delivery)
-            .then(|| format!("; {time} after `{}` from {from}", delivery.label));
+    // Unless the message went astray, the host was waiting for its disk, or for objections.
+    if has_taken(delivery) {
+        let time = action.incident.at.since(awaited.incident.at);
+        let from = trace.name(awaited.incident.actor);
+        return Some(format!("; {time} after `{}` from {from}", delivery.label));
     }
+    if !is_lost_or_late(awaited) {
+        return None;
+    }
+
     let way = match delivery.to {
         Some(to) if to == host => format!(" from {}", trace.name(awaited.incident.actor)),
         Some(to) => format!(" to {}", trace.name(to)),
         None => String::new(),
     };
-    let (label, fate) = (&delivery.label, fate(awaited, delivery, trace)?);
+    let label = &delivery.label;
+    let fate = fate(awaited, delivery, trace)?;
     Some(format!("; the wait times out: the {label}{way} {fate}"))
 }
 
@@ -306,7 +322,8 @@ pub(super) fn moments(trace: &CausalTrace, focus: &Focus) -> Vec<Moment> {
     });
     let mut moments = Vec::new();
     for action in worth {
-        let (incident, mut shape) = (&action.incident, Shape::of(action, trace));
+        let incident = &action.incident;
+        let mut shape = Shape::of(action, trace);
         let who = shape.actor.clone();
         // An action on an object may have other values in another run, such as another version.
         if action.message.is_none() && !incident.about.is_empty() {

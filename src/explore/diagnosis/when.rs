@@ -64,7 +64,7 @@ impl Diagnosis<'_> {
             let (_, trace, focus) = self.failure_context()?;
             curve.reasons =
                 reasons::moments(&trace, &focus).into_iter().map(|one| one.reason).collect();
-            curve.reasons.retain(|it| from < it.at && it.at <= until);
+            curve.reasons.retain(|reason| from < reason.at && reason.at <= until);
         }
         Ok(curve)
     }

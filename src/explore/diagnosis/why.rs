@@ -16,7 +16,8 @@ use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::{
-    Cause, CauseKind, Explanation, Findings, IncidentKind, Note, Origin, Reason, Verdict, Violation,
+    Cause, CauseKind, Explanation, Findings, IncidentKind, Note, Origin, Reason, RunResult,
+    Verdict, Violation,
 };
 use winstorm_scenario::{ConditionEvaluation, PerformsLookups, amounts, path_of};
 
@@ -54,7 +55,8 @@ impl Diagnosis<'_> {
         let at = self.failure_time()?;
         let (trace, mut findings) = self.investigating(|options| self.causal_trace(at, options))?;
         let focus = Focus::of(self, at, &trace, &findings.subjects);
-        let (mut warnings, mut sufficient) = (Vec::new(), SortedSet::new());
+        let mut warnings = Vec::new();
+        let mut sufficient = SortedSet::new();
         let mut clues = clues(&trace, &focus);
         let suspects = self.suspects(&trace, &focus, &mut sufficient, &mut warnings)?;
         if trace.from > SimTime::ZERO {
@@ -64,14 +66,16 @@ impl Diagnosis<'_> {
                 trace.from
             ));
         }
+
         // The short explanation ends with the root cause. Prefer a fault to a step, and then the
         // latest, which is the nearest to the period that failed.
         let is_fault = |clue: &Clue| trace.actions[clue.index].incident.kind == IncidentKind::Fault;
-        let related = suspects.iter().filter(|it| it.weight > UNRELATED);
-        let root = related.max_by_key(|it| (it.weight, is_fault(it), it.index));
+        let related = suspects.iter().filter(|clue| clue.weight > UNRELATED);
+        let root = related.max_by_key(|clue| (clue.weight, is_fault(clue), clue.index));
         if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &trace)) {
             lost.weight = NEEDED;
         }
+
         let room = BRIEF - usize::from(root.is_some());
         let reported = |mut chosen: Vec<&Clue>| {
             sort_by_key(&mut chosen, |clue| Reverse(clue.index));
@@ -89,10 +93,14 @@ impl Diagnosis<'_> {
             .map(|clue| trace.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
         let excerpts =
             around.chain([trace.excerpt(trace.actions.len(), ROWS_BEFORE, 0)]).flatten().collect();
+
         // The ranked actions explain a violated invariant better than the fault that exposed it.
-        if findings.causes.is_empty() && self.violation.invariant.is_none() {
-            let root = root.filter(|root| sufficient.contains(&root.index));
-            findings.causes.extend(root.map(|root| self.cause_from(&trace.actions[root.index])));
+        if findings.causes.is_empty()
+            && self.violation.invariant.is_none()
+            && let Some(root) = root
+            && sufficient.contains(&root.index)
+        {
+            findings.causes.push(self.cause_from(&trace.actions[root.index]));
         }
         let hosts = self.hosts_involved(&findings, &focus, &trace);
         drop(trace);
@@ -139,9 +147,11 @@ impl Diagnosis<'_> {
         focus: &Focus,
         trace: &CausalTrace,
     ) -> SortedSet<String> {
-        let hops = findings.causes.iter().flat_map(|it| &it.path).chain(&findings.ruled_out);
-        let found = hops.map(|hop| &*hop.host).chain(findings.causes.iter().map(|it| &*it.host));
-        let names = SortedSet::from_iter(found.chain(focus.parties().map(|it| trace.name(it))));
+        let hops = findings.causes.iter().flat_map(|cause| &cause.path).chain(&findings.ruled_out);
+        let found =
+            hops.map(|hop| &*hop.host).chain(findings.causes.iter().map(|cause| &*cause.host));
+        let names =
+            SortedSet::from_iter(found.chain(focus.parties().map(|party| trace.name(party))));
         let hosts = self.plan.host_refs().filter(|&host| names.contains(self.plan.name_of(host)));
         let both =
             |host| [self.plan.name_of(host).into(), self.plan.group_of(host).template.clone()];
@@ -151,8 +161,8 @@ impl Diagnosis<'_> {
     /// Returns the loader's warnings that point at one of `hosts`, at a setting of those hosts, at
     /// an object of the failure or at the failed expectation.
     fn notes_about(&self, hosts: &SortedSet<String>) -> Vec<Note> {
-        let (source, index) =
-            (&self.plan.source, self.failure_index().map(|it| (it + 1).to_string()));
+        let source = &self.plan.source;
+        let index = self.failure_index().map(|index| (index + 1).to_string());
         let is_related = |keys: &[String]| match keys {
             [top, name, ..] if top == ScenarioKeys::HOST => hosts.contains(name),
             [top, number, ..] => top == ScenarioKeys::EXPECT && Some(number) == index.as_ref(),
@@ -161,6 +171,7 @@ impl Diagnosis<'_> {
         let settings = if self.plan.notes.is_empty() { Vec::new() } else { source.settings() };
         let own = settings.iter().filter(|(keys, _)| is_related(keys));
         let places = Vec::from_iter(own.filter_map(|(keys, _)| source.origin_of(&path_of(keys))));
+
         let concerns = |note: &&Note| {
             let written = note.underlined.trim_matches(['"', '\'']);
             let is_object =
@@ -187,12 +198,12 @@ impl Diagnosis<'_> {
             return None;
         };
         let span = &self.result.faults[occurrence];
-        let explains =
-            root.weight >= NEEDED && span.hit.is_empty() && self.violation.invariant.is_none();
-        let is_during = |it: &Clue| (span.from..=span.until).contains(&it.reason.at.as_secs_f64());
-        clues
-            .iter_mut()
-            .find(|clue| explains && is_during(clue) && is_lost(&trace.actions[clue.index]))
+        if root.weight < NEEDED || !span.hit.is_empty() || self.violation.invariant.is_some() {
+            return None;
+        }
+        let is_during =
+            |clue: &Clue| (span.from..=span.until).contains(&clue.reason.at.as_secs_f64());
+        clues.iter_mut().find(|clue| is_during(clue) && is_lost(&trace.actions[clue.index]))
     }
 
     /// Returns the time of the failure, the causal trace up to that time, and the subject of the
@@ -211,17 +222,22 @@ impl Diagnosis<'_> {
     /// exceeded.
     fn failure_time(&self) -> Result<SimTime, DiagnosisError> {
         const PRECISION: u64 = SimDuration::from_millis(1).0;
-        let (mut valid, mut broken) = (0, self.violation.at.0);
+        let mut valid = 0;
+        let mut broken = self.violation.at.0;
         let fails_by = |until| -> Result<bool, DiagnosisError> {
             let options = RunOptions { until: Some(SimTime(until)), ..RunOptions::default() };
             Ok(self.violation_in(&self.rerun(options)?).is_some())
         };
-        let evaluation = self.expectation().map(|it| &it.condition.evaluation);
+        let evaluation = self.expectation().map(|expect| &expect.condition.evaluation);
         let is_metric = matches!(evaluation, Some(ConditionEvaluation::Metric(_)));
         if is_metric && self.trial_runs() >= TRIALS_MAX && fails_by(broken.saturating_sub(1))? {
             while broken - valid > PRECISION {
                 let middle = valid.midpoint(broken);
-                *(if fails_by(middle)? { &mut broken } else { &mut valid }) = middle;
+                if fails_by(middle)? {
+                    broken = middle;
+                } else {
+                    valid = middle;
+                }
             }
         }
         Ok(SimTime(broken))
@@ -243,67 +259,58 @@ impl Diagnosis<'_> {
             actions.filter_map(|(index, action)| Some((index, action, action.suspect?))).collect();
         sort_by_key(&mut all, |(_, action, _)| !focus.is_touched_by(action, trace));
         let trials = self.trial_runs().min(TRIALS_MAX);
-        let is_alike = |other: &Violation| {
-            other.hosts.first() == self.violation.hosts.first()
-                && other.signature() == self.violation.signature()
-        };
+
         let has_faults =
             all.iter().any(|(_, action, _)| action.incident.kind == IncidentKind::Fault);
         let skipped = (0..self.result.faults.len()).collect();
         let faultless = RunOptions { skipped, ..RunOptions::default() };
-        let is_same = |other: &Violation| self.is_as_soon(other) && is_alike(other);
+        let is_same = |other: &Violation| self.is_as_soon(other) && self.is_alike(other);
         let fails_without_faults = has_faults
             && trials > 0
             && self.violation_in(&self.rerun(faultless)?).is_some_and(is_same);
+
         let mut clues = Vec::new();
-        for (n, &(index, action, suspect)) in all.iter().enumerate() {
-            let trial = (n < trials).then(|| self.rerun(without(suspect))).transpose()?;
-            let (is_fault, hits) =
-                (action.incident.kind == IncidentKind::Fault, focus.is_hit_by(action, trace));
-            let touches = || focus.is_touched_by(action, trace) && !fails_without_faults;
-            let may_be = if is_fault { touches() } else { hits };
-            let same = trial.as_ref().and_then(|trial| self.outcome_in(trial));
-            let is_open = same.is_some_and(|it| it.verdict == Verdict::Inconclusive);
-            let had_no_effect = matches!(suspect, Suspect::Fault(n) if self.result.faults[n].had_no_effect
-                    || self.result.faults[n].effective_from > Some(self.violation.at));
-            let guess = if may_be && !had_no_effect { TOUCHING } else { UNRELATED };
-            let needed = NEEDED + 2 * i32::from(is_fault && hits);
-            let this = if is_fault { "this fault" } else { "this step" };
-            let (weight, outcome) = match trial.as_ref().map(|trial| self.violation_in(trial)) {
+        for (rank, &(index, action, suspect)) in all.iter().enumerate() {
+            let is_fault = action.incident.kind == IncidentKind::Fault;
+            let hits = focus.is_hit_by(action, trace);
+            let may_be_cause = if is_fault {
+                focus.is_touched_by(action, trace) && !fails_without_faults
+            } else {
+                hits
+            };
+            let guess =
+                if may_be_cause && !self.is_ineffective(suspect) { TOUCHING } else { UNRELATED };
+
+            let trial = if rank < trials { Some(self.rerun(without(suspect))?) } else { None };
+            let (mut weight, outcome) = match &trial {
+                Some(trial) => self.weigh_trial(trial, guess, is_fault, hits),
                 None => (guess, String::new()),
-                Some(None) if is_open => {
-                    (guess - 1, format!("; without {this}, the check is inconclusive"))
-                }
-                Some(None) => {
-                    let bonus = if is_fault { 3 } else { 1 };
-                    (needed + bonus, format!("; without {this}, the failure does not occur"))
-                }
-                Some(Some(other)) if !self.is_as_soon(other) => {
-                    (needed, format!("; without {this}, the failure is delayed until {}", other.at))
-                }
-                Some(Some(other)) if !is_alike(other) => {
-                    (TOUCHING + 1, format!("; without {this}, a different failure occurs"))
-                }
-                Some(Some(_)) => (guess - 1, format!("; the failure also occurs without {this}")),
             };
             // A step that performs a lookup reveals a failure, but does not cause it.
             let is_lookup = matches!(suspect, Suspect::Step(step)
                 if self.plan.steps[step.index()].action.facts.has::<PerformsLookups>());
-            let weight =
-                if is_lookup && self.violation.lookup.is_some() { UNRELATED } else { weight };
+            if is_lookup && self.violation.lookup.is_some() {
+                weight = UNRELATED;
+            }
+
             // Other expectations may rely on a fault. That makes it no less the cause of this one.
-            let passes = |it| match is_fault {
-                true => self.passes_in(it),
-                false => !is_lookup && self.effect_of(self.plan, it).is_some(),
+            let passes = |trial| {
+                if is_fault {
+                    self.passes_in(trial)
+                } else {
+                    !is_lookup && self.effect_of(self.plan, trial).is_some()
+                }
             };
             if trial.as_ref().is_some_and(passes) {
                 sufficient.insert(index);
             }
+
             let description = self.describe_suspect(action, suspect) + &outcome;
             let who = trace.actor_label(action).into();
             let reason = Reason { at: action.incident.at, who, description };
             clues.push(Clue { reason, index, role_shape: Default::default(), weight });
         }
+
         if self.violation.at == SimTime::ZERO {
             warnings
                 .push("the failure is present from the start, before any host has acted".into());
@@ -322,6 +329,50 @@ impl Diagnosis<'_> {
             ));
         }
         Ok(clues)
+    }
+
+    /// Returns the weight of a suspect, and a clause that describes the `trial` without it.
+    ///
+    /// `guess` is the weight before the trial. `hits` tells whether the suspect directly targets
+    /// the subject of the failure.
+    fn weigh_trial(
+        &self,
+        trial: &RunResult,
+        guess: i32,
+        is_fault: bool,
+        hits: bool,
+    ) -> (i32, String) {
+        let is_open =
+            self.outcome_in(trial).is_some_and(|outcome| outcome.verdict == Verdict::Inconclusive);
+        let needed = NEEDED + 2 * i32::from(is_fault && hits);
+        let this = if is_fault { "this fault" } else { "this step" };
+        match self.violation_in(trial) {
+            None if is_open => (guess - 1, format!("; without {this}, the check is inconclusive")),
+            None => {
+                let bonus = if is_fault { 3 } else { 1 };
+                (needed + bonus, format!("; without {this}, the failure does not occur"))
+            }
+            Some(other) if !self.is_as_soon(other) => {
+                (needed, format!("; without {this}, the failure is delayed until {}", other.at))
+            }
+            Some(other) if !self.is_alike(other) => {
+                (TOUCHING + 1, format!("; without {this}, a different failure occurs"))
+            }
+            Some(_) => (guess - 1, format!("; the failure also occurs without {this}")),
+        }
+    }
+
+    /// Returns whether `other` has the same first host and signature as the failure.
+    fn is_alike(&self, other: &Violation) -> bool {
+        other.hosts.first() == self.violation.hosts.first()
+            && other.signature() == self.violation.signature()
+    }
+
+    /// Returns whether `suspect` is a fault that had had no effect by the time of the failure.
+    fn is_ineffective(&self, suspect: Suspect) -> bool {
+        let Suspect::Fault(index) = suspect else { return false };
+        let span = &self.result.faults[index];
+        span.had_no_effect || span.effective_from > Some(self.violation.at)
     }
 
     /// Describes a step, or a fault with its targets and duration.
@@ -349,7 +400,8 @@ fn stem_of(name: &str) -> &str {
 /// Returns the first `count` clues, skipping any that repeats an earlier clue. A clue is also
 /// skipped if an earlier one has the same host and time.
 fn top_clues<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
-    let (mut shapes, mut moments) = (SortedSet::new(), SortedSet::new());
+    let mut shapes = SortedSet::new();
+    let mut moments = SortedSet::new();
     let is_new = move |clue: &&'a Clue| {
         moments.insert((clue.reason.at, &clue.reason.who)) && shapes.insert(&clue.role_shape)
     };

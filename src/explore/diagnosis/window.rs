@@ -35,7 +35,8 @@ pub fn excerpt_around(
     filter: RowFilter<'_>,
     stopped: &dyn Fn() -> bool,
 ) -> Result<Excerpt, RunError> {
-    let (trace, is_full) = (CausalTrace::new(plan.clone(), from), &Cell::new(false));
+    let trace = CausalTrace::new(plan.clone(), from);
+    let is_full = &Cell::new(false);
     let mut window = Window { trace, at, filter, prune_at: PRUNE_FROM, is_full };
     let options = RunOptions {
         tracers: vec![&mut window],
@@ -46,7 +47,7 @@ pub fn excerpt_around(
     run("", plan, options)?;
     window.prune(SimTime::MAX);
     let CausalTrace { from, until, actions, .. } = window.trace;
-    let rows = actions.into_iter().map(|it| (it.incident, it.message)).collect();
+    let rows = actions.into_iter().map(|action| (action.incident, action.message)).collect();
     Ok(Excerpt { from, until: until.min(SimTime::ZERO + plan.duration), rows })
 }
 
@@ -63,21 +64,23 @@ impl Window<'_> {
     /// Filters the rows before `settled`, and narrows the interval to the wanted number of rows.
     fn prune(&mut self, settled: SimTime) {
         let CausalTrace { from, until, actions, .. } = &mut self.trace;
-        actions.retain(|it| {
-            it.incident.at >= settled || (self.filter)(&it.incident, it.message.as_ref())
+        actions.retain(|action| {
+            action.incident.at >= settled
+                || (self.filter)(&action.incident, action.message.as_ref())
         });
-        let accepted = &actions[..actions.partition_point(|it| it.incident.at < settled)];
-        let end_of_microsecond = |it: &TracedAction| it.incident.at.0.next_multiple_of(1000);
-        let earlier = accepted.partition_point(|it| end_of_microsecond(it) < self.at.0);
+        let accepted = &actions[..actions.partition_point(|action| action.incident.at < settled)];
+        let end_of_microsecond =
+            |action: &TracedAction| action.incident.at.0.next_multiple_of(1000);
+        let earlier = accepted.partition_point(|action| end_of_microsecond(action) < self.at.0);
         if let Some(first) = earlier.checked_sub(ROWS_BEFORE) {
             *from = SimTime(end_of_microsecond(&accepted[first]).saturating_sub(999));
         }
-        let later = accepted.partition_point(|it| it.incident.at <= self.at);
+        let later = accepted.partition_point(|action| action.incident.at <= self.at);
         if let Some(last) = accepted.get(later + ROWS_AFTER) {
             *until = SimTime(end_of_microsecond(last));
             self.is_full.set(true);
         }
-        actions.retain(|it| (*from..=*until).contains(&it.incident.at));
+        actions.retain(|action| (*from..=*until).contains(&action.incident.at));
         self.prune_at = PRUNE_FROM.max(2 * actions.len());
         self.trace.reindex();
     }
