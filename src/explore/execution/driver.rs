@@ -81,19 +81,23 @@ impl Driver {
     /// Schedules the events that are known before the run starts: boots, faults, steps and each
     /// host's first lookup. Each event is scheduled on behalf of the actor that causes it.
     pub(crate) fn schedule(&mut self, step_times: &[Option<SimTime>], sched: &mut Kernel) {
-        let (plan, ActionState { actors, rng_factory, .. }) = (&self.plan, &self.action_state);
+        let plan = &self.plan;
+        let ActionState { actors, rng_factory, .. } = &self.action_state;
+
         // A message that is sent at time zero can be intercepted only by the very first event.
-        let is_first = |it: &Occurrence| {
-            it.from == SimTime::ZERO && plan.faults[it.fault.index()].what.trigger.is_some()
+        let is_first = |occurrence: &Occurrence| {
+            occurrence.from == SimTime::ZERO
+                && plan.faults[occurrence.fault.index()].what.trigger.is_some()
         };
-        for it in self.occurrences.iter().filter(|it| is_first(it)) {
+        for occurrence in self.occurrences.iter().filter(|occurrence| is_first(occurrence)) {
             sched.set_lane(ActorId(0));
             sched.schedule(
-                it.from,
-                actors.fault_actors[it.fault.index()],
-                kind::BEGIN | it.index as u32,
+                occurrence.from,
+                actors.fault_actors[occurrence.fault.index()],
+                kind::BEGIN | occurrence.index as u32,
             );
         }
+
         for (index, host) in plan.hosts.iter().enumerate() {
             let actor = ActorId(index as u32);
             let at = match host.boot {
@@ -106,17 +110,22 @@ impl Driver {
             sched.set_lane(actor);
             sched.schedule(at, actor, kind::BOOT);
         }
-        for (index, occurrence) in self.occurrences.iter().enumerate().filter(|it| !is_first(it.1))
-        {
+
+        for (index, occurrence) in self.occurrences.iter().enumerate() {
+            if is_first(occurrence) {
+                continue;
+            }
             let actor = actors.fault_actors[occurrence.fault.index()];
             sched.set_lane(actor);
             sched.schedule(occurrence.from, actor, kind::BEGIN | index as u32);
         }
+
         for (index, at) in step_times.iter().enumerate() {
             let Some(at) = *at else { continue };
             sched.set_lane(actors.operator);
             sched.schedule(at, actors.operator, kind::STEP | index as u32);
         }
+
         for (index, probe) in plan.probes.iter().enumerate() {
             if let ProbeSource::Lookup(..) = probe.probe.source {
                 sched.set_lane(actors.operator);
@@ -124,6 +133,7 @@ impl Driver {
                 sched.schedule(at, actors.operator, kind::PROBE | index as u32);
             }
         }
+
         for (index, workload) in plan.workloads.iter().enumerate() {
             sched.set_lane(actors.workload_actors[index]);
             for (place, host) in workload.workload.hosts.iter().enumerate() {
@@ -138,7 +148,8 @@ impl Driver {
 
     /// Schedules the images that the plan's faults restore.
     pub(crate) fn schedule_images(&mut self, world: &mut World, sched: &mut Kernel) {
-        let (plan, state) = (&self.plan, &mut self.action_state);
+        let plan = &self.plan;
+        let state = &mut self.action_state;
         for (index, fault) in plan.faults.iter().enumerate() {
             sched.set_lane(state.actors.fault_actors[index]);
             fault.schedule_images(&mut ActionContext { plan, world, sched, state });
@@ -161,14 +172,18 @@ impl Driver {
         sched: &mut Kernel,
         timeline: &mut Timeline,
     ) {
-        let (now, actor, host) = (event.time, event.target, HostId(event.target.0));
+        let now = event.time;
+        let actor = event.target;
+        let host = HostId(actor.0);
+        let event_kind = event.payload & !kind::INDEX;
         let index = (event.payload & kind::INDEX) as usize;
-        if matches!(event.payload & !kind::INDEX, kind::BOOT | kind::BACK) {
+        if matches!(event_kind, kind::BOOT | kind::BACK) {
             timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is powered on");
         }
+
         let mut context =
             ActionContext { plan: &self.plan, world, sched, state: &mut self.action_state };
-        match event.payload & !kind::INDEX {
+        match event_kind {
             kind::BOOT => {
                 if let Some(drawn) = &mut context.state.drawn {
                     drawn.boots.push((host, now));
@@ -180,35 +195,8 @@ impl Driver {
             }
             kind::BACK => context.boot(host),
             kind::BEGIN => {
-                let occurrence = &mut self.occurrences[index];
-                let fault = &self.plan.faults[occurrence.fault.index()];
-                let victims = fault.victims(occurrence, &context);
-                let mut booting = victims.clone();
-                booting.retain(|it| context.world.host(*it).state() == HostState::Booting);
-                if !self.budgets.admits(occurrence, &self.plan, victims) {
+                if !self.begin_fault(index, event, world, sched, timeline) {
                     return;
-                }
-                fault.begin(occurrence, &mut context);
-                if occurrence.acts_on_network() && self.name_servers.len() > 1 {
-                    let servers =
-                        self.name_servers.iter().map(|&server| endpoint(server, context.world));
-                    occurrence.note_servers(&Vec::from_iter(servers), now, context.world);
-                }
-                if occurrence.stops_hosts {
-                    self.stopping.insert(self.stopping.partition_point(|&it| it < index), index);
-                }
-                for host in booting {
-                    if context.world.host(host).state() == HostState::Off {
-                        context.world.events.emit(now, host, BootAborted);
-                    }
-                }
-                timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
-                if let Some(drawn) = &mut context.state.drawn {
-                    let Occurrence { fault, from, until, ref hosts, .. } = *occurrence;
-                    drawn.faults.push(DrawnFault { fault, from, until, hosts: hosts.clone() });
-                }
-                if let Some(until) = occurrence.until {
-                    context.sched.schedule(until, actor, kind::END | index as u32);
                 }
             }
             kind::END => {
@@ -245,21 +233,70 @@ impl Driver {
             kind::LATER => context.run_deferred(host),
             other => unreachable!("no handler for events of kind {other:#x}"),
         }
-        if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
+
+        if matches!(event_kind, kind::BEGIN | kind::END | kind::STEP) {
             let cut_off = self.update_reachability(now, world);
-            if event.payload & !kind::INDEX == kind::BEGIN {
+            if event_kind == kind::BEGIN {
                 self.occurrences[index].cut_off = cut_off;
             }
-            self.note_repairs(now, event.payload & !kind::INDEX == kind::STEP, world);
+            self.note_repairs(now, event_kind == kind::STEP, world);
         } else if event.payload == kind::BOOT
             && self.reachability.add_booted(host)
             && self.reachability.is_improved_by(host, &self.plan, world, now)
         {
             self.update_reachability(now, world);
         }
+
         while let Some(host) = self.action_state.delayed_boots.pop() {
             self.attribute_delayed_effect(host, true, now, world);
         }
+    }
+
+    /// Begins the fault occurrence at `index` and schedules its end. Returns `false` if a fault
+    /// budget withholds the occurrence.
+    fn begin_fault(
+        &mut self,
+        index: usize,
+        event: Event,
+        world: &mut World,
+        sched: &mut Kernel,
+        timeline: &mut Timeline,
+    ) -> bool {
+        let Event { time: now, target: actor, .. } = event;
+        let mut context =
+            ActionContext { plan: &self.plan, world, sched, state: &mut self.action_state };
+        let occurrence = &mut self.occurrences[index];
+        let fault = &self.plan.faults[occurrence.fault.index()];
+        let victims = fault.victims(occurrence, &context);
+        let mut booting = victims.clone();
+        booting.retain(|&host| context.world.host(host).state() == HostState::Booting);
+        if !self.budgets.admits(occurrence, &self.plan, victims) {
+            return false;
+        }
+
+        fault.begin(occurrence, &mut context);
+        if occurrence.acts_on_network() && self.name_servers.len() > 1 {
+            let servers = self.name_servers.iter().map(|&server| endpoint(server, context.world));
+            occurrence.note_servers(&Vec::from_iter(servers), now, context.world);
+        }
+        if occurrence.stops_hosts {
+            self.stopping.insert(self.stopping.partition_point(|&other| other < index), index);
+        }
+        for host in booting {
+            if context.world.host(host).state() == HostState::Off {
+                context.world.events.emit(now, host, BootAborted);
+            }
+        }
+
+        timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
+        if let Some(drawn) = &mut context.state.drawn {
+            let Occurrence { fault, from, until, ref hosts, .. } = *occurrence;
+            drawn.faults.push(DrawnFault { fault, from, until, hosts: hosts.clone() });
+        }
+        if let Some(until) = occurrence.until {
+            context.sched.schedule(until, actor, kind::END | index as u32);
+        }
+        true
     }
 
     /// Records that `host` has finished booting.
@@ -291,23 +328,26 @@ impl Driver {
     fn note_repairs(&mut self, now: SimTime, is_step: bool, world: &World) {
         self.forget_ended_stops(now);
         for &index in &self.stopping {
-            let it = &mut self.occurrences[index];
-            let is_held = |&host: &HostId| match it.prevents_boot {
-                true => {
-                    it.until.is_some() || !is_step || self.action_state.is_down_indefinitely(host)
+            let occurrence = &mut self.occurrences[index];
+            let is_held = |&host: &HostId| {
+                if occurrence.prevents_boot {
+                    occurrence.until.is_some()
+                        || !is_step
+                        || self.action_state.is_down_indefinitely(host)
+                } else {
+                    self.action_state.is_paused_or_will_be(host, world)
                 }
-                false => self.action_state.is_paused_or_will_be(host, world),
             };
-            if !it.hosts.iter().any(is_held) {
-                it.repaired_at = Some(now);
+            if !occurrence.hosts.iter().any(is_held) {
+                occurrence.repaired_at = Some(now);
             }
         }
     }
 
     fn forget_ended_stops(&mut self, now: SimTime) {
         self.stopping.retain(|&index| {
-            let it = &self.occurrences[index];
-            it.repaired_at.or(it.until).is_none_or(|end| now < end)
+            let occurrence = &self.occurrences[index];
+            occurrence.repaired_at.or(occurrence.until).is_none_or(|end| now < end)
         });
     }
 
@@ -322,15 +362,16 @@ impl Driver {
     ) {
         self.forget_ended_stops(now);
         let stopping = self.stopping.iter().map(|&index| &self.occurrences[index]);
-        let active = stopping.filter(|it| it.prevents_boot == is_boot);
-        let holds = |it: &&Occurrence| it.hosts.contains(&host);
+        let active = stopping.filter(|stop| stop.prevents_boot == is_boot);
+        let holds = |stop: &&Occurrence| stop.hosts.contains(&host);
         // The first test avoids searching the hosts of a large fault for each of them.
-        if active.clone().any(|it| !it.took_effect())
-            && !active.clone().any(|it| it.took_effect() && holds(&it))
-            && let Some(index) = active.clone().find(holds).map(|it| it.index)
+        if active.clone().any(|stop| !stop.took_effect())
+            && !active.clone().any(|stop| stop.took_effect() && holds(&stop))
+            && let Some(index) = active.clone().find(holds).map(|stop| stop.index)
         {
             let first = &mut self.occurrences[index];
-            (first.no_effect_reason, first.effective_from) = (None, Some(now));
+            first.no_effect_reason = None;
+            first.effective_from = Some(now);
             if is_boot {
                 first.silences_hosts(world);
             }

@@ -21,30 +21,34 @@ pub(crate) fn occurrences(
     fork: Fork,
     fired: &Firings,
 ) -> (Vec<Occurrence>, Vec<(EntryRef, SimTime)>) {
-    let (mut all, mut waiting) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut waiting = Vec::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         let mut when = streams.stream(&format!("fault/{}/when", fault.label));
         let mut target = streams.stream(&format!("fault/{}/target", fault.label));
         let mut lasts = streams.stream(&format!("fault/{}/lasts", fault.label));
+
         let entry = EntryRef::Fault(FaultRef(index as u32));
-        let (mut starts, firing) =
-            (start_times(fault, plan.duration, &mut when), fired.get(&entry));
+        let mut starts = start_times(fault, plan.duration, &mut when);
+        let firing = fired.get(&entry);
         if fault.trigger.is_some() {
-            let is_enabled = |it: &SwarmPlan| fault.is_enabled_by(&it.families_of(streams));
+            let is_enabled = |swarm: &SwarmPlan| fault.is_enabled_by(&swarm.families_of(streams));
             if firing.is_none() && plan.swarm.as_ref().is_none_or(is_enabled) {
                 waiting.push((entry, starts[0]));
             }
-            starts = Vec::from_iter(firing.and_then(|it| it.due(entry, plan, streams)));
+            starts = Vec::from_iter(firing.and_then(|firing| firing.due(entry, plan, streams)));
         }
+
         for from in starts {
             let until = fault.length().map(|range| {
                 lasts.draw_future_time(|lasts| from + lasts.duration(range.low, range.high))
             });
             let _fresh = streams.activate_fork(from).filter(|_| from > fork.at);
             let hosts = fault.what.hosts.as_ref();
-            let hosts = hosts.map_or(Vec::new(), |t| t.draw(&mut target));
+            let hosts = hosts.map_or(Vec::new(), |hosts| hosts.draw(&mut target));
             let mut occurrence = Occurrence::new(FaultRef(index as u32), from, until, hosts);
-            if let (Some(&Firing::At { time, preceding }), Some(_)) = (firing, &fault.what.trigger)
+            if let Some(&Firing::At { time, preceding }) = firing
+                && fault.what.trigger.is_some()
             {
                 let last = if until.is_some() { u64::MAX } else { preceding + 1 };
                 occurrence.message_positions = preceding..last;
@@ -53,9 +57,12 @@ pub(crate) fn occurrences(
             all.push(occurrence);
         }
     }
+
     thin_out(&mut all, plan, streams);
     sort_by_key(&mut all, |occurrence| (occurrence.from, occurrence.fault));
-    all.iter_mut().enumerate().for_each(|(index, occurrence)| occurrence.index = index);
+    for (index, occurrence) in all.iter_mut().enumerate() {
+        occurrence.index = index;
+    }
     (all, waiting)
 }
 
@@ -98,9 +105,13 @@ impl<'a> Moments<'a> {
         steps: &'a [Option<SimTime>],
     ) -> Self {
         let mut by_fault = vec![Vec::new(); plan.faults.len()];
-        occurrences.iter().for_each(|it| by_fault[it.fault.index()].push(it));
-        let own = occurrences.iter().filter(|it| !plan.faults[it.fault.index()].is_manual());
-        let last_heal = own.map(|it| it.until.unwrap_or(it.from)).max();
+        for occurrence in occurrences {
+            by_fault[occurrence.fault.index()].push(occurrence);
+        }
+        let own = occurrences
+            .iter()
+            .filter(|occurrence| !plan.faults[occurrence.fault.index()].is_manual());
+        let last_heal = own.map(|occurrence| occurrence.until.unwrap_or(occurrence.from)).max();
         Moments { plan, steps, by_fault, last_heal }
     }
 
@@ -109,8 +120,10 @@ impl<'a> Moments<'a> {
         let of = |fault: FaultRef| self.by_fault[fault.index()].iter();
         match moment {
             Moment::At(at) => vec![at],
-            Moment::FaultBegins(fault) => of(fault).map(|o| o.from).collect(),
-            Moment::FaultHeals(fault) => of(fault).filter_map(|o| o.until).collect(),
+            Moment::FaultBegins(fault) => of(fault).map(|occurrence| occurrence.from).collect(),
+            Moment::FaultHeals(fault) => {
+                of(fault).filter_map(|occurrence| occurrence.until).collect()
+            }
             Moment::LastHeal => self.last_heal.into_iter().collect(),
             Moment::Step(step) => Vec::from_iter(self.steps[step.index()]),
         }

@@ -37,10 +37,13 @@ pub struct Stall {
 
 impl fmt::Display for Stall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (at, events, busiest) = (self.at, grouped(self.events), &self.busiest);
-        let (who, advice) = match self.is_host {
-            true => ("the busiest host is", "its timers, and the delays of its network"),
-            false => ("no host is active; the busiest part of the network is", "for packet loops"),
+        let at = self.at;
+        let events = grouped(self.events);
+        let busiest = &self.busiest;
+        let (who, advice) = if self.is_host {
+            ("the busiest host is", "its timers, and the delays of its network")
+        } else {
+            ("no host is active; the busiest part of the network is", "for packet loops")
         };
         write!(
             f,
@@ -75,7 +78,8 @@ impl StallDetector {
         hosts: usize,
         packets: usize,
     ) -> Option<Stall> {
-        let (at, dispatched) = (kernel.now(), kernel.events_dispatched());
+        let at = kernel.now();
+        let dispatched = kernel.events_dispatched();
         if at.since(self.since) >= WINDOW {
             *self = StallDetector { since: at, events_before: dispatched, scheduled: Vec::new() };
         }

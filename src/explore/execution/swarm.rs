@@ -16,15 +16,15 @@ use winstorm_sim::HostId;
 pub(crate) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFactory) {
     let Some(swarm) = &plan.swarm else { return };
     let on = swarm.families_of(streams);
-    all.retain_mut(|one| {
-        let fault = &plan.faults[one.fault.index()];
+    all.retain_mut(|occurrence| {
+        let fault = &plan.faults[occurrence.fault.index()];
         if fault.is_manual() {
             return true;
         }
-        if one.until.is_some() || !fault.what.is_instantaneous {
-            one.until = Some(one.until.unwrap_or(SimTime::MAX).min(swarm.heal_at));
+        if occurrence.until.is_some() || !fault.what.is_instantaneous {
+            occurrence.until = Some(occurrence.until.unwrap_or(SimTime::MAX).min(swarm.heal_at));
         }
-        one.from < swarm.heal_at && fault.is_enabled_by(&on)
+        occurrence.from < swarm.heal_at && fault.is_enabled_by(&on)
     });
 }
 
@@ -70,11 +70,15 @@ impl Budgets {
         if plan.faults[next.fault.index()].is_manual() {
             return true;
         }
+
         let until = next.until.unwrap_or(next.from);
-        let shares_host = |it: &ActiveFault| it.hosts.iter().any(|host| victims.contains(host));
-        let prolonged = self.active.iter().filter(|it| it.until >= next.from && shares_host(it));
-        let since = prolonged.map(|it| it.since).min().unwrap_or(next.from);
-        self.active.retain(|it| it.until > next.from);
+        let shares_host =
+            |fault: &ActiveFault| fault.hosts.iter().any(|host| victims.contains(host));
+        let prolonged =
+            self.active.iter().filter(|fault| fault.until >= next.from && shares_host(fault));
+        let since = prolonged.map(|fault| fault.since).min().unwrap_or(next.from);
+        self.active.retain(|fault| fault.until > next.from);
+
         let is_exceeded = |budget: &&FaultBudget| {
             let count = match &budget.hosts {
                 None => self.active.len() + 1,
@@ -82,7 +86,7 @@ impl Budgets {
                     return false;
                 }
                 Some(hosts) => {
-                    let all = self.active.iter().flat_map(|it| &it.hosts).chain(&victims);
+                    let all = self.active.iter().flat_map(|fault| &fault.hosts).chain(&victims);
                     all.filter(|hit| hosts.contains(hit)).collect::<SortedSet<_>>().len()
                 }
             };
@@ -92,8 +96,9 @@ impl Budgets {
         match swarm.budgets.iter().find(is_exceeded) {
             Some(_) if swarm.withholds => {
                 self.withheld += 1;
-                (next.hosts, next.until, next.no_effect_reason) =
-                    (victims, Some(next.from), Some("skipped to stay within the fault budget"));
+                next.hosts = victims;
+                next.until = Some(next.from);
+                next.no_effect_reason = Some("skipped to stay within the fault budget");
                 return false;
             }
             Some(budget) => {
@@ -110,18 +115,24 @@ impl Budgets {
     /// exceeded.
     pub(crate) fn metrics(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Metric> {
         let Some(swarm) = &plan.swarm else { return Vec::new() };
-        let struck = || occurrences.iter().filter(|one| one.took_effect());
-        let families = swarm.families.iter().map(|family| {
-            let count = struck()
-                .filter(|one| plan.faults[one.fault.index()].family.as_ref() == Some(&family.name))
+        let mut metrics = Vec::new();
+        for family in &swarm.families {
+            let count = occurrences
+                .iter()
+                .filter(|occurrence| occurrence.took_effect())
+                .map(|occurrence| &plan.faults[occurrence.fault.index()])
+                .filter(|fault| fault.family.as_ref() == Some(&family.name))
                 .count();
-            faults::FAMILY.count(&[&family.name], count as f64)
-        });
-        let budget = (!swarm.budgets.is_empty()).then(|| match swarm.withholds {
-            true => faults::WITHHELD.count(&[], self.withheld as f64),
-            false => faults::BEYOND.count(&[], f64::from(self.first_exceeded.is_some())),
-        });
-        families.chain(budget).collect()
+            metrics.push(faults::FAMILY.count(&[&family.name], count as f64));
+        }
+        if !swarm.budgets.is_empty() {
+            metrics.push(if swarm.withholds {
+                faults::WITHHELD.count(&[], self.withheld as f64)
+            } else {
+                faults::BEYOND.count(&[], f64::from(self.first_exceeded.is_some()))
+            });
+        }
+        metrics
     }
 
     /// Changes each failure that occurred after a fault budget was exceeded to an inconclusive
@@ -131,18 +142,24 @@ impl Budgets {
     /// properties, which must hold even when the faults exceed the budget.
     pub(crate) fn excuse(&self, expectations: &mut [ExpectationResult]) {
         let Some((since, _)) = self.first_exceeded else { return };
-        for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {
-            if one.violation.take_if(|it| it.invariant.is_none() && it.at >= since).is_some() {
-                one.verdict = Verdict::Inconclusive;
-                one.detail = format!("the fault budget was exceeded at {since:#}; {}", one.detail);
+        for result in expectations.iter_mut().filter(|result| result.kind != ExpectationKind::Never)
+        {
+            if result
+                .violation
+                .take_if(|violation| violation.invariant.is_none() && violation.at >= since)
+                .is_some()
+            {
+                result.verdict = Verdict::Inconclusive;
+                result.detail =
+                    format!("the fault budget was exceeded at {since:#}; {}", result.detail);
             }
         }
     }
 
     pub(crate) fn result(&self, plan: &Plan) -> Option<SwarmResult> {
         let swarm = plan.swarm.as_ref()?;
-        let names = swarm.families.iter().map(|it| it.name.clone());
-        let (on, off) = names.partition(|it| self.families.contains(it));
+        let names = swarm.families.iter().map(|family| family.name.clone());
+        let (on, off) = names.partition(|name| self.families.contains(name));
         let beyond = self.first_exceeded.as_ref().map(|(at, budget)| format!("at {at} ({budget})"));
         Some(SwarmResult { on, off, withheld: self.withheld, beyond })
     }

@@ -77,19 +77,27 @@ pub(crate) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Run
     }
     // A shuffled order depends on the numbers of the actors, which a further fault must not change.
     let fault_names = || plan.faults.iter().map(|fault| format!("fault {}", fault.label));
-    let early = fault_names().filter(|_| !plan.shuffles_events);
-    let mut fault_actors = Vec::from_iter(early.map(|name| actor(&mut kernel, name)));
+    let mut fault_actors = Vec::new();
+    if !plan.shuffles_events {
+        fault_actors.extend(fault_names().map(|name| actor(&mut kernel, name)));
+    }
     let workload_actors =
         plan.workloads.iter().map(|w| actor(&mut kernel, format!("workload {}", w.name))).collect();
     let operator = actor(&mut kernel, "operator".into());
     net.start(&mut kernel);
     let mut world = World::new(net, streams.clone());
-    world.emits_packets = plan.expects.iter().any(|it| it.condition.facts.has::<ObservesPackets>());
+    world.emits_packets =
+        plan.expects.iter().any(|expect| expect.condition.facts.has::<ObservesPackets>());
     for host in &plan.hosts {
         world.add_host(host_spec(plan, host, streams), &mut kernel).map_err(failed(&host.name))?;
     }
-    let (sched, names) = (&mut kernel, &mut actor_names);
-    let builder = &mut WorldBuilder { plan, world: &mut world, sched, actor_names: names };
+
+    let builder = &mut WorldBuilder {
+        plan,
+        world: &mut world,
+        sched: &mut kernel,
+        actor_names: &mut actor_names,
+    };
     install(plan, true, builder);
     plan.plugins.setups().try_for_each(|setup| setup.install(builder))?;
     install(plan, false, builder);
@@ -98,10 +106,15 @@ pub(crate) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Run
         let system = system(plan, host);
         builder.world.install(host, system, name, builder.sched).map_err(failed(name))?;
     }
-    plan.plugins.setups().for_each(|setup| setup.join(builder));
-    for name in fault_names().filter(|_| plan.shuffles_events) {
-        actor_names.push(name);
-        fault_actors.push(kernel.add_actor());
+    for setup in plan.plugins.setups() {
+        setup.join(builder);
+    }
+
+    if plan.shuffles_events {
+        for name in fault_names() {
+            actor_names.push(name);
+            fault_actors.push(kernel.add_actor());
+        }
     }
     let actors = PlanActors { fault_actors, workload_actors, operator };
     Ok(BuiltWorld { kernel, world, actors, actor_names })
@@ -135,7 +148,8 @@ fn host_spec(plan: &Plan, host: &HostPlan, streams: &RngFactory) -> HostSpec {
 
 /// Returns the specification of a host's additional adapters, registry and programs.
 fn system(plan: &Plan, host: HostId) -> SystemSpec {
-    let (group, mut registry) = (plan.group_of(host), Registry::with_hives());
+    let group = plan.group_of(host);
+    let mut registry = Registry::with_hives();
     for file in &group.registry {
         registry.apply(&file.contents);
     }
