@@ -5,21 +5,30 @@ use winstorm_base::{SimDuration, SimTime, sorted_by_key};
 /// A cursor that moves forward in time through a list of closed intervals, which may overlap.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ActiveIntervals {
-    /// The index, start and end of each interval that has not begun, latest start first.
-    pending: Vec<(usize, SimTime, SimTime)>,
-    /// The index and end of each interval that contains `now`.
-    active: Vec<(usize, SimTime)>,
+    /// The intervals that have not begun, latest start first.
+    pending: Vec<Interval>,
+    /// The intervals that contain `now`.
+    active: Vec<Interval>,
     now: SimTime,
     /// The first time at which an interval begins, or an active one is over.
     next_change: SimTime,
+}
+
+/// A closed interval, and its index in the original list.
+#[derive(Clone, Debug)]
+struct Interval {
+    index: usize,
+    from: SimTime,
+    until: SimTime,
 }
 
 impl ActiveIntervals {
     /// Creates a cursor at time zero. The end of each of `intervals` is postponed by `extension`.
     pub(crate) fn new(intervals: &[(SimTime, SimTime)], extension: SimDuration) -> Self {
         let all = intervals.iter().enumerate();
-        let all = all.map(|(index, &(from, until))| (index, from, until + extension));
-        let mut pending = sorted_by_key(all, |it| it.1);
+        let all =
+            all.map(|(index, &(from, until))| Interval { index, from, until: until + extension });
+        let mut pending = sorted_by_key(all, |interval| interval.from);
         pending.reverse();
         ActiveIntervals { pending, ..ActiveIntervals::default() }
     }
@@ -37,16 +46,17 @@ impl ActiveIntervals {
 
     /// Returns the indices of the intervals that contain the time of the last move.
     pub(crate) fn current(&self) -> impl Iterator<Item = usize> {
-        self.active.iter().map(|it| it.0)
+        self.active.iter().map(|interval| interval.index)
     }
 
     fn update(&mut self) {
-        while let Some((index, _, until)) = self.pending.pop_if(|it| it.1 <= self.now) {
-            self.active.push((index, until));
+        while let Some(begun) = self.pending.pop_if(|interval| interval.from <= self.now) {
+            self.active.push(begun);
         }
-        self.active.retain(|it| self.now <= it.1);
-        let next_start = self.pending.last().map_or(SimTime::MAX, |it| it.1);
-        let ends = self.active.iter().map(|it| it.1 + SimDuration(1));
+        self.active.retain(|interval| self.now <= interval.until);
+
+        let next_start = self.pending.last().map_or(SimTime::MAX, |interval| interval.from);
+        let ends = self.active.iter().map(|interval| interval.until + SimDuration(1));
         self.next_change = ends.fold(next_start, Ord::min);
     }
 }

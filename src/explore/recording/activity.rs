@@ -12,7 +12,7 @@ use winstorm_scenario::metrics::{Activity, LaneTone, Tally, TimeLane};
 pub(crate) fn count(tally: &mut Tally, at: SimTime, grain: SimDuration) {
     let at = SimTime(at.0 - at.0 % grain.0).as_secs_f64();
     match tally.last_mut() {
-        Some(last) if last.0 == at => last.1 += 1,
+        Some((last_at, count)) if *last_at == at => *count += 1,
         _ => tally.push((at, 1)),
     }
 }

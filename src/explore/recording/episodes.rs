@@ -272,7 +272,8 @@ impl Episodes {
         } else if self.always_slow.contains(&client_name) {
             return None;
         }
-        let (mut continued, mut ended) = (None, None);
+        let mut continued = None;
+        let mut ended = None;
         if let Some(episode) = self.of_client(lookup).remove(name) {
             if episode.harm == harm || episode.harm.is_failure() && harm.is_failure() {
                 continued = Some(episode);
@@ -336,15 +337,15 @@ impl Episodes {
         if self.damage.is_empty() || previous.as_ref().is_some_and(Vec::is_empty) {
             return Vec::new();
         }
-        let (suspects, involvement) = self.suspects.of(lookup, harm, faults);
-        let takes_over = involvement == Some((Involvement::Direct, true));
+        let (suspects, rank) = self.suspects.of(lookup, harm, faults);
+        let takes_over = rank.is_some_and(|rank| rank.is_direct_and_active());
         let previous = match previous {
             Some(causes) if !takes_over => return causes,
             previous => previous.unwrap_or_default(),
         };
         for &index in &suspects {
             self.damage[index].is_inferred |=
-                matches!(involvement, Some((Involvement::Indirect, _)));
+                rank.is_some_and(|rank| rank.involvement == Involvement::Indirect);
         }
         for &replaced in previous.iter().filter(|index| !suspects.contains(index)) {
             // The client never recovered in between, so it is unknown when each cause ceased.

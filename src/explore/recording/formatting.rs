@@ -97,7 +97,8 @@ fn recognize(
 fn tcp_port_owner(plan: &Plan, header: &PacketHeader) -> Option<&'static str> {
     let Transport::Tcp(_) = header.transport else { return None };
     let ends = [header.source, header.destination].map(|end| Port::Tcp(end.port()));
-    let owner = plan.plugins.iter().find(|it| it.ports.iter().any(|port| ends.contains(port)));
+    let owner =
+        plan.plugins.iter().find(|plugin| plugin.ports.iter().any(|port| ends.contains(port)));
     owner.map(|plugin| plugin.name)
 }
 
@@ -106,9 +107,10 @@ pub(crate) fn describe_host_event(host_event: &HostEvent<'_>, plan: &Plan) -> Op
     if let Some(&winstorm_sim::ServiceControlEvent { name, runs }) =
         host_event.kind.protocol_event()
     {
-        let description = match runs {
-            true => format!("restarts the {name} service"),
-            false => format!("no longer runs the {name} service, which has crashed"),
+        let description = if runs {
+            format!("restarts the {name} service")
+        } else {
+            format!("no longer runs the {name} service, which has crashed")
         };
         return Some(Annotation::new(Lifecycle, description, vec![name.into()]));
     }

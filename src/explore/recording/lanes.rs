@@ -85,7 +85,8 @@ impl LaneRecorder {
     }
 
     fn update_lane(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
-        let (me, at) = (host_event.host, host_event.at);
+        let me = host_event.host;
+        let at = host_event.at;
         let Some(own) = self.hosts.get_mut(&me) else { return };
         let has_changed =
             matches!(host_event.kind, Up | Down(_) | Moved) || is_silent_change(&host_event.kind);
@@ -107,7 +108,9 @@ impl LaneRecorder {
         }
         let lookup = &ended.lookup;
         self.activity.lookup_log.take_if(|log| log.len() == LOGGED_LOOKUPS_MAX);
-        self.activity.lookup_log.iter_mut().for_each(|log| log.push((lookup.ended, ended.into())));
+        if let Some(log) = &mut self.activity.lookup_log {
+            log.push((lookup.ended, ended.into()));
+        }
         count_lookup(&mut self.activity, lookup, self.grain);
         if let Some(loss) = loss {
             self.add_loss(loss);
@@ -242,12 +245,13 @@ impl HostLane {
 
     fn draw(&mut self, at: SimTime, host: HostId, world: &World) {
         let is_unrouted = world.unrouted_network(host).is_some();
-        let (is_cut_off, host) = (is_unreachable(host, world), world.host(host));
+        let is_cut_off = is_unreachable(host, world);
+        let host = world.host(host);
         if !host.is_up() {
             self.aspects.clear();
         }
-        let text = Vec::from_iter(self.aspects.values().map(|state| &*state.1)).join(", ");
-        let tone = self.aspects.values().map(|state| state.0).max();
+        let text = Vec::from_iter(self.aspects.values().map(|(_, text)| &**text)).join(", ");
+        let tone = self.aspects.values().map(|&(tone, _)| tone).max();
         let (tone, description) = match (host.state(), tone) {
             (HostState::Off, _) => (LaneTone::Off, "off"),
             (HostState::Booting, _) => (LaneTone::Booting, "booting"),

@@ -28,7 +28,9 @@ impl NameHistory {
     pub fn new(plan: &Arc<Plan>, name: &str, hosts: &[HostId]) -> NameHistory {
         let plugins = plan.plugins.iter();
         NameHistory {
-            readers: plugins.filter_map(|it| (it.reporting.name_reader)(plan, name)).collect(),
+            readers: plugins
+                .filter_map(|plugin| (plugin.reporting.name_reader)(plan, name))
+                .collect(),
             held: hosts.iter().map(|&host| (host, Vec::new())).collect(),
             plan: plan.clone(),
             places: SortedMap::new(),
@@ -39,31 +41,39 @@ impl NameHistory {
     /// Returns a sentence for each kind of server whose running instances have different answers
     /// for the name in `world`. The sentence describes the first spelling on which they differ.
     pub fn disagreements(&self, world: &World, at: SimTime) -> Vec<String> {
-        let compare = |read: &NameReader| {
-            let replica = |&me: &HostId| {
-                let view = HostView { plan: &self.plan, world, me, at };
-                let mut entries = NameEntries::default();
-                if view.host().state() != HostState::Off {
-                    read(&view, &mut entries);
-                }
-                entries.replica.map(|(title, answers)| (title, self.plan.name_of(me), answers))
-            };
-            let replicas = Vec::from_iter(self.held.keys().filter_map(replica));
-            let (title, _, first) = replicas.first()?;
-            let mut names = replicas.iter().flat_map(|it| it.2.keys());
-            let name = names.find(|&n| replicas.iter().any(|it| it.2.get(n) != first.get(n)))?;
-            let mut hosts: SortedMap<&str, Vec<&str>> = SortedMap::new();
-            for (_, host, answers) in &replicas {
-                let answer = answers.get(name).map_or("no active record", String::as_str);
-                hosts.entry(answer).or_default().push(host);
+        self.readers.iter().filter_map(|read| self.disagreement(read, world, at)).collect()
+    }
+
+    /// Describes how the running servers that `read` can read disagree, if they do.
+    fn disagreement(&self, read: &NameReader, world: &World, at: SimTime) -> Option<String> {
+        let mut replicas = Vec::new();
+        for &me in self.held.keys() {
+            let view = HostView { plan: &self.plan, world, me, at };
+            let mut entries = NameEntries::default();
+            if view.host().state() != HostState::Off {
+                read(&view, &mut entries);
             }
-            let sides = hosts.iter().map(|(it, on)| format!("{it} on {}", abbreviate_list(on)));
-            let sides = Vec::from_iter(sides).join("; ");
-            let mut text = format!("The {title} disagree about {name}: {sides}.");
-            self.plan.code_page.decode_escapes(&mut text);
-            Some(text)
-        };
-        self.readers.iter().filter_map(compare).collect()
+            if let Some((title, answers)) = entries.replica {
+                replicas.push((title, self.plan.name_of(me), answers));
+            }
+        }
+
+        let (title, _, first) = replicas.first()?;
+        let mut names = replicas.iter().flat_map(|(_, _, answers)| answers.keys());
+        let name = names.find(|&name| {
+            replicas.iter().any(|(_, _, answers)| answers.get(name) != first.get(name))
+        })?;
+
+        let mut hosts: SortedMap<&str, Vec<&str>> = SortedMap::new();
+        for (_, host, answers) in &replicas {
+            let answer = answers.get(name).map_or("no active record", String::as_str);
+            hosts.entry(answer).or_default().push(host);
+        }
+        let sides = hosts.iter().map(|(answer, on)| format!("{answer} on {}", abbreviate_list(on)));
+        let sides = Vec::from_iter(sides).join("; ");
+        let mut text = format!("The {title} disagree about {name}: {sides}.");
+        self.plan.code_page.decode_escapes(&mut text);
+        Some(text)
     }
 
     /// Returns the changes up to `end`, the time at which the run stopped, in order of time.
@@ -91,21 +101,28 @@ impl NameHistory {
 
     fn read(&mut self, me: HostId, at: SimTime, world: &World) {
         let Some(held) = self.held.get_mut(&me) else { return };
-        let (view, host) = (HostView { plan: &self.plan, world, me, at }, self.plan.name_of(me));
+        let view = HostView { plan: &self.plan, world, me, at };
+        let host = self.plan.name_of(me);
         expire(held, at, host, &mut self.changes);
+
         let is_off = view.host().state() == HostState::Off;
         let mut now = NameEntries::default();
-        self.readers.iter().for_each(|read| read(&view, &mut now));
+        for read in &self.readers {
+            read(&view, &mut now);
+        }
         now.entries.retain(|entry| !is_off && entry.expires.is_none_or(|expires| at < expires));
+
         let mut record = |kind, entry: &NameEntry| {
             self.changes.push(NameChange { at, host: host.into(), kind, entry: entry.clone() });
         };
         for old in held.iter() {
             if !now.entries.iter().any(|new| (new.place, &new.name) == (old.place, &old.name)) {
-                let kind = match now.stopped.contains(&old.place) {
-                    _ if is_off => NameChangeKind::HostDown,
-                    true => NameChangeKind::ServiceStopped,
-                    false => NameChangeKind::Removed,
+                let kind = if is_off {
+                    NameChangeKind::HostDown
+                } else if now.stopped.contains(&old.place) {
+                    NameChangeKind::ServiceStopped
+                } else {
+                    NameChangeKind::Removed
                 };
                 record(kind, old);
             }
@@ -126,12 +143,21 @@ impl NameHistory {
             if entries.is_some() { NameChangeKind::Removed } else { NameChangeKind::HostDown };
         let old = self.places.entry((holder.clone(), place)).or_default();
         let new = entries.unwrap_or_default();
-        let gone = old.iter().filter(|it| !new.contains_key(it.0)).map(|it| (ended, it));
-        let set = new.iter().filter(|it| old.get(it.0) != Some(it.1));
-        for (kind, (name, state)) in gone.chain(set.map(|it| (NameChangeKind::Set, it))) {
+
+        let mut record = |kind, name: &String, state: &String| {
             let entry =
                 NameEntry { place, name: name.clone(), state: state.clone(), expires: None };
             self.changes.push(NameChange { at, host: holder.clone(), kind, entry });
+        };
+        for (name, state) in old.iter() {
+            if !new.contains_key(name) {
+                record(ended, name, state);
+            }
+        }
+        for (name, state) in &new {
+            if old.get(name) != Some(state) {
+                record(NameChangeKind::Set, name, state);
+            }
         }
         *old = new;
     }

@@ -93,13 +93,15 @@ impl RunObservers {
         world: &World,
     ) -> (Readings, Vec<FaultSpan>) {
         let impact = self.histories.lookups.impact.take().map(|impact| impact.end(&self.plan, end));
-        let (view, lookups) = (self.histories.view(&self.plan, world), &self.histories.lookups);
+        let view = self.histories.view(&self.plan, world);
+        let lookups = &self.histories.lookups;
         let mut readings = common_readings(end, &view, lookups, impact);
         readings.activity = std::mem::take(&mut self.lanes.activity);
         for history in view.histories {
             history.metrics(end, &view, &mut readings);
         }
-        let (occurrences, actions) = (&driver.occurrences[..], &driver.action_state);
+        let occurrences = &driver.occurrences[..];
+        let actions = &driver.action_state;
         let mut spans =
             self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
         let steps = self.timeline.executed_steps();
@@ -223,7 +225,8 @@ impl RunObservers {
         let RunObservers { plan, histories, timeline, probes, lanes, evaluator, .. } = self;
         let Histories { hosts, lookups, protocols, invariants, deadlines, detail } = histories;
         let investigation = self.investigation.as_deref_mut();
-        let (draws_lanes, draws_charts) = (lanes.is_enabled(), self.draws_charts);
+        let draws_lanes = lanes.is_enabled();
+        let draws_charts = self.draws_charts;
         let sink = &mut ObserverSink {
             at: now,
             plan,
@@ -297,7 +300,8 @@ impl HistorySink for ObserverSink<'_> {
     }
 
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>) {
-        let (occurrences, actions) = (&self.driver.occurrences[..], &self.driver.action_state);
+        let occurrences = &self.driver.occurrences[..];
+        let actions = &self.driver.action_state;
         if ended.lookup.answer == LookupResult::ClientDown
             && !actions.is_down_by_fault(HostId(ended.lookup.client), self.world)
         {
@@ -314,7 +318,9 @@ impl HistorySink for ObserverSink<'_> {
         self.probes.looked_up(ended);
         self.lanes.looked_up(ended, ended_loss);
         self.evaluator.looked_up(ended);
-        self.investigation.iter_mut().for_each(|it| it.looked_up(ended));
+        if let Some(investigation) = &mut self.investigation {
+            investigation.looked_up(ended);
+        }
     }
 
     fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>) {

@@ -45,7 +45,8 @@ pub(crate) struct Probes {
 impl Probes {
     pub(crate) fn new(plan: Arc<Plan>) -> Probes {
         let probes = plan.probes.iter().map(ProbeState::new).collect();
-        let (mut on_lookups, mut due) = (Subscribers::default(), SortedSet::new());
+        let mut on_lookups = Subscribers::default();
+        let mut due = SortedSet::new();
         let mut shares = Vec::new();
         for (index, probe) in plan.probes.iter().enumerate() {
             due.insert((SimTime::ZERO + probe.every, index));
@@ -126,7 +127,8 @@ impl Probes {
     /// the current state is also the state at those times.
     pub(crate) fn sample(&mut self, now: SimTime, world: &World) {
         while let Some(&(at, index)) = self.due.first().filter(|(at, _)| *at < now) {
-            let (state, probe) = (&mut self.probes[index], &self.plan.probes[index]);
+            let state = &mut self.probes[index];
+            let probe = &self.plan.probes[index];
             self.due.pop_first();
             self.due.insert((at + probe.every.max(SimDuration(1)), index));
             let values = match &probe.probe.source {

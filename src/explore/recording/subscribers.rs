@@ -24,7 +24,7 @@ pub(crate) struct Subscribers {
 impl Subscribers {
     /// Subscribes `index` to the events of `hosts`, or to those of all hosts if `hosts` is `None`.
     pub(crate) fn add(&mut self, index: usize, hosts: Option<&[HostId]>) {
-        let Some(hosts) = hosts.filter(|it| it.len() <= LISTED_HOSTS_MAX) else {
+        let Some(hosts) = hosts.filter(|hosts| hosts.len() <= LISTED_HOSTS_MAX) else {
             return self.of_all_hosts.push(index);
         };
         for &host in hosts {
@@ -39,7 +39,7 @@ impl Subscribers {
     /// `filter`.
     pub(crate) fn add_for_name(&mut self, index: usize, (name, filter): (NetbiosName, NameFilter)) {
         // A function can have several addresses, which merely splits its subscribers.
-        match self.by_name.iter_mut().find(|it| std::ptr::fn_addr_eq(it.0, filter)) {
+        match self.by_name.iter_mut().find(|(known, _)| std::ptr::fn_addr_eq(*known, filter)) {
             Some((_, by_name)) => by_name.entry(name).or_default().push(index),
             None => self.by_name.push((filter, [(name, vec![index])].into())),
         }

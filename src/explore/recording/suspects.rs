@@ -33,6 +33,21 @@ pub(crate) enum Involvement {
     Direct,
 }
 
+/// How likely a suspect is to have harmed a lookup. The greatest rank is the most likely.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Rank {
+    pub involvement: Involvement,
+    /// The end of the fault, or `SimTime::MAX` if it had not ended when the lookup started.
+    ended: SimTime,
+}
+
+impl Rank {
+    /// Returns whether the fault is directly involved, and had not ended when the lookup started.
+    pub(crate) fn is_direct_and_active(self) -> bool {
+        self.involvement == Involvement::Direct && self.ended == SimTime::MAX
+    }
+}
+
 /// A fault occurrence that took effect, or still may.
 #[derive(Clone)]
 struct Suspect {
@@ -66,9 +81,15 @@ impl Suspects {
         let serves = |&host: &HostId| {
             plan.hosts[host.index()].has_server || plan.has_role(host, ServiceRole::Resolver)
         };
-        let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
-        let servers = hosts.filter(serves).collect();
-        let first_end = occurrences.iter().map(|it| end_of(it, &plan)).fold(SimTime::MAX, Ord::min);
+        let servers = if occurrences.is_empty() {
+            Vec::new()
+        } else {
+            plan.host_refs().filter(serves).collect()
+        };
+        let first_end = occurrences
+            .iter()
+            .map(|occurrence| end_of(occurrence, &plan))
+            .fold(SimTime::MAX, Ord::min);
         Suspects { plan, servers, begun: 0, recent: Vec::new(), first_end, answered: Vec::new() }
     }
 
@@ -83,52 +104,61 @@ impl Suspects {
     }
 
     /// Returns the indices of the occurrences that are most likely to have harmed `lookup`. If there
-    /// are any, also returns their involvement and whether they are still active.
+    /// are any, also returns the rank that they share.
     pub(crate) fn of(
         &mut self,
         lookup: &Lookup,
         harm: Harm,
         run: FaultView<'_>,
-    ) -> (Vec<usize>, Option<(Involvement, bool)>) {
+    ) -> (Vec<usize>, Option<Rank>) {
         self.advance(lookup, run.occurrences);
         let answered = self.answered.get(lookup.client as usize).copied().unwrap_or(0);
-        let rank = |suspect: &Suspect| {
+        let mut indices = Vec::new();
+        let mut best = None;
+        for suspect in &self.recent {
             let is_active = lookup.started < suspect.end;
-            if !is_active && answered > seconds(suspect.end)
-                || !run.occurrences[suspect.index].took_effect()
-            {
-                return None;
+            let has_recovered = !is_active && answered > seconds(suspect.end);
+            if has_recovered || !run.occurrences[suspect.index].took_effect() {
+                continue;
             }
-            let involvement = self.involvement(suspect, lookup, harm, run)?;
-            Some(((involvement, if is_active { SimTime::MAX } else { suspect.end }), suspect.index))
-        };
-        let ranked = Vec::from_iter(self.recent.iter().filter_map(rank));
-        let best = ranked.iter().map(|it| it.0).max();
-        let indices = ranked.iter().filter(|it| Some(it.0) == best).map(|it| it.1).collect();
-        (indices, best.map(|(involvement, end)| (involvement, end == SimTime::MAX)))
+            let Some(involvement) = self.involvement(suspect, lookup, harm, run) else { continue };
+
+            let ended = if is_active { SimTime::MAX } else { suspect.end };
+            let rank = Some(Rank { involvement, ended });
+            if rank > best {
+                best = rank;
+                indices.clear();
+            }
+            if rank == best {
+                indices.push(suspect.index);
+            }
+        }
+        (indices, best)
     }
 
     /// Returns the indices of the occurrences that keep the client of the missed `lookup` down, or
     /// else of those that stopped it last.
     pub(crate) fn of_missed(&mut self, lookup: &Lookup, run: FaultView<'_>) -> Vec<usize> {
         self.advance(lookup, run.occurrences);
-        let stopping = self.recent.iter().filter(|it| {
-            let occurrence = &run.occurrences[it.index];
+        let stopping = self.recent.iter().filter(|suspect| {
+            let occurrence = &run.occurrences[suspect.index];
             occurrence.stops_hosts
                 && occurrence.took_effect()
-                && it.hosts.contains(&HostId(lookup.client))
+                && suspect.hosts.contains(&HostId(lookup.client))
         });
-        let end = |it: &Suspect| {
-            run.occurrences[it.index].repaired_at.unwrap_or(it.end).min(lookup.ended)
+        let end = |suspect: &Suspect| {
+            run.occurrences[suspect.index].repaired_at.unwrap_or(suspect.end).min(lookup.ended)
         };
         let last = stopping.clone().map(end).max();
-        stopping.filter(|it| Some(end(it)) == last).map(|it| it.index).collect()
+        stopping.filter(|suspect| Some(end(suspect)) == last).map(|suspect| suspect.index).collect()
     }
 
     /// Adds the occurrences that have begun, and drops those that ended long ago or have recurred.
     fn advance(&mut self, lookup: &Lookup, occurrences: &[Occurrence]) {
-        self.recent.retain(|it| lookup.started.since(it.end.min(lookup.started)) <= AFTERMATH_MAX);
-        let has_begun = |it: &&Occurrence| it.from < lookup.ended || it.took_effect();
+        self.recent.retain(|suspect| {
+            lookup.started.since(suspect.end.min(lookup.started)) <= AFTERMATH_MAX
+        });
+        let has_begun = |next: &&Occurrence| next.from < lookup.ended || next.took_effect();
         while let Some(new) = occurrences.get(self.begun).filter(has_begun) {
             self.begun += 1;
             let end = end_of(new, &self.plan);
@@ -137,10 +167,11 @@ impl Suspects {
             {
                 continue;
             }
-            self.recent.retain(|it| {
-                let old = &occurrences[it.index];
+
+            self.recent.retain(|suspect| {
+                let old = &occurrences[suspect.index];
                 old.fault != new.fault
-                    || it.end > new.from
+                    || suspect.end > new.from
                     || old.took_effect() && !new.took_effect()
             });
             if self.recent.len() == SUSPECTS_MAX {
@@ -165,12 +196,15 @@ impl Suspects {
         harm: Harm,
         FaultView { occurrences, actions, world }: FaultView<'_>,
     ) -> Option<Involvement> {
-        let (occurrence, client) = (&occurrences[suspect.index], HostId(lookup.client));
+        let occurrence = &occurrences[suspect.index];
+        let client = HostId(lookup.client);
         // Group names and cluster names have no fixed owner.
-        let owner = Some(HostId(lookup.target)).filter(|it| it.index() < self.plan.hosts.len());
+        let owner = Some(HostId(lookup.target)).filter(|host| host.index() < self.plan.hosts.len());
         let hits_owner = owner.map_or(suspect.hits_node, |owner| suspect.hosts.contains(&owner));
+
         let is_direct = if occurrence.acts_on_network() {
-            let packets = occurrence.packets_hit(actions, world).filter(|it| it.count > 0)?;
+            let packets =
+                occurrence.packets_hit(actions, world).filter(|packets| packets.count > 0)?;
             let here = endpoint(client, world);
             let is_behind = |&host: &_| {
                 occurrence.lies_between(here, endpoint(host, world), lookup.ended, world)
@@ -192,10 +226,14 @@ impl Suspects {
         } else {
             false
         };
-        match is_direct {
-            true => Some(Involvement::Direct),
+
+        if is_direct {
+            Some(Involvement::Direct)
+        } else if harm == Harm::OwnerDown && owner.is_some() {
             // Only a fault on a host itself takes that host down.
-            false => (harm != Harm::OwnerDown || owner.is_none()).then_some(Involvement::Indirect),
+            None
+        } else {
+            Some(Involvement::Indirect)
         }
     }
 }

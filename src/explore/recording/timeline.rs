@@ -56,7 +56,8 @@ impl Timeline {
 
     /// Records the host events that are not specific to a protocol.
     pub(crate) fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World) {
-        let (at, host) = (host_event.at, host_event.host);
+        let at = host_event.at;
+        let host = host_event.host;
         match host_event.kind {
             // A host that obtains its address later has none yet, regardless of the plan.
             HostEventKind::Up => self.address[host.index()] = world.host(host_event.host).address(),
@@ -102,11 +103,14 @@ impl Timeline {
         occurrences: &[Occurrence],
         packets_hit: impl Fn(&Occurrence) -> Option<PacketsHit>,
     ) -> Vec<FaultSpan> {
-        let span = |o: &Occurrence| {
-            let span = self.span(end, o, o.why_no_effect());
-            FaultSpan { packets: packets_hit(o).filter(|_| span.until > span.from), ..span }
+        let span = |occurrence: &Occurrence| {
+            let span = self.span(end, occurrence, occurrence.why_no_effect());
+            FaultSpan {
+                packets: packets_hit(occurrence).filter(|_| span.until > span.from),
+                ..span
+            }
         };
-        occurrences.iter().filter(|o| o.from <= end).map(span).collect()
+        occurrences.iter().filter(|occurrence| occurrence.from <= end).map(span).collect()
     }
 
     fn span(&self, end: SimTime, o: &Occurrence, why_no_effect: Option<&str>) -> FaultSpan {
@@ -123,7 +127,8 @@ impl Timeline {
             (true, Some(why)) => format!("{}, {why}", hosts()),
         };
         let action = &fault.what.description;
-        let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
+        let is_chosen =
+            fault.what.hosts.as_ref().is_some_and(|hosts| hosts.selection != Selection::All);
         // The description of a fault names its targets, but not the outcome of a choice among them.
         let is_plain = why_no_effect.is_none() && o.effective_from.is_none();
         let is_implied = hit.is_empty() || is_plain && !is_chosen && fault.what.hosts.is_some();
@@ -185,8 +190,9 @@ impl Timeline {
     fn add_incident(&mut self, at: SimTime, actor: ActorId, annotation: Annotation) {
         let Some(incidents) = &mut self.incidents else { return };
         let Annotation { kind, mut description, mut about, topic } = annotation;
-        let texts = about.iter_mut().chain([&mut description]);
-        texts.for_each(|it| self.plan.code_page.decode_escapes(it));
+        for text in about.iter_mut().chain([&mut description]) {
+            self.plan.code_page.decode_escapes(text);
+        }
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
         let mut recent = incidents.iter().rev().take(8);
         if !recent.any(|known| known.actor == actor && known.description == description) {
@@ -266,9 +272,10 @@ impl Timeline {
     fn push_notable(&mut self, event: NotableEvent) {
         // The scenario bounds the number of steps, so they are never omitted.
         let has_room = self.notable.len() < NOTABLE_MAX + self.step_indices.len();
-        match has_room || event.by == EventOrigin::Step {
-            true => self.notable.push(event),
-            false => self.notable_left_out += 1,
+        if has_room || event.by == EventOrigin::Step {
+            self.notable.push(event);
+        } else {
+            self.notable_left_out += 1;
         }
     }
 }

@@ -50,9 +50,10 @@ impl Capture for Frames {
         match frame.sender {
             // A duplicate that the network has made is not another message.
             Station::Host(_)
-                if sent.last().is_some_and(|it| it.identification == identification) => {}
+                if sent.last().is_some_and(|last| last.identification == identification) => {}
             Station::Host(host) => {
-                let (header, payload) = (frame.header, frame.payload.to_vec());
+                let header = frame.header;
+                let payload = frame.payload.to_vec();
                 let from = HostId(host.0);
                 sent.push(SentMessage { from, to: None, identification, header, payload });
             }
@@ -84,8 +85,11 @@ impl WireWatch {
     pub(crate) fn drain(&mut self, world: &World, take: &mut dyn FnMut(WireEvent<'_>)) {
         for (host, write) in world.take_disk_writes() {
             let kind = *self.write_kinds.entry(write.file.clone()).or_insert_with(|| {
-                let mut kinds = self.plan.plugins.iter().flat_map(|it| it.reporting.write_kinds);
-                kinds.find(|it| (it.has_file)(&write.file)).map_or(OTHER_WRITES, |it| it.name)
+                let mut kinds =
+                    self.plan.plugins.iter().flat_map(|plugin| plugin.reporting.write_kinds);
+                kinds
+                    .find(|kind| (kind.has_file)(&write.file))
+                    .map_or(OTHER_WRITES, |kind| kind.name)
             });
             take(WireEvent::Written(host, kind, write));
         }
@@ -94,6 +98,8 @@ impl WireWatch {
             let to = host_at(*message.header.destination.ip(), world);
             take(WireEvent::Sent(&SentMessage { to, ..message }));
         }
-        carried.drain(..).for_each(|(carrier, message)| take(WireEvent::Carried(carrier, message)));
+        for (carrier, message) in carried.drain(..) {
+            take(WireEvent::Carried(carrier, message));
+        }
     }
 }
