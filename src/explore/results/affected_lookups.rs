@@ -72,9 +72,10 @@ impl Row {
         let may_be_last = end.since(lookup.ended) <= self.gap_max + self.gap_max / 2;
         let limit = if may_be_last { LOOKUPS_MAX } else { FIRST_LOOKUPS };
         let is_selected = is_allowed && self.selected < limit;
-        match is_selected {
-            true => self.selected += 1,
-            false => self.last_skipped = self.last_skipped.max(Some(lookup.started)),
+        if is_selected {
+            self.selected += 1;
+        } else {
+            self.last_skipped = self.last_skipped.max(Some(lookup.started));
         }
         is_selected
     }

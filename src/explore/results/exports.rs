@@ -16,7 +16,9 @@ pub fn exports(plan: &Plan, world: &World, asked: &[HostId]) -> Vec<(String, Vec
         let shown = plan.services_of(me).any(|service| service.exports_registry);
         let wanted = shown || !plan.group_of(me).registry.is_empty();
         let one = world.host(me);
-        if let Some(system) = one.system().filter(|_| wanted || asked.contains(&me)) {
+        if let Some(system) = one.system()
+            && (wanted || asked.contains(&me))
+        {
             let state = (!one.is_up()).then(|| system.stored_registry());
             let registry = state.as_ref().unwrap_or(system.registry());
             let name = format!("registry/{}.reg", file_name(plan.name_of(me)));

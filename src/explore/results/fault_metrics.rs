@@ -162,12 +162,14 @@ impl EndedRun<'_> {
             histories.filter_map(|history| history.after_fault(label, period, self.end)),
         );
         let ends_at = |fault| end_of(fault, self.view.plan).min(self.end).as_secs_f64();
-        let (from, until) = (fault.from.as_secs_f64(), ends_at(fault));
+        let from = fault.from.as_secs_f64();
+        let until = ends_at(fault);
         metrics.retain(|metric| {
             let recovered = until + metric.max;
             let mut is_shared = false;
             for (other, effect) in self.faults.occurrences.iter().zip(effects) {
-                let (other_from, other_until) = (other.from.as_secs_f64(), ends_at(other));
+                let other_from = other.from.as_secs_f64();
+                let other_until = ends_at(other);
                 let overlaps = metric.max > 0.0 && other_from < recovered && from < other_until;
                 if other.index == fault.index || !effect.obstructs || !overlaps {
                     continue;

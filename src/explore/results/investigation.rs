@@ -60,9 +60,12 @@ impl Investigation {
     /// Investigates the lookups that have just completed.
     pub(crate) fn settle(&mut self, now: SimTime, view: &View<'_>, faults: &[Occurrence]) {
         for (number, lookup) in std::mem::take(&mut self.pending) {
-            let findings = inquire(now, view, faults, |inquiry| match self.asks_all {
-                true => inquiry.ask_all(&lookup),
-                false => _ = inquiry.ask(&lookup),
+            let findings = inquire(now, view, faults, |inquiry| {
+                if self.asks_all {
+                    inquiry.ask_all(&lookup);
+                } else {
+                    inquiry.ask(&lookup);
+                }
             });
             self.of_lookups.insert(number, findings);
         }

@@ -33,7 +33,10 @@ fn common_state(view: &HostView<'_>, out: &mut StateTables) {
     let address =
         if host.address().is_unspecified() { "none".into() } else { host.address().to_string() };
     out.row(HOSTS, &[&state, &view.plan.subnets[host.subnet().index()].name, &address]);
-    if let Some(cpu) = host.hardware().filter(|_| unavailable.is_none()).map(|it| it.cpu()) {
+    if unavailable.is_none()
+        && let Some(hardware) = host.hardware()
+    {
+        let cpu = hardware.cpu();
         let [changes, queries, segments] =
             [NAME_CHANGES, QUERIES, REPLICATION].map(|queue| cpu.waiting(queue));
         let processor = if cpu.is_busy() { "busy" } else { "idle" };
