@@ -68,11 +68,19 @@ pub(super) struct Classes {
 }
 
 struct Class {
-    /// The points, each with its position in the class.
-    spread: Sample<(u64, Point)>,
-    novel: Vec<(u64, Point)>,
-    last: (u64, Point),
+    /// Evenly spaced points.
+    spread: Sample<Member>,
+    /// The points with which a new circumstance began.
+    novel: Vec<Member>,
+    last: Member,
     seen: SortedSet<Circumstance>,
+}
+
+/// A point and its position in its class.
+#[derive(Copy, Clone)]
+struct Member {
+    position: u64,
+    point: Point,
 }
 
 /// A class with the points to try, in order. Every prefix of the list is spread over the run.
@@ -101,7 +109,9 @@ impl<T> Sample<T> {
             self.items = std::mem::take(&mut self.items).into_iter().step_by(2).collect();
             self.stride *= 2;
         }
-        self.items.extend(self.count.is_multiple_of(self.stride).then_some(item));
+        if self.count.is_multiple_of(self.stride) {
+            self.items.push(item);
+        }
         self.count += 1;
     }
 }
@@ -113,13 +123,16 @@ impl Classes {
 
     pub(super) fn add(&mut self, key: ClassKey, point: Point, circumstances: &[Circumstance]) {
         let limit = if self.is_exhaustive { EXHAUSTIVE_MAX } else { SAMPLE_MAX };
-        let class = self.all.entry(key).or_insert_with(|| {
-            let (novel, seen) = Default::default();
-            Class { spread: Sample::new(limit), novel, last: (0, point), seen }
+        let class = self.all.entry(key).or_insert_with(|| Class {
+            spread: Sample::new(limit),
+            novel: Vec::new(),
+            last: Member { position: 0, point },
+            seen: SortedSet::new(),
         });
-        class.last = (class.spread.count, point);
+        class.last = Member { position: class.spread.count, point };
         class.spread.push(class.last);
-        if class.novel.len() < NOVEL_MAX && circumstances.iter().any(|it| !class.seen.contains(it))
+        if class.novel.len() < NOVEL_MAX
+            && circumstances.iter().any(|circumstance| !class.seen.contains(circumstance))
         {
             class.seen.extend(circumstances.iter().copied());
             class.novel.push(class.last);
@@ -129,17 +142,32 @@ impl Classes {
     /// Returns the classes in the order of their keys. By default, a class contributes its first,
     /// middle and last point, and a few points with which new circumstances began.
     pub(super) fn choose(self) -> Vec<ChosenClass> {
-        let choose = |(key, Class { spread, novel, last, .. }): (ClassKey, Class)| {
-            let (all, later) = (&spread.items, novel.get(1..).unwrap_or_default());
-            let novel = bisecting(later.len()).take(NOVEL_TRIED).map(|index| later[index]);
-            let few = [all[0], all[all.len() / 2]].into_iter().chain(novel).chain([last]);
-            let rest =
-                bisecting(if self.is_exhaustive { all.len() } else { 0 }).map(|index| all[index]);
-            let mut chosen = SortedSet::new();
-            let points = few.chain(rest).filter(|it| chosen.insert(it.0)).map(|it| it.1).collect();
-            ChosenClass { key, count: spread.count, points }
-        };
-        self.all.into_iter().map(choose).collect()
+        let mut chosen = Vec::new();
+        for (key, class) in self.all {
+            let points = class.points_to_try(self.is_exhaustive);
+            chosen.push(ChosenClass { key, count: class.spread.count, points });
+        }
+        chosen
+    }
+}
+
+impl Class {
+    fn points_to_try(&self, is_exhaustive: bool) -> Vec<Point> {
+        let spread = &self.spread.items;
+        let later_novel = self.novel.get(1..).unwrap_or_default();
+        let mut members = vec![spread[0], spread[spread.len() / 2]];
+        for index in bisecting(later_novel.len()).take(NOVEL_TRIED) {
+            members.push(later_novel[index]);
+        }
+        members.push(self.last);
+        if is_exhaustive {
+            members.extend(bisecting(spread.len()).map(|index| spread[index]));
+        }
+
+        // A point that was chosen for several reasons is tried only once.
+        let mut positions = SortedSet::new();
+        members.retain(|member| positions.insert(member.position));
+        members.iter().map(|member| member.point).collect()
     }
 }
 
@@ -189,20 +217,25 @@ impl ClassKey {
         let write = |actor, kind, writes| {
             format!("{} loses power, and a write of the {kind} is {writes}", who(actor))
         };
+        let failure = |part: Part| {
+            let (_, clause) = part.failure(plan);
+            clause
+        };
+
         match self {
-            ClassKey::SinglePoint(part) => (PointKind::SinglePoint, part.failure(plan).1),
+            ClassKey::SinglePoint(part) => (PointKind::SinglePoint, failure(part)),
             ClassKey::SendDuringWrite(actor, kind) => {
                 (PointKind::AfterSend, after_send(actor, kind) + " during a disk write")
             }
             ClassKey::LostWrite(actor, kind) => {
                 (PointKind::DuringWrite, write(actor, kind, "lost"))
             }
-            ClassKey::Interruption(part) => (PointKind::Interruption, part.failure(plan).1),
+            ClassKey::Interruption(part) => (PointKind::Interruption, failure(part)),
             ClassKey::RepeatedStep(index) => (
                 PointKind::RepeatedStep,
                 format!("twice: {}", plan.steps[index].action.description),
             ),
-            ClassKey::LongOutage(part) => (PointKind::LongOutage, part.failure(plan).1),
+            ClassKey::LongOutage(part) => (PointKind::LongOutage, failure(part)),
             ClassKey::AfterSend(actor, kind) => (PointKind::AfterSend, after_send(actor, kind)),
             ClassKey::OtherWrite(actor, kind, writes) => {
                 (PointKind::DuringWrite, write(actor, kind, writes))
@@ -210,10 +243,9 @@ impl ClassKey {
             ClassKey::Lost(actor, kind) => {
                 (PointKind::LostMessage, format!("{} from {} is lost", message(kind), who(actor)))
             }
-            ClassKey::Down(part, kind) => (
-                PointKind::NetworkDown,
-                format!("{} ahead of {}", part.failure(plan).1, message(kind)),
-            ),
+            ClassKey::Down(part, kind) => {
+                (PointKind::NetworkDown, format!("{} ahead of {}", failure(part), message(kind)))
+            }
         }
     }
 }

@@ -36,7 +36,7 @@ impl Lineage {
     /// Records that the event `number` has produced a successful outcome.
     pub(super) fn mark_outcome(&mut self, number: u32) {
         let mut next = Some(number);
-        while let Some(event) = next.filter(|&it| !self.is_needed[it as usize]) {
+        while let Some(event) = next.filter(|&event| !self.is_needed[event as usize]) {
             self.is_needed[event as usize] = true;
             next = self.causes[event as usize];
         }

@@ -12,8 +12,8 @@ const NAMED_PEERS_MAX: usize = 8;
 
 /// Returns how a search treats each host of `plan`.
 pub(super) fn actors(plan: &Plan) -> Vec<Actor> {
-    let relays = plan.installed.iter().filter(|it| it.what.facts.has::<RelaysRequests>());
-    let relays = SortedSet::from_iter(relays.flat_map(|it| it.hosts.iter().copied()));
+    let relays = plan.installed.iter().filter(|service| service.what.facts.has::<RelaysRequests>());
+    let relays = SortedSet::from_iter(relays.flat_map(|service| service.hosts.iter().copied()));
     let actor = |host: HostId| {
         let own = &plan.hosts[host.index()];
         if host.index() >= plan.host_count() {
@@ -31,10 +31,13 @@ pub(super) fn actors(plan: &Plan) -> Vec<Actor> {
             Actor::Client
         }
     };
+
     let mut all = Vec::from_iter(plan.host_refs().map(actor));
-    if all.iter().filter(|it| **it == Actor::Peer).count() <= NAMED_PEERS_MAX {
-        for (host, actor) in plan.host_refs().zip(&mut all).filter(|it| *it.1 == Actor::Peer) {
-            *actor = Actor::Server(host);
+    if all.iter().filter(|actor| **actor == Actor::Peer).count() <= NAMED_PEERS_MAX {
+        for (host, actor) in plan.host_refs().zip(&mut all) {
+            if *actor == Actor::Peer {
+                *actor = Actor::Server(host);
+            }
         }
     }
     all
@@ -48,14 +51,20 @@ pub(super) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
 /// Returns the servers, routers, links and other hardware of `plan`, each with the part that
 /// stands for its class. All the hosts that are an [`Actor::Peer`] share one class.
 fn parts(plan: &Plan) -> Vec<(Part, Part)> {
-    let (mut all, mut first_peer) = (Vec::new(), None);
-    for (host, actor) in plan.host_refs().zip(actors(plan)).filter(|it| it.1 != Actor::Client) {
+    let mut all = Vec::new();
+    let mut first_peer = None;
+    for (host, actor) in plan.host_refs().zip(actors(plan)) {
+        if actor == Actor::Client {
+            continue;
+        }
         let like = if actor == Actor::Peer { *first_peer.get_or_insert(host) } else { host };
         all.push((Part::Server(host), Part::Server(like)));
     }
+
     let routers = (0..plan.routers.len() as u32).map(RouterId).map(Carrier::Router);
     let links = (0..plan.links.len() as u32).map(LinkId).map(Carrier::Link);
-    let carriers = routers.chain(links).filter(|&it| can_fail(it, plan)).map(Part::Carrier);
+    let carriers =
+        routers.chain(links).filter(|&carrier| can_fail(carrier, plan)).map(Part::Carrier);
     let domains = (0..plan.failure_domains.iter().count()).map(Part::Domain);
     let equipment = (0..equipment(plan).len()).map(Part::Equipment);
     all.extend(carriers.chain(domains).chain(equipment).map(|part| (part, part)));
@@ -85,14 +94,16 @@ pub(super) fn add_long_outages(
     let long = SimDuration(round_down(plan.duration.0 / 3).max(1));
     let start = |eighths: usize| match eighths {
         0 => Some(SimTime::ZERO),
-        _ => instants.get(instants.len() * eighths / 8).map(|it| SimTime(round_down(it.0))),
+        _ => instants.get(instants.len() * eighths / 8).map(|at| SimTime(round_down(at.0))),
     };
     let starts = unique_in_order([4, 0, 2, 6, 1, 5, 3, 7].into_iter().filter_map(start));
+
     for (part, like) in parts(plan) {
         let mut add = |part, like, lasts| {
-            for (phase, &at) in
-                (0..).zip(&starts).filter(|it| it.1.0 > 0 || !matches!(part, Part::Disk(_)))
-            {
+            for (phase, &at) in (0..).zip(&starts) {
+                if at == SimTime::ZERO && matches!(part, Part::Disk(_)) {
+                    continue;
+                }
                 let point = Point { at, fault: PointFault::Outage(part, Some(lasts)) };
                 classes.add(ClassKey::LongOutage(like), point, &[Circumstance::Phase(phase)]);
             }

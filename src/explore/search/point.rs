@@ -97,10 +97,10 @@ impl Point {
     /// Returns the time at which the fault is over, or [`SimTime::MAX`] if it never is. A lost disk is
     /// never over, because its data does not come back.
     pub(super) fn healed(&self, outage: SimDuration) -> SimTime {
-        let lasts = self
-            .lasts(outage)
-            .filter(|_| !matches!(self.fault, PointFault::Outage(Part::Disk(_), _)));
-        lasts.map_or(SimTime::MAX, |lasts| self.begins() + lasts)
+        if matches!(self.fault, PointFault::Outage(Part::Disk(_), _)) {
+            return SimTime::MAX;
+        }
+        self.lasts(outage).map_or(SimTime::MAX, |lasts| self.begins() + lasts)
     }
 
     /// Returns the outcome of the fault's trigger, if it has one, which saves a rehearsal.
@@ -123,8 +123,8 @@ impl Point {
         let cut = |host, writes: &str| {
             format!("power_cut = {{ on = {}, writes = {writes:?} }}", quoted(plan.name_of(host)))
         };
-        let after = |it: Message| {
-            format!("when = {{ message = {{ {} }}, nth = {} }}", it.keys(plan), it.nth)
+        let after = |message: Message| {
+            format!("when = {{ message = {{ {} }}, nth = {} }}", message.keys(plan), message.nth)
         };
         let time = amounts::clock(self.begins());
         let (mut keys, mut description) = match self.fault {
@@ -141,12 +141,14 @@ impl Point {
                 };
             }
             PointFault::AfterSend(host, message) => {
-                let (name, what) = (plan.name_of(host), message.noun());
+                let name = plan.name_of(host);
+                let what = message.noun();
                 let text = format!("{name} loses power at {time}, just after sending its {what}");
                 (format!("{}, {}", after(message), cut(host, "lost")), text)
             }
             PointFault::DuringWrite { host, kind, nth, delay, writes } => {
-                let (name, position) = (plan.name_of(host), ordinal(nth.into()));
+                let name = plan.name_of(host);
+                let position = ordinal(nth.into());
                 let write = format!("disk_write = {{ kind = {kind:?}, on = {} }}", quoted(name));
                 let when =
                     format!("when = {{ {write}, nth = {nth}, delay = {:?} }}", exactly(delay.0));
@@ -179,7 +181,7 @@ impl Point {
             }
             None => {
                 // A `boot` step would end a fault that has no `lasts`.
-                if plan.steps.iter().any(|it| it.action.facts.has::<Boots>()) {
+                if plan.steps.iter().any(|step| step.action.facts.has::<Boots>()) {
                     keys += &format!(", lasts = {:?}", exactly(plan.duration.0 - self.at.0));
                 }
                 description += " (until the end of the run)";

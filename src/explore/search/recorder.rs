@@ -23,6 +23,9 @@ const REMEMBERED_MAX: usize = 1 << 20;
 /// heartbeats to notice, and long enough to spoil the operation in progress.
 const GLITCH: SimDuration = SimDuration::from_secs(5);
 
+/// The maximum number of lookup times that are sampled.
+const LOOKUP_SAMPLE_MAX: usize = 64;
+
 /// The points that a [`Recorder`] collects.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Scope {
@@ -38,8 +41,10 @@ pub(super) enum Scope {
 pub(super) struct Recorder {
     wire: Option<WireWatch>,
     deriver: Deriver,
-    /// The number of lookups so far, and the number of successful outcomes.
-    counts: (u64, u64),
+    /// The number of lookups so far.
+    lookup_count: u64,
+    /// The number of successful outcomes so far.
+    outcome_count: u64,
     pub classes: Classes,
     /// The times of the lookups.
     pub lookups: Sample<SimTime>,
@@ -51,8 +56,29 @@ pub(super) struct Recorder {
     /// The number of the scenario's faults that have begun and not ended.
     active_faults: u32,
     lineage: Lineage,
-    /// The points with their classes and the numbers of their events in `lineage`.
-    candidates: Vec<(ClassKey, Point, u32)>,
+    candidates: Vec<Candidate>,
+}
+
+/// A point at which a second fault can be added.
+struct Candidate {
+    key: ClassKey,
+    point: Point,
+    /// The number of the point's event in the [`Lineage`].
+    event: u32,
+}
+
+/// A point with the properties by which it is classified.
+struct DerivedPoint {
+    key: ClassKey,
+    point: Point,
+    circumstances: [Circumstance; 3],
+}
+
+/// A message and the time at which it was sent.
+#[derive(Copy, Clone)]
+struct TimedMessage {
+    message: Message,
+    at: SimTime,
 }
 
 /// The history that determines the points of the next message or write.
@@ -60,29 +86,35 @@ struct Deriver {
     plan: Arc<Plan>,
     actors: Vec<Actor>,
     kinds: SortedSet<&'static str>,
-    /// For each selection that a trigger can make, the latest message and its time.
-    latest: SortedMap<(Option<HostId>, Option<&'static str>), (Message, SimTime)>,
-    /// The latest message with each identification, and its time.
-    in_flight: SortedMap<u16, (Message, SimTime)>,
+    /// For each selection of sender and kind that a trigger can make, the latest message.
+    latest: SortedMap<(Option<HostId>, Option<&'static str>), TimedMessage>,
+    /// The latest message with each identification.
+    in_flight: SortedMap<u16, TimedMessage>,
+    /// The number of writes so far, by host and kind.
     writes: SortedMap<(HostId, &'static str), u32>,
     hosts: SortedMap<HostId, HostHistory>,
     /// The time of the latest point of each link and router.
     carriers: SortedMap<Carrier, SimTime>,
+    /// The current [`Circumstance::Phase`].
     phase: u32,
     /// The number of items of [`equipment`].
     equipment: usize,
     /// The duration of a pause.
     outage: SimDuration,
-    /// The number of entries in the timeline so far, and the time of the latest.
-    noted: (usize, SimTime),
+    /// The number of entries in the timeline so far.
+    timeline_entries: usize,
+    /// The time of the latest entry in the timeline.
+    last_entry_at: SimTime,
     /// The points of the current event.
-    points: Vec<(ClassKey, Point, [Circumstance; 3])>,
+    points: Vec<DerivedPoint>,
 }
 
 #[derive(Default)]
 struct HostHistory {
-    /// The time and kind of the latest message.
-    sent: Option<(SimTime, Option<&'static str>)>,
+    /// The time of the latest message.
+    sent_at: Option<SimTime>,
+    /// The kind of the latest message.
+    sent_kind: Option<&'static str>,
     /// The time at which the latest write completes.
     writes_until: SimTime,
 }
@@ -95,30 +127,35 @@ impl Recorder {
         outage: SimDuration,
         scope: Scope,
     ) -> Recorder {
-        let kinds =
-            plan.plugins.iter().flat_map(|it| it.reporting.packets.kinds).copied().collect();
-        let (latest, in_flight, writes, hosts, carriers, phase, points) = Default::default();
+        let kinds = plan
+            .plugins
+            .iter()
+            .flat_map(|plugin| plugin.reporting.packets.kinds)
+            .copied()
+            .collect();
         let actors = actors(&plan);
         Recorder {
             wire: None,
             deriver: Deriver {
                 equipment: equipment(&plan).len(),
                 outage,
-                noted: (0, SimTime::MAX),
+                timeline_entries: 0,
+                last_entry_at: SimTime::MAX,
                 plan,
                 actors,
                 kinds,
-                latest,
-                in_flight,
-                writes,
-                hosts,
-                carriers,
-                phase,
-                points,
+                latest: SortedMap::new(),
+                in_flight: SortedMap::new(),
+                writes: SortedMap::new(),
+                hosts: SortedMap::new(),
+                carriers: SortedMap::new(),
+                phase: 0,
+                points: Vec::new(),
             },
-            counts: (0, 0),
+            lookup_count: 0,
+            outcome_count: 0,
             classes: Classes::new(is_exhaustive),
-            lookups: Sample::new(64),
+            lookups: Sample::new(LOOKUP_SAMPLE_MAX),
             instants: Vec::new(),
             last_boot: SimTime::ZERO,
             scope,
@@ -130,8 +167,56 @@ impl Recorder {
 
     /// Returns the points after the first fault on which a successful outcome depends, in order.
     pub(super) fn in_lineage(&self) -> impl Iterator<Item = (ClassKey, Point)> {
-        let needed = self.candidates.iter().filter(|it| self.lineage.is_needed(it.2));
-        needed.map(|&(key, point, _)| (key, point))
+        self.candidates
+            .iter()
+            .filter(|candidate| self.lineage.is_needed(candidate.event))
+            .map(|candidate| (candidate.key, candidate.point))
+    }
+
+    /// Adds those points of the current event that are in scope to their classes.
+    fn classify_points(&mut self) {
+        let is_during_fault = self.active_faults > 0;
+        for &DerivedPoint { key, point, circumstances } in &self.deriver.points {
+            let is_wanted = self.scope == Scope::All || is_during_fault && key.is_about_writes();
+            if !is_wanted {
+                continue;
+            }
+            self.classes.add(key, point, &circumstances);
+
+            let is_activity = !matches!(key, ClassKey::Interruption(_));
+            if is_activity
+                && self.instants.last() < Some(&point.at)
+                && self.instants.len() < REMEMBERED_MAX
+            {
+                self.instants.push(point.at);
+            }
+        }
+    }
+
+    /// Samples the time `now` if the current event has completed a lookup.
+    fn sample_lookups(&mut self, now: SimTime, observers: &RunObservers) {
+        let count = observers.histories.lookups.counts.count();
+        if count > self.lookup_count {
+            self.lookups.push(now);
+        }
+        self.lookup_count = count;
+    }
+
+    /// Adds an event that follows the first fault to the lineage, and its points to the candidates.
+    fn add_candidates(&mut self, dispatched: &Dispatched, first_fault: SimTime, is_outcome: bool) {
+        if dispatched.event.time <= first_fault {
+            return;
+        }
+        let Some(event) = self.lineage.add(dispatched) else { return };
+
+        let room = REMEMBERED_MAX - self.candidates.len();
+        let later = self.deriver.points.iter().filter(|derived| derived.point.at > first_fault);
+        for &DerivedPoint { key, point, .. } in later.take(room) {
+            self.candidates.push(Candidate { key, point, event });
+        }
+        if is_outcome {
+            self.lineage.mark_outcome(event);
+        }
     }
 }
 
@@ -146,7 +231,8 @@ impl EventMonitor for Recorder {
         world: &World,
         observers: &RunObservers,
     ) -> bool {
-        let (now, deriver, mut has_written) = (dispatched.event.time, &mut self.deriver, false);
+        let now = dispatched.event.time;
+        let deriver = &mut self.deriver;
         let event = dispatched.event.payload & !kind::INDEX;
         deriver.phase += u32::from([kind::BEGIN, kind::END, kind::STEP].contains(&event));
         match event {
@@ -155,6 +241,8 @@ impl EventMonitor for Recorder {
             kind::END => self.active_faults -= 1,
             _ => {}
         }
+
+        let mut has_written = false;
         self.wire.as_mut().expect("the run has begun").drain(world, &mut |event| match event {
             WireEvent::Sent(message) => deriver.sent(message, now),
             WireEvent::Carried(carrier, identification) => deriver.carried(carrier, identification),
@@ -168,54 +256,40 @@ impl EventMonitor for Recorder {
             HostId(dispatched.event.target.0),
             now,
         );
-        let (lookups, end) =
-            (&observers.histories.lookups.counts, SimTime::ZERO + deriver.plan.duration);
-        let points = deriver.points.drain(..).filter(|it| it.1.begins() + SimDuration(1) < end);
-        let Scope::After(after) = self.scope else {
-            let (takes_all, is_during_fault) = (self.scope == Scope::All, self.active_faults > 0);
-            let wanted = points.filter(|it| takes_all || is_during_fault && it.0.is_about_writes());
-            for (key, point, circumstances) in wanted {
-                self.classes.add(key, point, &circumstances);
-                let is_activity = !matches!(key, ClassKey::Interruption(_));
-                if is_activity
-                    && self.instants.last() < Some(&point.at)
-                    && self.instants.len() < REMEMBERED_MAX
-                {
-                    self.instants.push(point.at);
-                }
-            }
-            if std::mem::replace(&mut self.counts.0, lookups.count()) < lookups.count() {
-                self.lookups.push(now);
-            }
-            return true;
-        };
-        // An outcome is a correct answer, a change of a state that an expectation tests, an entry in
-        // the timeline, or a disk write.
-        let notable = observers.timeline.notable.len() as u64 + observers.timeline.notable_left_out;
-        let outcomes = lookups.total(LookupResult::Right)
-            + observers.evaluator.state_changes() as u64
-            + notable;
-        let is_outcome = std::mem::replace(&mut self.counts.1, outcomes) != outcomes || has_written;
-        if let Some(number) = (now > after).then(|| self.lineage.add(dispatched)).flatten() {
-            let room = REMEMBERED_MAX - self.candidates.len();
-            let later = points.filter(|it| it.1.at > after).take(room);
-            self.candidates.extend(later.map(|(key, point, _)| (key, point, number)));
-            if is_outcome {
-                self.lineage.mark_outcome(number);
-            }
+        let end = SimTime::ZERO + deriver.plan.duration;
+        deriver.points.retain(|derived| derived.point.begins() + SimDuration(1) < end);
+
+        if let Scope::After(first_fault) = self.scope {
+            let outcome_count = count_outcomes(observers);
+            let is_outcome = outcome_count != self.outcome_count || has_written;
+            self.outcome_count = outcome_count;
+            self.add_candidates(dispatched, first_fault, is_outcome);
+        } else {
+            self.classify_points();
+            self.sample_lookups(now, observers);
         }
+        self.deriver.points.clear();
         true
     }
+}
+
+/// Counts the successful outcomes other than disk writes: correct answers, changes of a state that
+/// an expectation tests, and entries in the timeline.
+fn count_outcomes(observers: &RunObservers) -> u64 {
+    let answers = observers.histories.lookups.counts.total(LookupResult::Right);
+    let notable = observers.timeline.notable.len() as u64 + observers.timeline.notable_left_out;
+    answers + observers.evaluator.state_changes() as u64 + notable
 }
 
 impl Deriver {
     /// Adds the interruptions that follow an event on `host`, if it has added to the timeline. Most entries
     /// mark the start of something, such as a takeover.
     fn timeline_has(&mut self, entries: usize, host: HostId, now: SimTime) {
-        if entries == self.noted.0 {
+        if entries == self.timeline_entries {
             return;
         }
-        let (_, previous) = std::mem::replace(&mut self.noted, (entries, now));
+        self.timeline_entries = entries;
+        let previous = std::mem::replace(&mut self.last_entry_at, now);
         if previous == now || self.actors.get(host.index()) != Some(&Actor::Server(host)) {
             return;
         }
@@ -224,40 +298,58 @@ impl Deriver {
         let glitches = (0..self.equipment).map(|index| (Part::Equipment(index), GLITCH));
         for (part, lasts) in glitches.chain([(Part::Processor(host), self.outage)]) {
             let point = Point { at, fault: PointFault::Outage(part, Some(lasts)) };
-            self.points.push((
-                ClassKey::Interruption(part),
+            self.points.push(DerivedPoint {
+                key: ClassKey::Interruption(part),
                 point,
-                [Circumstance::Phase(self.phase), actor, actor],
-            ));
+                circumstances: [Circumstance::Phase(self.phase), actor, actor],
+            });
         }
     }
 
-    fn sent(&mut self, sent: &SentMessage, now: SimTime) {
-        let (host, actor) = (sent.from, self.actors[sent.from.index()]);
-        let kind = self.kinds.get(sent.kind(&self.plan).as_str()).copied();
-        let from = (host.index() < self.plan.host_count()).then_some(host);
+    /// Counts a message, and returns the position by which a trigger can select it.
+    fn count_message(
+        &mut self,
+        from: Option<HostId>,
+        kind: Option<&'static str>,
+        now: SimTime,
+    ) -> Message {
         // A trigger without a sender or kind counts the messages of all senders or kinds.
         let selections = SortedSet::from([(from, kind), (from, None), (None, kind), (None, None)]);
         for (from, kind) in selections {
-            let first = (Message { from, kind, nth: 0, preceding: 0 }, SimTime::MAX);
-            let (message, at) = self.latest.entry((from, kind)).or_insert(first);
+            let message = Message { from, kind, nth: 0, preceding: 0 };
+            let unsent = TimedMessage { message, at: SimTime::MAX };
+            let TimedMessage { message, at } = self.latest.entry((from, kind)).or_insert(unsent);
             message.nth += 1;
-            message.preceding =
-                if std::mem::replace(at, now) == now { message.preceding + 1 } else { 0 };
+            message.preceding = if *at == now { message.preceding + 1 } else { 0 };
+            *at = now;
         }
-        let message = self.latest[&(from, kind)].0;
-        self.in_flight.insert(sent.identification, (message, now));
+        self.latest[&(from, kind)].message
+    }
+
+    /// Adds the loss of a message, and a power cut of its sender.
+    fn sent(&mut self, sent: &SentMessage, now: SimTime) {
+        let host = sent.from;
+        let actor = self.actors[host.index()];
+        let kind = self.kinds.get(sent.kind(&self.plan).as_str()).copied();
+        let from = (host.index() < self.plan.host_count()).then_some(host);
+        let message = self.count_message(from, kind, now);
+        self.in_flight.insert(sent.identification, TimedMessage { message, at: now });
+
         let history = self.hosts.entry(host).or_default();
-        let previous = history.sent.replace((now, kind));
+        let previous_at = history.sent_at.replace(now);
+        let previous_kind = std::mem::replace(&mut history.sent_kind, kind);
         let circumstances = [
             Circumstance::Phase(self.phase),
-            Circumstance::Message(previous.and_then(|it| it.1)),
+            Circumstance::Message(previous_kind),
             Circumstance::Peer(sent.to.map(|to| self.actors[to.index()])),
         ];
-        let mut add = |key, fault| self.points.push((key, Point { at: now, fault }, circumstances));
+
+        let mut add = |key, fault| {
+            self.points.push(DerivedPoint { key, point: Point { at: now, fault }, circumstances });
+        };
         add(ClassKey::Lost(actor, kind), PointFault::Lost(message));
         // No fault can separate the messages that a host sends at one instant.
-        if actor != Actor::Client && previous.is_none_or(|it| it.0 < now) {
+        if actor != Actor::Client && previous_at.is_none_or(|at| at < now) {
             let key = if now < history.writes_until {
                 ClassKey::SendDuringWrite
             } else {
@@ -267,25 +359,32 @@ impl Deriver {
         }
     }
 
+    /// Adds the failure of a link or router as a message is about to pass.
     fn carried(&mut self, carrier: Carrier, identification: u16) {
-        let (message, at) = self.in_flight[&identification];
+        let TimedMessage { message, at } = self.in_flight[&identification];
         if can_fail(carrier, &self.plan) && self.carriers.insert(carrier, at) != Some(at) {
             let point = Point { at, fault: PointFault::Down(carrier, message) };
-            let sender = Circumstance::Peer(message.from.map(|it| self.actors[it.index()]));
+            let sender = Circumstance::Peer(message.from.map(|host| self.actors[host.index()]));
             let key = ClassKey::Down(Part::Carrier(carrier), message.kind);
-            self.points.push((key, point, [Circumstance::Phase(self.phase), sender, sender]));
+            let circumstances = [Circumstance::Phase(self.phase), sender, sender];
+            self.points.push(DerivedPoint { key, point, circumstances });
         }
     }
 
+    /// Adds a power cut for each outcome that `write` can have.
     fn written(&mut self, host: HostId, kind: &'static str, write: &DiskWrite, now: SimTime) {
         let nth = self.writes.entry((host, kind)).or_default();
         *nth += 1;
-        let (history, actor) = (self.hosts.entry(host).or_default(), self.actors[host.index()]);
-        history.writes_until = history.writes_until.max(write.ends_during.1);
+        let history = self.hosts.entry(host).or_default();
+        let (_, completes_at) = write.ends_during;
+        history.writes_until = history.writes_until.max(completes_at);
+        let actor = self.actors[host.index()];
         if actor == Actor::Client {
             return;
         }
-        let (phase, size) = (Circumstance::Phase(self.phase), Circumstance::Size(write.bytes));
+
+        let phase = Circumstance::Phase(self.phase);
+        let size = Circumstance::Size(write.bytes);
         let mut add = |writes, (begins, ends): (SimTime, SimTime), circumstance| {
             let key = match writes {
                 "lost" => ClassKey::LostWrite(actor, kind),
@@ -293,11 +392,15 @@ impl Deriver {
             };
             let delay = roundest(begins.since(now).0, ends.since(now).0.saturating_sub(1));
             let fault = PointFault::DuringWrite { host, kind, nth: *nth, delay, writes };
-            self.points.push((key, Point { at: now, fault }, [phase, circumstance, size]));
+            let circumstances = [phase, circumstance, size];
+            self.points.push(DerivedPoint { key, point: Point { at: now, fault }, circumstances });
         };
-        let previous = Circumstance::Message(history.sent.and_then(|it| it.1));
-        for writes in ["lost", "kept"].into_iter().chain(write.can_tear.then_some("torn")) {
-            add(writes, write.ends_during, previous);
+
+        let previous = Circumstance::Message(history.sent_kind);
+        add("lost", write.ends_during, previous);
+        add("kept", write.ends_during, previous);
+        if write.can_tear {
+            add("torn", write.ends_during, previous);
         }
         for (index, &during) in write.incomplete_during.iter().enumerate() {
             add(INCOMPLETE, during, Circumstance::Operation(index));
@@ -308,6 +411,7 @@ impl Deriver {
 /// Returns a positive duration of at most `high` nanoseconds, with few digits. The duration is at
 /// least `low` nanoseconds if that is possible.
 fn roundest(low: u64, high: u64) -> SimDuration {
-    let rounded = [1_000_000, 1000].into_iter().map(|unit| high - high % unit).find(|it| *it > low);
+    let rounded =
+        [1_000_000, 1000].into_iter().map(|unit| high - high % unit).find(|nanos| *nanos > low);
     SimDuration(rounded.unwrap_or(high).max(1))
 }

@@ -21,7 +21,11 @@ pub(super) fn is_bug(
     plan: &Plan,
 ) -> bool {
     let violation = failure.violation.as_ref().expect("a failure has a violation");
-    let Some(expect) = expect.filter(|_| violation.invariant.is_none()) else { return true };
+    let Some(expect) = expect else { return true };
+    if violation.invariant.is_some() {
+        return true;
+    }
+
     // Every fault costs lookups, time and packets, and is reported in event logs.
     let Condition { evaluation, facts, .. } = &expect.condition;
     let is_state =
@@ -54,13 +58,14 @@ pub fn is_documented(violation: &Violation, causes: &[Cause], plan: &Plan) -> bo
 /// targets. The scenario's expectations then describe another course of events.
 pub(super) fn has_changed_course(baseline: &RunResult, trial: &RunResult, plan: &Plan) -> bool {
     let targets_role = |label: &str| {
-        let faults = plan.faults.iter().filter(|it| it.label == label);
-        faults.flat_map(|it| &it.what.hosts).any(|it| matches!(it.selection, Selection::Dynamic(_)))
+        let faults = plan.faults.iter().filter(|fault| fault.label == label);
+        let mut targets = faults.flat_map(|fault| &fault.what.hosts);
+        targets.any(|target| matches!(target.selection, Selection::Dynamic(_)))
     };
     let recurs = |usual: &FaultSpan| {
         let mut same =
-            trial.faults.iter().filter(|it| it.name == usual.name && it.from == usual.from);
-        same.any(|it| it.hit == usual.hit || !targets_role(&usual.name))
+            trial.faults.iter().filter(|span| span.name == usual.name && span.from == usual.from);
+        same.any(|span| span.hit == usual.hit || !targets_role(&usual.name))
     };
     let mut steps = baseline.notable.iter().filter(|event| event.by == EventOrigin::Step);
     trial.step_times != baseline.step_times
