@@ -14,8 +14,8 @@ use winstorm_scenario::metrics::{Cause, Findings, Origin};
 /// with the same roles, and with the same values of the settings that the original gives and that
 /// are to blame. If the original has no known cause, the hosts that were examined must remain.
 pub(super) fn is_same_cause(now: &Findings, then: &Findings) -> bool {
-    let roles = |it: &Findings| {
-        SortedSet::from_iter(it.ruled_out.iter().map(|hop| role_of(&hop.host).to_string()))
+    let roles = |findings: &Findings| {
+        SortedSet::from_iter(findings.ruled_out.iter().map(|hop| role_of(&hop.host).to_string()))
     };
     now.causes.len() >= then.causes.len()
         && then.causes.iter().all(|old| now.causes.iter().any(|new| keeps(new, old)))
@@ -31,8 +31,8 @@ pub(super) fn is_same_reason(a: &Cause, b: &Cause) -> bool {
 /// Returns the causes that `why` has `explained` only by changing the scenario, because the
 /// `visible` causes hide them. A setting that was merely found by trial is no further cause.
 pub(super) fn hidden_causes(explained: &Findings, visible: &[Cause]) -> Vec<Cause> {
-    let is_hidden = |it: &&Cause| {
-        !it.is_found_by_trial() && !visible.iter().any(|other| is_same_reason(it, other))
+    let is_hidden = |cause: &&Cause| {
+        !cause.is_found_by_trial() && !visible.iter().any(|other| is_same_reason(cause, other))
     };
     explained.causes.iter().filter(is_hidden).cloned().collect()
 }
@@ -40,7 +40,10 @@ pub(super) fn hidden_causes(explained: &Findings, visible: &[Cause]) -> Vec<Caus
 fn keeps(new: &Cause, old: &Cause) -> bool {
     let key = |path: &str| path.rsplit('.').next().map(str::to_string);
     let mut written = old.settings.iter().filter(|setting| {
-        setting.origin.iter().any(|it| matches!(it, Origin::File { .. } | Origin::CommandLine))
+        setting
+            .origin
+            .iter()
+            .any(|origin| matches!(origin, Origin::File { .. } | Origin::CommandLine))
     });
     // One reason, such as a host that is down, can stop a path at different stages.
     old.path.iter().all(|old| new.path.iter().any(|new| new.code == old.code))
@@ -61,18 +64,22 @@ pub(super) fn has_same_configuration(
     then: &ScenarioNode,
     with_network: bool,
 ) -> bool {
-    let is_configuration = |it: &&ScenarioNode| match &*it.key {
+    let is_configuration = |setting: &&ScenarioNode| match &*setting.key {
         HostKeys::BOOT | HostKeys::COUNT | HostKeys::TIMER_PHASE => false,
         HostKeys::ON | HostKeys::ADDRESS => with_network,
         _ => true,
     };
     let is_unchanged = |new: &ScenarioNode| {
         let name = hosts_of(new).pop().unwrap_or_default();
-        let mut old =
-            then.children_of(ScenarioKeys::HOST).iter().filter(|it| hosts_of(it).contains(&name));
+        let mut old = then
+            .children_of(ScenarioKeys::HOST)
+            .iter()
+            .filter(|entry| hosts_of(entry).contains(&name));
         old.any(|old| {
             let mut settings = old.children.iter().filter(is_configuration);
-            settings.all(|it| new.get(&it.key).is_some_and(|own| own.has_same_content(it)))
+            settings.all(|setting| {
+                new.get(&setting.key).is_some_and(|own| own.has_same_content(setting))
+            })
         })
     };
     let has_same = |key| match (now.get(key), then.get(key)) {

@@ -22,12 +22,19 @@ const MERGED_MAX: usize = 16;
 
 /// Returns the whole list, then its halves, its quarters, and so on.
 fn pieces<T: Clone>(all: &[T]) -> Vec<Vec<T>> {
-    let sizes =
-        std::iter::successors(Some(all.len()), |&size| (size > 1).then(|| size.div_ceil(2)));
-    let sizes = sizes.filter(|&size| size > 0 && all.len() / size <= PIECES_MAX);
-    sizes.flat_map(|size| all.chunks(size).map(<[T]>::to_vec)).collect()
+    let mut pieces = Vec::new();
+    let mut size = all.len();
+    while size > 0 && all.len() / size <= PIECES_MAX {
+        pieces.extend(all.chunks(size).map(<[T]>::to_vec));
+        if size == 1 {
+            break;
+        }
+        size = size.div_ceil(2);
+    }
+    pieces
 }
 
+/// Describes the removal of `count` items, starting with `first`.
 fn without_some(first: &str, count: usize) -> String {
     match count {
         1 => format!("remove {first}"),
@@ -35,6 +42,7 @@ fn without_some(first: &str, count: usize) -> String {
     }
 }
 
+/// Returns a candidate that removes the nodes at `paths`, of which there must be at least one.
 fn without(scenario: &ScenarioNode, paths: Vec<NodePath>) -> Candidate {
     let first = match (scenario.at(&paths[0]), &paths[0][..]) {
         (item, [list @ .., _]) if item.key.is_empty() => {
@@ -42,7 +50,7 @@ fn without(scenario: &ScenarioNode, paths: Vec<NodePath>) -> Candidate {
         }
         (_, path) => scenario.name_of(path),
     };
-    Candidate::new(without_some(&first, paths.len()), move |it| _ = it.cut(&paths))
+    Candidate::new(without_some(&first, paths.len()), move |scenario| _ = scenario.cut(&paths))
 }
 
 fn without_pieces(scenario: &ScenarioNode, paths: &[NodePath]) -> Vec<Candidate> {
@@ -96,17 +104,27 @@ pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
 /// Returns candidates that each remove one host and redirect all references to it to another host
 /// with the same services. For example, a scenario with two servers may be reduced to one.
 pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
-    let entries = best.scenario.children_of(ScenarioKeys::HOST);
-    let hosts = entries.iter().flat_map(|it| hosts_of(it).into_iter().map(move |name| (name, it)));
-    let hosts = Vec::from_iter(hosts);
+    let mut hosts = Vec::new();
+    for entry in best.scenario.children_of(ScenarioKeys::HOST) {
+        hosts.extend(hosts_of(entry).into_iter().map(|name| (name, entry)));
+    }
+    if hosts.len() > MERGED_MAX {
+        return Vec::new();
+    }
+
     let mut all = Vec::new();
-    for (gone, entry) in hosts.iter().rev().filter(|_| hosts.len() <= MERGED_MAX) {
+    for (gone, entry) in hosts.iter().rev() {
+        if references_to(&best.scenario, gone).is_empty() {
+            continue;
+        }
         let services = || entry.children.iter().filter(|part| part.form == NodeForm::Table);
-        let can_stand_in = |other: &ScenarioNode| services().all(|it| other.get(&it.key).is_some());
+        let can_stand_in =
+            |other: &ScenarioNode| services().all(|service| other.get(&service.key).is_some());
         let substitute = hosts.iter().find(|(name, other)| name != gone && can_stand_in(other));
-        let is_named = !references_to(&best.scenario, gone).is_empty();
-        let Some((substitute, _)) = substitute.filter(|_| is_named) else { continue };
-        let (gone, substitute) = (gone.clone(), substitute.clone());
+        let Some((substitute, _)) = substitute else { continue };
+
+        let gone = gone.clone();
+        let substitute = substitute.clone();
         all.push(Candidate::new(format!("replace {gone} with {substitute}"), move |scenario| {
             for path in references_to(scenario, &gone) {
                 scenario.at_mut(&path).form = NodeForm::Text(substitute.clone());
@@ -118,14 +136,16 @@ pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
 }
 
 fn references_to(scenario: &ScenarioNode, host: &str) -> Vec<NodePath> {
-    let paths = scenario.paths(|it| can_name_hosts(it) && it.text() == Some(host));
+    let paths = scenario.paths(|node| can_name_hosts(node) && node.text() == Some(host));
     paths.into_iter().filter(|path| scenario.section(path) != ScenarioKeys::EXPECT).collect()
 }
 
 /// Returns a candidate that simplifies name templates with a single host, such as `client-{7}` to
 /// `client-7`. A template is left unchanged if its entry refers to the host's number as `{n}`.
 pub(super) fn plainer_names(_: &Counterexample) -> Vec<Candidate> {
-    vec![Candidate::new("simplify host names", |it| remove_hosts(it, &SortedSet::new()))]
+    vec![Candidate::new("simplify host names", |scenario| {
+        remove_hosts(scenario, &SortedSet::new())
+    })]
 }
 
 fn names_in(template: &str) -> Vec<String> {
@@ -142,6 +162,7 @@ fn can_name_hosts(node: &ScenarioNode) -> bool {
     matches!(node.kind, Kind::Hosts | Kind::HostOrAddress | Kind::Ref(_) | Kind::Refs(_))
 }
 
+/// Removes the hosts named in `gone`, and the references to them.
 fn remove_hosts(scenario: &mut ScenarioNode, gone: &SortedSet<String>) {
     // A selector may precede the name: `one of client-{1..9}`.
     let stays = |text: &String| text.rsplit(' ').next().is_some_and(|name| !gone.contains(name));
@@ -154,16 +175,20 @@ fn remove_hosts(scenario: &mut ScenarioNode, gone: &SortedSet<String>) {
             !names.is_empty()
         });
     }
-    let is_gone = |it: &ScenarioNode| {
-        can_name_hosts(it) && it.text().is_some_and(|text| left(names_in(text)).is_empty())
+
+    let is_gone = |node: &ScenarioNode| {
+        can_name_hosts(node) && node.text().is_some_and(|text| left(names_in(text)).is_empty())
     };
     scenario.change_all(&mut |node| {
-        if let Some(text) = node.text().filter(|_| can_name_hosts(node)) {
+        if can_name_hosts(node)
+            && let Some(text) = node.text()
+        {
             node.form = NodeForm::Text(template_of(text, &left(names_in(text)), false));
         } else if node.form == NodeForm::List && !node.children.iter().all(is_gone) {
             node.children.retain(|item| !is_gone(item));
         }
     });
+
     // Without its hosts, an expectation would apply to every host. Leave it for the loader to
     // reject.
     let mut dangling = scenario.paths(is_gone);
@@ -177,9 +202,10 @@ fn remove_hosts(scenario: &mut ScenarioNode, gone: &SortedSet<String>) {
 /// A single name is returned without braces, unless `uses_number` says that the entry refers to the
 /// host's number as `{n}`.
 fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
-    let braces = template.split_once('{').zip(template.rsplit_once('}'));
-    let Some(((before, _), (_, after))) = braces else { return template.to_string() };
-    let words = Vec::from_iter(names.iter().map(|it| &it[before.len()..it.len() - after.len()]));
+    let Some((before, _)) = template.split_once('{') else { return template.to_string() };
+    let Some((_, after)) = template.rsplit_once('}') else { return template.to_string() };
+    let words =
+        Vec::from_iter(names.iter().map(|name| &name[before.len()..name.len() - after.len()]));
     let with = |inner: String| format!("{before}{{{inner}}}{after}");
     match words[..] {
         [_] if !uses_number => names[0].clone(),
@@ -200,24 +226,30 @@ fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
 /// Returns candidates that each remove a subnet and move its hosts to the first remaining one.
 pub(super) fn fewer_subnets(best: &Counterexample) -> Vec<Candidate> {
     let subnets = best.scenario.children_of(ScenarioKeys::SUBNET);
-    let candidate = |path: NodePath| {
+    let mut candidates = Vec::new();
+    for path in entries_of(&best.scenario, ScenarioKeys::SUBNET).into_iter().rev() {
         let from = subnets[path[1]].key.clone();
-        let to = subnets.iter().find(|other| other.key != from)?.key.clone();
-        Some(Candidate::new(
-            format!("remove subnet {from} and move its hosts to {to}"),
-            move |it| {
-                let hosts =
-                    it.get_mut(ScenarioKeys::HOST).into_iter().flat_map(|all| &mut all.children);
-                let there = hosts
-                    .filter_map(|host| host.get_mut(HostKeys::ON))
-                    .filter(|on| on.text() == Some(&from));
-                there.for_each(|on| on.form = NodeForm::Text(to.clone()));
-                it.cut(&[&path]);
-            },
-        ))
-    };
-    let paths = entries_of(&best.scenario, ScenarioKeys::SUBNET);
-    paths.into_iter().rev().filter_map(candidate).collect()
+        let Some(remaining) = subnets.iter().find(|other| other.key != from) else { continue };
+        let to = remaining.key.clone();
+        let description = format!("remove subnet {from} and move its hosts to {to}");
+        candidates.push(Candidate::new(description, move |scenario| {
+            move_hosts(scenario, &from, &to);
+            scenario.cut(&[&path]);
+        }));
+    }
+    candidates
+}
+
+/// Moves the hosts of the subnet `from` to the subnet `to`.
+fn move_hosts(scenario: &mut ScenarioNode, from: &str, to: &str) {
+    let Some(hosts) = scenario.get_mut(ScenarioKeys::HOST) else { return };
+    for host in &mut hosts.children {
+        if let Some(subnet) = host.get_mut(HostKeys::ON)
+            && subnet.text() == Some(from)
+        {
+            subnet.form = NodeForm::Text(to.to_string());
+        }
+    }
 }
 
 /// Returns candidates that each remove one table, such as a service or link.
@@ -249,14 +281,14 @@ fn without_each(best: &Counterexample, wanted: fn(&ScenarioNode) -> bool) -> Vec
         }
         _ => true,
     };
-    let paths = scenario.paths(|it| !it.is_required && wanted(it));
+    let paths = scenario.paths(|node| !node.is_required && wanted(node));
     paths.into_iter().filter(may_go).map(|path| without(scenario, vec![path])).collect()
 }
 
 /// Returns candidates that remove lines from multi-line strings.
 pub(super) fn shorter_texts(best: &Counterexample) -> Vec<Candidate> {
     let mut all = Vec::new();
-    let paths = best.scenario.paths(|it| it.text().is_some_and(|text| text.contains('\n')));
+    let paths = best.scenario.paths(|node| node.text().is_some_and(|text| text.contains('\n')));
     for path in paths.into_iter().filter(|path| best.scenario.section(path) != ScenarioKeys::EXPECT)
     {
         let text = best.scenario.at(&path).text().expect("the path leads to a text");
@@ -265,8 +297,11 @@ pub(super) fn shorter_texts(best: &Counterexample) -> Vec<Candidate> {
             let lines = lines.filter(|(number, _)| piece.binary_search(number).is_err());
             let rest = NodeForm::Text(lines.map(|(_, line)| line).collect());
             let first = format!("line {} of {}", piece[0] + 1, best.scenario.name_of(&path));
-            let (description, path) = (without_some(&first, piece.len()), path.clone());
-            all.push(Candidate::new(description, move |it| it.at_mut(&path).form = rest.clone()));
+            let description = without_some(&first, piece.len());
+            let path = path.clone();
+            all.push(Candidate::new(description, move |scenario| {
+                scenario.at_mut(&path).form = rest.clone()
+            }));
         }
     }
     all

@@ -48,23 +48,18 @@ const CERTAIN: &str = "100%";
 /// Returns candidates that replace the scenario's faults with those that actually occurred in the
 /// failing run. Each occurrence becomes a separate entry with a fixed time, duration and targets.
 pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
-    let hits_hosts = |it: &DrawnFault| best.plan.faults[it.fault.index()].what.hosts.is_some();
-    let happened = best.drawn.faults.iter().filter(|it| !it.hosts.is_empty() || !hits_hosts(it));
+    let hits_hosts =
+        |drawn: &DrawnFault| best.plan.faults[drawn.fault.index()].what.hosts.is_some();
+    let happened =
+        best.drawn.faults.iter().filter(|drawn| !drawn.hosts.is_empty() || !hits_hosts(drawn));
     let happened = Vec::from_iter(happened);
+    if happened.len() > FAULTS_MAX {
+        return Vec::new();
+    }
+
     let expected = best.scenario.get(ScenarioKeys::EXPECT).map(inline).unwrap_or_default();
     let candidate = |later: usize| {
-        let mut entries = Vec::from_iter(
-            happened.iter().map(|drawn| fault_entry(&best.scenario, &best.plan, drawn)),
-        );
-        for (index, fault) in best.plan.faults.iter().enumerate() {
-            let names = [format!("{}\"", fault.label), format!(".{}.", slug(&fault.label))];
-            let own = (0..happened.len()).filter(|&at| happened[at].fault.index() == index);
-            let before = own.clone().filter(|&at| happened[at].from <= best.violated_at).count();
-            let meant = own.clone().nth(before.saturating_sub(later + 1));
-            if let Some(at) = meant.filter(|_| names.iter().any(|name| expected.contains(name))) {
-                entries[at].set(FaultKeys::LABEL, NodeForm::Text(fault.label.clone()));
-            }
-        }
+        let entries = labeled_entries(best, &happened, &expected, later);
         let swarm = best.scenario.get(ScenarioKeys::SWARM);
         let heal = swarm.and_then(|swarm| time_at(swarm, SwarmKeys::HEAL_AT));
         Candidate::new("replace random faults with fixed faults", move |scenario| {
@@ -74,14 +69,43 @@ pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
                 scenario.unset(&[ScenarioKeys::FAULT]);
             }
             // In a swarm, `heal` is a fixed time, whichever faults occur.
-            scenario.change_all(&mut |it| {
-                if let (Some(heal), Kind::Moment, Some("heal")) = (heal, it.kind, it.text()) {
-                    it.form = time_form(heal);
+            scenario.change_all(&mut |node| {
+                if let Some(heal) = heal
+                    && matches!(node.kind, Kind::Moment)
+                    && node.text() == Some("heal")
+                {
+                    node.form = time_form(heal);
                 }
             });
         })
     };
-    (0..REFERENTS_MAX).filter(|_| happened.len() <= FAULTS_MAX).map(candidate).collect()
+    (0..REFERENTS_MAX).map(candidate).collect()
+}
+
+/// Returns an entry for each occurrence in `happened`.
+///
+/// If the text of the expectations, `expected`, refers to a fault, one of the fault's entries keeps
+/// the label: the one that `later` occurrences follow up to the failure, or else the first.
+fn labeled_entries(
+    best: &Counterexample,
+    happened: &[&DrawnFault],
+    expected: &str,
+    later: usize,
+) -> Vec<ScenarioNode> {
+    let mut entries =
+        Vec::from_iter(happened.iter().map(|drawn| fault_entry(&best.scenario, &best.plan, drawn)));
+    for (index, fault) in best.plan.faults.iter().enumerate() {
+        let references = [format!("{}\"", fault.label), format!(".{}.", slug(&fault.label))];
+        if !references.iter().any(|reference| expected.contains(reference)) {
+            continue;
+        }
+        let mut own = (0..happened.len()).filter(|&at| happened[at].fault.index() == index);
+        let before = own.clone().filter(|&at| happened[at].from <= best.violated_at).count();
+        if let Some(at) = own.nth(before.saturating_sub(later + 1)) {
+            entries[at].set(FaultKeys::LABEL, NodeForm::Text(fault.label.clone()));
+        }
+    }
+    entries
 }
 
 /// Returns an entry without a label for the occurrence `drawn` of a fault of `scenario`.
@@ -97,19 +121,22 @@ pub(crate) fn fault_entry(
     if fault.what.trigger.is_some() {
         return entry;
     }
+
     entry.unset(&[FaultKeys::BETWEEN, FaultKeys::EVERY, FaultKeys::UNTIL, WhenKey::WHEN]);
     entry.set(FaultKeys::AT, time_form(drawn.from.0));
     let lasts = drawn.until.map(|until| until.since(drawn.from));
     let is_default = fault.lasts.is_none() && lasts == fault.what.default_duration;
-    if let Some(lasts) = lasts.filter(|_| !is_default) {
+    if !is_default && let Some(lasts) = lasts {
         entry.set(FaultKeys::LASTS, time_form(lasts.0));
     }
     sort_by_key(&mut entry.children, |part| {
         (part.key != FaultKeys::AT, part.key != FaultKeys::LASTS)
     });
-    let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
-    let victims = entry.paths(|it| matches!(it.kind, Kind::Hosts)).into_iter().next();
-    if let Some(path) = victims.filter(|_| is_chosen) {
+
+    let is_chosen =
+        fault.what.hosts.as_ref().is_some_and(|hosts| hosts.selection != Selection::All);
+    let victims = entry.paths(|node| matches!(node.kind, Kind::Hosts)).into_iter().next();
+    if is_chosen && let Some(path) = victims {
         let names = drawn.hosts.iter().map(|&host| NodeForm::Text(plan.name_of(host).into()));
         let victims = entry.at_mut(&path);
         let node = |name| ScenarioNode::new(&victims.vocabulary, "", name, Kind::Hosts);
@@ -122,21 +149,22 @@ pub(crate) fn fault_entry(
 
 /// Returns candidates that each replace a workload with the steps that it performed.
 pub(super) fn workloads_as_drawn(best: &Counterexample) -> Vec<Candidate> {
-    let list = best.scenario.index_of(ScenarioKeys::WORKLOAD);
-    let workloads =
-        best.plan.workloads.iter().enumerate().filter(|(_, it)| it.workload.work.is_some());
-    let candidates = workloads.filter_map(|(index, workload)| {
-        let path = vec![list?, index];
-        let actions = best.drawn.actions_of(WorkloadRef(index as u32))?.to_vec();
-        Some(Candidate::new(
-            format!("replace workload {} with fixed steps", workload.name),
-            move |it| {
-                it.cut(&[&path]);
-                add_actions(it, &actions);
-            },
-        ))
-    });
-    candidates.collect()
+    let Some(list) = best.scenario.index_of(ScenarioKeys::WORKLOAD) else { return Vec::new() };
+    let mut candidates = Vec::new();
+    for (index, workload) in best.plan.workloads.iter().enumerate() {
+        if workload.workload.work.is_none() {
+            continue;
+        }
+        let Some(actions) = best.drawn.actions_of(WorkloadRef(index as u32)) else { continue };
+        let actions = actions.to_vec();
+        let path = vec![list, index];
+        let description = format!("replace workload {} with fixed steps", workload.name);
+        candidates.push(Candidate::new(description, move |scenario| {
+            scenario.cut(&[&path]);
+            add_actions(scenario, &actions);
+        }));
+    }
+    candidates
 }
 
 fn add_action<'a>(scenario: &'a mut ScenarioNode, action: &WorkloadAction) -> &'a mut ScenarioNode {
@@ -152,7 +180,7 @@ fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
     for action in actions.iter().filter(|action| action.at.0 < end) {
         add_action(scenario, action);
     }
-    let has_grown = |list: &ScenarioNode| actions.iter().any(|it| it.list == list.key);
+    let has_grown = |list: &ScenarioNode| actions.iter().any(|action| action.list == list.key);
     for list in scenario.children.iter_mut().filter(|list| has_grown(list)) {
         sort_by_key(&mut list.children, |entry| time_at(entry, FaultKeys::AT));
     }
@@ -173,8 +201,9 @@ pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     if !(1..=BOOTS_MAX).contains(&boots.len()) {
         return Vec::new();
     }
+
     let storms =
-        best.plan.workloads.iter().enumerate().filter(|(_, it)| it.workload.work.is_none());
+        best.plan.workloads.iter().enumerate().filter(|(_, entry)| entry.workload.work.is_none());
     let list = best.scenario.index_of(ScenarioKeys::WORKLOAD);
     let storms = Vec::from_iter(storms.filter_map(|(index, _)| Some([list?, index])));
     vec![Candidate::new("replace random boot times with fixed times", move |scenario| {
@@ -200,12 +229,20 @@ pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
 /// Returns candidates that replace random timer phases with those of the failing run, from the
 /// roundest to the most exact. Hosts that share an entry all get the phase of the first one.
 pub(super) fn timer_phases_as_drawn(best: &Counterexample) -> Vec<Candidate> {
-    let (plan, streams) = (&best.plan, RngFactory::new(best.seed));
-    let drawn = plan.host_refs().filter(|&host| plan.has_random_timer_phase(host));
-    let drawn = drawn.filter_map(|host| {
-        Some((plan.name_of(host).to_string(), plan.timer_phase(host, &streams)?.elapsed.0))
-    });
-    let drawn = Vec::from_iter(drawn);
+    let plan = &best.plan;
+    let streams = RngFactory::new(best.seed);
+    let mut drawn = Vec::new();
+    for host in plan.host_refs() {
+        if plan.has_random_timer_phase(host)
+            && let Some(phase) = plan.timer_phase(host, &streams)
+        {
+            drawn.push((plan.name_of(host).to_string(), phase.elapsed.0));
+        }
+    }
+    if drawn.is_empty() {
+        return Vec::new();
+    }
+
     let ways = PHASE_CYCLES.into_iter().flat_map(|cycle| PHASE_GRAINS.map(|grain| (cycle, grain)));
     let candidate = |(cycle, grain): (SimDuration, SimDuration)| {
         let description = format!("fix the timer phases, modulo {cycle} and rounded to {grain}");
@@ -220,7 +257,7 @@ pub(super) fn timer_phases_as_drawn(best: &Counterexample) -> Vec<Candidate> {
             }
         })
     };
-    ways.filter(|_| !drawn.is_empty()).map(candidate).collect()
+    ways.map(candidate).collect()
 }
 
 /// Returns candidate scenarios in which the random packet loss of one link or subnet is replaced by
@@ -232,15 +269,19 @@ pub(super) fn losses_as_faults(best: &Counterexample) -> Vec<Candidate> {
     for path in best.scenario.paths(is_loss) {
         let on = &best.scenario.at(&path[..path.len() - 1]).key;
         for lead in LOSS_LEADS_S.map(SimDuration::from_secs) {
-            let (at, path) = (SimTime(best.violated_at.0.saturating_sub(lead.0)), path.clone());
+            let at = SimTime(best.violated_at.0.saturating_sub(lead.0));
+            let path = path.clone();
             let label = format!("{BACKGROUND_LOSS_LABEL} {on}");
             let keys = format!("loss = {{ on = {on:?}, odds = '{CERTAIN}' }}, label = {label:?}");
             let action = WorkloadAction { at, list: ScenarioKeys::FAULT, keys };
-            all.push(Candidate::new(format!("drop all packets on {on} from {at}"), move |it| {
-                let is_suspect = it.at(&path).is_suspect;
-                it.cut(&[&path]);
-                add_action(it, &action).is_suspect = is_suspect;
-            }));
+            all.push(Candidate::new(
+                format!("drop all packets on {on} from {at}"),
+                move |scenario| {
+                    let is_suspect = scenario.at(&path).is_suspect;
+                    scenario.cut(&[&path]);
+                    add_action(scenario, &action).is_suspect = is_suspect;
+                },
+            ));
         }
     }
     all
@@ -276,8 +317,11 @@ pub(super) fn fixed_ranges(best: &Counterexample) -> Vec<Candidate> {
     for path in random_values(&best.scenario) {
         for value in fixed_values(best.scenario.at(&path)) {
             let description = format!("{} = {value}", best.scenario.name_of(&path));
-            let (path, form) = (path.clone(), NodeForm::Text(value));
-            all.push(Candidate::new(description, move |it| it.at_mut(&path).form = form.clone()));
+            let path = path.clone();
+            let form = NodeForm::Text(value);
+            all.push(Candidate::new(description, move |scenario| {
+                scenario.at_mut(&path).form = form.clone()
+            }));
         }
     }
     all
@@ -292,22 +336,28 @@ pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
     Candidate::new(format!("reduce randomness, variant {number}"), move |scenario| {
         let mut stream = RngFactory::new(number).stream("shrink/variant");
         scenario.clone_from(&of.scenario);
-        if number > PLAIN_VARIANTS && stream.below(2) == 0 {
-            boots_as_drawn(&of).iter().for_each(|boots| (boots.change)(scenario));
-        }
         if number > PLAIN_VARIANTS {
+            if stream.below(2) == 0 {
+                for boots in boots_as_drawn(&of) {
+                    (boots.change)(scenario);
+                }
+            }
+            // Half of the draws are out of range, and leave the phases random.
             let phases = timer_phases_as_drawn(&of);
-            let chosen = phases.get(stream.below(2 * phases.len() as u64) as usize);
-            chosen.iter().for_each(|phases| (phases.change)(scenario));
+            if let Some(chosen) = phases.get(stream.below(2 * phases.len() as u64) as usize) {
+                (chosen.change)(scenario);
+            }
+            if of.property == PropertyKind::Invariant && stream.below(4) == 0 {
+                double_faults(scenario);
+            }
         }
-        if number > PLAIN_VARIANTS && of.property == PropertyKind::Invariant && stream.below(4) == 0
-        {
-            double_faults(scenario);
-        }
+
         if stream.below(4) != 0 {
             fix_all(scenario, &mut stream);
         }
-        (0..stream.below(4)).for_each(|_| shift(scenario, of.property, &mut stream));
+        for _ in 0..stream.below(4) {
+            shift(scenario, of.property, &mut stream);
+        }
     })
 }
 

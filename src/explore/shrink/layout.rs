@@ -25,13 +25,13 @@ const LAST: [&str; 5] = [
 /// Formats a scenario as TOML in as few lines as possible.
 pub(crate) fn toml_of(scenario: &ScenarioNode) -> String {
     let is_wide = |item: &ScenarioNode| !fits(&format!("{INDENT}{},", inline(item)));
-    laid_out(scenario, "", |it| is_list_of_tables(it) && it.children.iter().any(is_wide))
+    laid_out(scenario, "", |node| is_list_of_tables(node) && node.children.iter().any(is_wide))
 }
 
 /// Formats a scenario as TOML in the conventional style, with headers and blank lines.
 pub(crate) fn pretty_toml_of(scenario: &ScenarioNode) -> String {
-    laid_out(scenario, "\n", |it| {
-        !it.children.is_empty() && (it.form == NodeForm::Table || is_list_of_tables(it))
+    laid_out(scenario, "\n", |node| {
+        !node.children.is_empty() && (node.form == NodeForm::Table || is_list_of_tables(node))
     })
 }
 
@@ -47,24 +47,29 @@ fn laid_out(
     });
     // Top-level keys must precede the first header.
     let (headed, plain): (Vec<&ScenarioNode>, _) =
-        parts.into_iter().partition(|it| has_headers(it));
+        parts.into_iter().partition(|part| has_headers(part));
     let mut lines = Vec::new();
-    plain.iter().for_each(|part| write(&quoted_key(&part.key), part, &mut lines));
+    for part in plain {
+        write(&quoted_key(&part.key), part, &mut lines);
+    }
     for (header, table) in headed.into_iter().flat_map(sections) {
         lines.push(format!("{gap}{header}"));
-        table.children.iter().for_each(|part| write(&quoted_key(&part.key), part, &mut lines));
+        for part in &table.children {
+            write(&quoted_key(&part.key), part, &mut lines);
+        }
     }
     lines.join("\n") + "\n"
 }
 
 /// Returns the section headers for a top-level key, each with its table.
 fn sections(node: &ScenarioNode) -> Vec<(String, &ScenarioNode)> {
-    let (key, parts) = (&node.key, || node.children.iter());
-    let are_tables = parts().all(|it| it.form == NodeForm::Table);
+    let key = &node.key;
+    let parts = || node.children.iter();
+    let are_tables = parts().all(|part| part.form == NodeForm::Table);
     if node.form == NodeForm::List {
         parts().map(|item| (format!("[[{key}]]"), item)).collect()
-    } else if are_tables && !parts().all(|it| fits(&assignment(it))) {
-        parts().map(|it| (format!("[{key}.{}]", quoted_key(&it.key)), it)).collect()
+    } else if are_tables && !parts().all(|part| fits(&assignment(part))) {
+        parts().map(|part| (format!("[{key}.{}]", quoted_key(&part.key)), part)).collect()
     } else {
         vec![(format!("[{key}]"), node)]
     }
@@ -95,7 +100,7 @@ fn assignment(node: &ScenarioNode) -> String {
 fn write(path: &str, node: &ScenarioNode, lines: &mut Vec<String>) {
     let line = format!("{path} = {}", inline(node));
     // Hosts, faults and similar entries are easier to read one per line.
-    let has_entries = node.children.iter().all(|it| it.children.len() > 1);
+    let has_entries = node.children.iter().all(|child| child.children.len() > 1);
     let count = node.children.len();
     match &node.form {
         NodeForm::Table if count == 1 || count > 1 && (has_entries || !fits(&line)) => {
@@ -118,7 +123,7 @@ fn write(path: &str, node: &ScenarioNode, lines: &mut Vec<String>) {
 }
 
 fn is_list_of_tables(node: &ScenarioNode) -> bool {
-    node.form == NodeForm::List && node.children.iter().all(|it| it.form == NodeForm::Table)
+    node.form == NodeForm::List && node.children.iter().all(|item| item.form == NodeForm::Table)
 }
 
 fn fits(line: &str) -> bool {

@@ -50,7 +50,8 @@ impl ScenarioNode {
     /// order.
     pub(crate) fn from_document(vocabulary: &Arc<Vocabulary>, document: &Table) -> ScenarioNode {
         let mut document = document.clone();
-        for list in document.entries.iter_mut().filter(|it| ACTION_LISTS.contains(&it.key.as_str()))
+        for list in
+            document.entries.iter_mut().filter(|entry| ACTION_LISTS.contains(&entry.key.as_str()))
         {
             let alone = |item: &Item| match item.keys().get(EACH_OF) {
                 Some(_) => bundle_members(item.keys()).collect(),
@@ -81,7 +82,7 @@ impl ScenarioNode {
             Toml::Text(text) => (NodeForm::Text(text.clone()), Vec::new()),
             Toml::List(items) => {
                 let each = if let Kind::List(each) = kind { *each } else { kind };
-                let children = items.iter().map(|it| Self::read(vocabulary, "", it, each));
+                let children = items.iter().map(|item| Self::read(vocabulary, "", item, each));
                 (NodeForm::List, children.collect())
             }
             Toml::Table(table) => {
@@ -114,7 +115,7 @@ impl ScenarioNode {
 
     /// Returns the children of `key`, or an empty slice if the key is absent.
     pub(crate) fn children_of(&self, key: &str) -> &[ScenarioNode] {
-        self.get(key).map_or(&[], |it| &it.children)
+        self.get(key).map_or(&[], |node| &node.children)
     }
 
     /// Sets the form of `key` in this table, appending the key if it is absent.
@@ -142,7 +143,8 @@ impl ScenarioNode {
 
     /// Returns the paths of all descendants that satisfy `wanted`, in breadth-first order.
     pub(crate) fn paths(&self, wanted: impl Fn(&ScenarioNode) -> bool) -> Vec<NodePath> {
-        let (mut all, mut next) = (vec![NodePath::new()], 0);
+        let mut all = vec![NodePath::new()];
+        let mut next = 0;
         while let Some(path) = all.get(next).cloned() {
             all.extend((0..self.at(&path).children.len()).map(|at| [&path[..], &[at]].concat()));
             next += 1;
@@ -168,8 +170,9 @@ impl ScenarioNode {
     /// count as descendants.
     pub(crate) fn change_all(&mut self, change: &mut impl FnMut(&mut ScenarioNode)) {
         change(self);
-        let below = self.children.iter_mut().chain(&mut self.control_overrides);
-        below.for_each(|it| it.change_all(change));
+        for node in self.children.iter_mut().chain(&mut self.control_overrides) {
+            node.change_all(change);
+        }
     }
 
     /// Replaces each name of one of `files`, which is relative to the scenario file `origin`, by the
@@ -195,7 +198,8 @@ impl ScenarioNode {
     ///
     /// Returns `true` if the caller should remove this node under the same rules.
     pub(crate) fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
-        let (mut place, mut is_void) = (0, false);
+        let mut place = 0;
+        let mut is_void = false;
         self.children.retain_mut(|part| {
             let inner = paths.iter().filter_map(|path| path.as_ref().strip_prefix(&[place]));
             let inner: Vec<&[usize]> = inner.collect();
@@ -211,32 +215,39 @@ impl ScenarioNode {
     /// suspect. The values that `control` has instead are saved in `control_overrides`.
     pub(crate) fn contrast(&mut self, control: &ScenarioNode) {
         if self.form == NodeForm::List {
-            if control.is_sublist_of(self) {
-                let mut kept = control.children.iter().peekable();
-                for item in &mut self.children {
-                    item.is_suspect = kept.next_if(|it| it.has_same_content(item)).is_none();
-                }
-                return;
-            }
-            let pairs = self.children.iter_mut().zip(&control.children);
-            return pairs.for_each(|(a, b)| a.contrast(b));
+            return self.contrast_list(control);
         }
-        let has_tables =
-            |it: &ScenarioNode| it.children.iter().all(|it| it.form == NodeForm::Table);
+
         for part in &mut self.children {
-            let other = control.get(&part.key).filter(|other| other.form == part.form);
-            let is_pair =
-                |it: &ScenarioNode| it.children.len() == part.children.len() && has_tables(it);
-            match other {
+            match control.get(&part.key).filter(|other| other.form == part.form) {
                 Some(other) if other.has_same_content(part) => {}
-                Some(it) if it.form == NodeForm::Table || is_pair(it) || it.is_sublist_of(part) => {
-                    part.contrast(it)
-                }
+                Some(other) if part.can_contrast_children(other) => part.contrast(other),
                 _ => part.is_suspect = true,
             }
         }
-        let differs = |it: &&ScenarioNode| self.get(&it.key).is_none_or(|own| own.is_suspect);
+        let differs = |other: &&ScenarioNode| self.get(&other.key).is_none_or(|own| own.is_suspect);
         self.control_overrides = control.children.iter().filter(differs).cloned().collect();
+    }
+
+    /// Marks the items that `control` leaves out. If it is no sublist, compares the items in pairs.
+    fn contrast_list(&mut self, control: &ScenarioNode) {
+        if control.is_sublist_of(self) {
+            let mut kept = control.children.iter().peekable();
+            for item in &mut self.children {
+                item.is_suspect = kept.next_if(|other| other.has_same_content(item)).is_none();
+            }
+        } else {
+            for (item, other) in self.children.iter_mut().zip(&control.children) {
+                item.contrast(other);
+            }
+        }
+    }
+
+    /// Returns whether the differences from `control` can be narrowed down to single children.
+    fn can_contrast_children(&self, control: &ScenarioNode) -> bool {
+        let has_paired_tables = control.children.len() == self.children.len()
+            && control.children.iter().all(|child| child.form == NodeForm::Table);
+        control.form == NodeForm::Table || has_paired_tables || control.is_sublist_of(self)
     }
 
     /// Returns `true` if this is a list that results from removing some, but not all, items of
@@ -245,7 +256,7 @@ impl ScenarioNode {
         let mut items = other.children.iter();
         self.form == NodeForm::List
             && (1..other.children.len()).contains(&self.children.len())
-            && self.children.iter().all(|own| items.any(|it| it.has_same_content(own)))
+            && self.children.iter().all(|own| items.any(|item| item.has_same_content(own)))
     }
 
     /// Returns a copy of the scenario without the parts that are suspected of causing the failure.
@@ -265,8 +276,9 @@ impl ScenarioNode {
     }
 
     pub(crate) fn has_same_content(&self, other: &ScenarioNode) -> bool {
-        (&self.key, &self.form, self.children.len())
-            == (&other.key, &other.form, other.children.len())
+        self.key == other.key
+            && self.form == other.form
+            && self.children.len() == other.children.len()
             && self.children.iter().zip(&other.children).all(|(a, b)| a.has_same_content(b))
     }
 }

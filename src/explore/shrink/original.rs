@@ -55,7 +55,7 @@ fn load_with_overrides(plan: &Plan, overrides: &[String]) -> Result<ScenarioNode
     scenario.change_all(&mut |node| {
         let entries =
             [FaultEntryKeys::SPEC.what, StepEntryKeys::SPEC.what, WorkloadKeys::SPEC.what];
-        if matches!(node.kind, Kind::Table(it) if entries.contains(&it.what)) {
+        if matches!(node.kind, Kind::Table(spec) if entries.contains(&spec.what)) {
             node.unset(&[BackgroundKey::BACKGROUND]);
         }
     });
@@ -93,10 +93,13 @@ pub(super) fn original(
 fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {
     let expect = plan.expects.iter().find(|expect| expect.title() == failure.title());
     let is_rule = failure.violation.as_ref().is_some_and(|violation| violation.invariant.is_some());
-    match expect.filter(|_| !is_rule).map(|expect| (&expect.kind, &expect.condition.evaluation)) {
+    if is_rule {
+        return PropertyKind::Invariant;
+    }
+    match expect.map(|expect| (&expect.kind, &expect.condition.evaluation)) {
         None => PropertyKind::Invariant,
         Some((ExpectKind::Reach(_), _)) => PropertyKind::Liveness,
-        Some((ExpectKind::Always(_), Metric(it))) if it.limit.at_most.is_none() => {
+        Some((ExpectKind::Always(_), Metric(metric))) if metric.limit.at_most.is_none() => {
             PropertyKind::Liveness
         }
         Some(_) => PropertyKind::Expectation,
@@ -118,7 +121,9 @@ fn suspects(
     injected.change_all(&mut |node| node.is_suspect = node.key == INJECTED_BUGS_KEY);
     let sets = Vec::from_iter(overrides.iter().filter(|set| *set != SMALL).cloned());
     let mut choices = Vec::from_iter(sets.iter().rev().map(|set| vec![set.clone()]));
-    choices.extend((sets.len() > 1).then_some(sets));
+    if sets.len() > 1 {
+        choices.push(sets);
+    }
     let without = choices.into_iter().map(move |left_out| {
         let rest = overrides.iter().filter(|set| !left_out.contains(set)).cloned();
         (format!("without --set {}", left_out.join(" --set ")), Vec::from_iter(rest))
@@ -131,8 +136,12 @@ fn suspects(
         marked.contrast(&load_with_overrides(plan, &rest).ok()?);
         // A control that kept all its original actions, or its duration, would not shrink with the
         // scenario.
-        marked.control_overrides.retain(|it| scenario.get(&it.key).is_none());
-        marked.children.iter_mut().filter(|it| it.is_required).for_each(|it| it.is_suspect = false);
+        marked.control_overrides.retain(|node| scenario.get(&node.key).is_none());
+        for node in &mut marked.children {
+            if node.is_required {
+                node.is_suspect = false;
+            }
+        }
         Some((change, marked))
     });
     let all =
@@ -146,37 +155,49 @@ fn suspects(
 /// If a control run omits parts of the scenario, those parts are marked as suspect in `it`.
 pub(super) fn controls_of(
     trial: &Trial<'_>,
-    it: &mut Counterexample,
+    example: &mut Counterexample,
     overrides: &[String],
     fix: impl FnOnce() -> Vec<String>,
 ) -> Result<Vec<ControlRun>, Rejection> {
     let mut controls = Vec::new();
-    for (what, scenario) in suspects(trial.original, &it.scenario.clone(), overrides, fix) {
-        let (marked, control) =
-            (Counterexample { scenario, ..it.clone() }, ControlRun::Corrected(what));
+    for (what, scenario) in suspects(trial.original, &example.scenario.clone(), overrides, fix) {
+        let marked = Counterexample { scenario, ..example.clone() };
+        let control = ControlRun::Corrected(what);
         if trial.passes(&marked, &control)? {
-            (*it, controls) = (marked, vec![control]);
+            *example = marked;
+            controls.push(control);
             break;
         }
     }
     // An invariant violation is never trivial, so it needs no further controls.
-    if it.property == PropertyKind::Invariant {
+    if example.property == PropertyKind::Invariant {
         return Ok(controls);
     }
-    let mut others = Vec::from_iter((!it.drawn.faults.is_empty()).then_some(ControlRun::NoFaults));
+
+    let mut others = Vec::new();
+    if !example.drawn.faults.is_empty() {
+        others.push(ControlRun::NoFaults);
+    }
     // A known cause alone does not show that a step is still what makes the run fail.
-    let has_event = trial.findings.causes.iter().any(|it| it.kind == CauseKind::Event);
-    others.extend((has_event && !it.plan.steps.is_empty()).then_some(ControlRun::NoSteps));
+    let has_event = trial.findings.causes.iter().any(|cause| cause.kind == CauseKind::Event);
+    if has_event && !example.plan.steps.is_empty() {
+        others.push(ControlRun::NoSteps);
+    }
     if controls.is_empty() {
-        let expect =
-            it.plan.expects.iter().find(|expect| expect.title() == it.fingerprint.violated);
+        let expect = example
+            .plan
+            .expects
+            .iter()
+            .find(|expect| expect.title() == example.fingerprint.violated);
         if let Some(ExpectKind::Goal { within, .. }) = expect.map(|expect| &expect.kind) {
             others.push(ControlRun::MoreTime((within.0 * 3).max(MORE_TIME_MIN.0)));
         }
         others.push(ControlRun::OtherSeed);
     }
     for control in others {
-        controls.extend(trial.passes(it, &control)?.then_some(control));
+        if trial.passes(example, &control)? {
+            controls.push(control);
+        }
     }
     Ok(controls)
 }

@@ -33,7 +33,7 @@ pub(super) fn load_repaired(
         let loaded = loader.load(&text, &[], &[]).map(|sweep| sweep.plan);
         let offsets: Vec<u32> = match &loaded {
             Ok(plan) => {
-                let is_new = |note: &&Note| known.iter().all(|it| it.message != note.message);
+                let is_new = |note: &&Note| known.iter().all(|old| old.message != note.message);
                 let own = plan.notes.iter().filter(|note| Path::new(&note.file) == loader.path);
                 own.filter(is_new).map(|note| offset_of(note, &text)).collect()
             }

@@ -42,10 +42,12 @@ impl Shrinker<'_> {
         let mut proceed = true;
         while std::mem::take(&mut proceed) {
             for reduction in reductions {
-                let (mut from, failing) = (0, self.best.failing_seeds);
+                let mut from = 0;
+                let failing = self.best.failing_seeds;
                 while let Some(kept) = self.keep_first(&reduction(&self.best), from, tries, failing)
                 {
-                    (from, proceed) = (kept, true);
+                    from = kept;
+                    proceed = true;
                 }
             }
         }
@@ -137,7 +139,9 @@ impl Shrinker<'_> {
         let places =
             (from..all.len() as u64).filter(|&place| !self.rejected.contains(&mark(place)));
         let places = Vec::from_iter(places);
-        let (trial, best, found) = (&self.trial, &self.best, AtomicU64::new(u64::MAX));
+        let trial = &self.trial;
+        let best = &self.best;
+        let found = AtomicU64::new(u64::MAX);
         let work = |job: u64| {
             let is_wanted = || job < found.load(Ordering::Relaxed) && !trial.is_over();
             let candidate = is_wanted().then(|| &all[places[job as usize] as usize])?;
@@ -148,7 +152,8 @@ impl Shrinker<'_> {
         let mut kept = None;
         in_order(self.threads, places.len() as u64, work, |job, outcome| {
             let panicked = |text| Err(Rejection::Another(format!("panic: {text}")));
-            let (place, outcome) = (places[job as usize], outcome.unwrap_or_else(panicked));
+            let place = places[job as usize];
+            let outcome = outcome.unwrap_or_else(panicked);
             if kept.is_some() || matches!(outcome, Err(Rejection::Unchanged | Rejection::Stopped)) {
                 return;
             }
@@ -183,19 +188,21 @@ fn attempt(
         // Alternate between another seed, shifted times, and both. If the failure must not depend
         // on the seed, always shift the times.
         let seed = if number == 0 || number % 3 == 2 { best.seed } else { stream.between(1, 9999) };
-        let mut it = if number == 0 || number % 3 == 1 && needed < PANEL {
+        let mut example = if number == 0 || number % 3 == 1 && needed < PANEL {
             trial.reproduce(&scenario, &plan, seed, best)?
         } else {
             let mut shifted = scenario.clone();
-            (0..=stream.below(2)).for_each(|_| shift(&mut shifted, best.property, &mut stream));
+            for _ in 0..=stream.below(2) {
+                shift(&mut shifted, best.property, &mut stream);
+            }
             let plan = Arc::new(trial.load(&mut shifted)?);
             trial.reproduce(&shifted, &plan, seed, best)?
         };
-        trial.check_controls(&it, best)?;
+        trial.check_controls(&example, best)?;
         if needed > 0 {
-            it.failing_seeds = run_panel(trial, &it, needed)?;
+            example.failing_seeds = run_panel(trial, &example, needed)?;
         }
-        Ok(it)
+        Ok(example)
     };
     let mut nearest = Rejection::Unchanged;
     for number in tries.take_while(|_| !scenario.has_same_content(&best.scenario)) {
@@ -207,11 +214,17 @@ fn attempt(
     Err(nearest)
 }
 
-/// Runs the counterexample `it` with each seed in `1..=PANEL`, and returns how many of the runs
+/// Runs `example` with each seed in `1..=PANEL`, and returns how many of the runs
 /// fail. Stops early with a rejection once it is certain that fewer than `needed` will fail.
-fn run_panel(trial: &Trial<'_>, it: &Counterexample, needed: u64) -> Result<u64, Rejection> {
-    (1..=PANEL).try_fold(PANEL, |at_most, seed| {
-        let at_most = at_most - u64::from(!trial.fails_with(it, seed)?);
-        if at_most < needed { Err(Rejection::TooFewSeeds) } else { Ok(at_most) }
-    })
+fn run_panel(trial: &Trial<'_>, example: &Counterexample, needed: u64) -> Result<u64, Rejection> {
+    let mut at_most = PANEL;
+    for seed in 1..=PANEL {
+        if !trial.fails_with(example, seed)? {
+            at_most -= 1;
+        }
+        if at_most < needed {
+            return Err(Rejection::TooFewSeeds);
+        }
+    }
+    Ok(at_most)
 }

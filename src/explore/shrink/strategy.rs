@@ -85,38 +85,50 @@ pub fn shrink(
     let mut trial = Trial { original: plan, controls, findings, witnesses, spent, stop_at, runs };
     let mut first = original(&trial, plan, result, failure)?;
     trial.findings = trial.investigate(&first)?;
+
     let is_over = || trial.is_over();
     let diagnosis = Diagnosis::new(plan, result, failure, &is_over);
     let explained = LazyCell::new(|| Some(diagnosis?.why().ok()?.findings));
-    let fix = || explained.as_ref().map_or(Vec::new(), |it| it.fix.clone());
+    let fix = || explained.as_ref().map_or(Vec::new(), |findings| findings.fix.clone());
     let controls = controls_of(&trial, &mut first, &result.overrides, fix)?;
     let hidden = match &trial.findings.causes[..] {
         [] => Vec::new(),
-        visible => explained.as_ref().map_or(Vec::new(), |it| hidden_causes(it, visible)),
+        visible => {
+            explained.as_ref().map_or(Vec::new(), |findings| hidden_causes(findings, visible))
+        }
     };
     trial.controls = controls;
     trial.choose_witnesses(&first)?;
     if !trial.can_verify() && first.property == PropertyKind::Liveness {
         return Err(ShrinkError::NothingHappens(failure.title()));
     }
-    let (best, rejected) = (first.clone(), Default::default());
-    let mut search = Shrinker { trial, best, threads, log, rejected, is_cut_short: false };
+
+    let mut search = Shrinker {
+        trial,
+        best: first.clone(),
+        threads,
+        log,
+        rejected: Default::default(),
+        is_cut_short: false,
+    };
     search.reduce(&[fewer_observers, earlier_ends], 1);
-    let (world, details) = match search.trial.controls.contains(&ControlRun::OtherSeed) {
-        true => {
-            make_world_small(&mut search);
-            (&[][..], &[][..])
-        }
-        false => (WORLD, DETAILS),
+    let (world, details) = if search.trial.controls.contains(&ControlRun::OtherSeed) {
+        make_world_small(&mut search);
+        (&[][..], &[][..])
+    } else {
+        (WORLD, DETAILS)
     };
     let coarse = [&[far_fewer_actions as Reduction], TIME, world, &[fewer_actions]].concat();
     make_small(&mut search, &coarse);
     make_reproducible(&mut search, &first, details);
     make_tidy(&mut search, &[details, &coarse].concat());
-    match search.best.scenario.has_same_content(&first.scenario) {
-        true if search.is_cut_short => Err(ShrinkError::NoTime),
-        true => Err(ShrinkError::Smallest(failure.title())),
-        false => Ok(finish(search, &first, hidden)),
+
+    if !search.best.scenario.has_same_content(&first.scenario) {
+        Ok(finish(search, &first, hidden))
+    } else if search.is_cut_short {
+        Err(ShrinkError::NoTime)
+    } else {
+        Err(ShrinkError::Smallest(failure.title()))
     }
 }
 
@@ -140,13 +152,15 @@ fn make_world_small(search: &mut Shrinker<'_>) {
 /// unnecessarily long route. The search then starts again with other seeds, from the scenario whose
 /// faults are still random.
 fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
-    let (drawn, faults) = (search.best.clone(), |it: &Counterexample| it.drawn.faults.len());
+    let drawn = search.best.clone();
+    let faults = |example: &Counterexample| example.drawn.faults.len();
     search.trial.stop_at = TIDY_UNTIL;
     write_out(search, coarse, 1);
     search.trial.stop_at = SMALL_UNTIL;
     if faults(&search.best) <= 2 * FEW_FAULTS {
         write_out(search, coarse, SOME_TRIES);
     }
+
     if faults(&search.best) > FEW_FAULTS && !search.trial.is_over() {
         let first = search.switch_to(drawn, "restart from the original with other seeds");
         search.trial.stop_at = (search.trial.spent)().midpoint(SMALL_UNTIL);
@@ -209,16 +223,19 @@ fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) 
     let Shrinker { mut trial, best, threads, is_cut_short, .. } = search;
     trial.stop_at = ALL;
     let unseeded = trial.reproduce(&best.scenario, &best.plan, best.plan.seed, &best).ok();
-    let best = unseeded.filter(|it| trial.check_controls(it, &best).is_ok()).unwrap_or(best);
+    let best =
+        unseeded.filter(|example| trial.check_controls(example, &best).is_ok()).unwrap_or(best);
     let mut scenario = best.scenario.clone();
     if best.seed != best.plan.seed {
         scenario.set(ScenarioKeys::SEED, NodeForm::Bare(best.seed.to_string()));
     }
+
     // The original title no longer describes the scenario.
     let is_descriptive = best.property == PropertyKind::Invariant
         && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
     let title = if is_descriptive { &best.found } else { &best.fingerprint.violated };
     scenario.set(ScenarioKeys::TITLE, NodeForm::Text(title.clone()));
+
     // The original's description is the fallback, in case the budget has run out.
     let mut causes = trial.investigate(&best).unwrap_or_else(|_| trial.findings.clone()).causes;
     if !hidden.is_empty()
@@ -229,11 +246,15 @@ fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) 
         hidden.retain(|old| !kept.iter().any(|new| is_same_reason(new, old)));
         causes.extend(kept);
     }
-    let mut seeds = (0, 0);
+
+    let mut failing_seeds = 0;
+    let mut tested_seeds = 0;
     let fails = |job| trial.fails_with(&best, FRESH_SEEDS.start + job).ok();
     in_order(threads, FRESH_SEEDS.end - FRESH_SEEDS.start, fails, |_, fails| {
-        seeds = (seeds.0 + u64::from(fails == Ok(true)), seeds.1 + 1);
+        failing_seeds += u64::from(fails == Ok(true));
+        tested_seeds += 1;
     });
+
     ShrunkScenario {
         warnings: warnings(&trial, first, &best, is_cut_short),
         causes,
@@ -246,7 +267,7 @@ fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) 
         files: best.plan.files.iter().skip(1).cloned().collect(),
         origin: (trial.original.loader().path, first.seed),
         fingerprint: best.fingerprint,
-        seeds,
+        seeds: (failing_seeds, tested_seeds),
         scenario,
     }
 }
@@ -272,16 +293,20 @@ fn warnings(
              depend on the seed"
         ));
     }
-    let ranges = random_values(&best.scenario).into_iter().map(|it| best.scenario.name_of(&it));
-    let workloads = best.plan.workloads.iter().map(|it| format!("workload.{}", it.name));
-    let servers = best.plan.host_refs().filter(|&it| best.plan.has_random_timer_phase(it));
-    let phases = servers
-        .filter(|_| (1..PANEL).contains(&best.failing_seeds))
-        .map(|it| format!("host.{}.timer_phase", best.plan.name_of(it)));
-    let drawn = Vec::from_iter(workloads.chain(ranges).chain(phases));
+
+    let ranges = random_values(&best.scenario).into_iter().map(|path| best.scenario.name_of(&path));
+    let workloads =
+        best.plan.workloads.iter().map(|workload| format!("workload.{}", workload.name));
+    let mut drawn = Vec::from_iter(workloads.chain(ranges));
+    let depends_on_seed = (1..PANEL).contains(&best.failing_seeds);
+    if depends_on_seed {
+        for host in best.plan.host_refs().filter(|&host| best.plan.has_random_timer_phase(host)) {
+            drawn.push(format!("host.{}.timer_phase", best.plan.name_of(host)));
+        }
+    }
     if !drawn.is_empty() {
         all.push(format!("still random: {}", drawn.join(", ")));
-    } else if (1..PANEL).contains(&best.failing_seeds) {
+    } else if depends_on_seed {
         all.push(
             "the failure still depends on the seed: protocols and disks make random choices that \
              a scenario cannot specify"

@@ -73,25 +73,28 @@ pub(super) fn action_paths(scenario: &ScenarioNode) -> Vec<NodePath> {
 /// Returns candidates that end the run soon after the failure. They leave a margin, because a
 /// smaller scenario may take longer to fail.
 pub(super) fn earlier_ends(best: &Counterexample) -> Vec<Candidate> {
-    let (at, whole) = (best.violated_at.0, best.plan.duration.0);
+    if best.property == PropertyKind::Liveness {
+        return Vec::new();
+    }
+    let at = best.violated_at.0;
+    let whole = best.plan.duration.0;
     let ends = [at + at / 8 + SECOND, 2 * at, whole / 2, whole / 4 * 3];
     let ends = ends.map(|end| end.max(SECOND).next_multiple_of(grain_within(end / 4)));
-    let ends =
-        ends.into_iter().filter(|&end| end < whole && best.property != PropertyKind::Liveness);
-    ends.map(ending_at).collect()
+    ends.into_iter().filter(|&end| end < whole).map(ending_at).collect()
 }
 
 pub(super) fn ending_at(end: u64) -> Candidate {
-    Candidate::new(format!("end the run after {}", amounts::time(SimDuration(end))), move |it| {
-        end_at(it, end)
-    })
+    Candidate::new(
+        format!("end the run after {}", amounts::time(SimDuration(end))),
+        move |scenario| end_at(scenario, end),
+    )
 }
 
 fn end_at(scenario: &mut ScenarioNode, end: u64) {
     scenario.set(ScenarioKeys::DURATION, time_form(end));
     let is_late =
-        |it: &ScenarioNode| is_moment(it) && ends_of(it).is_some_and(|(low, _)| low >= end);
-    let mut late = scenario.paths(|it| it.key == FaultKeys::UNTIL && is_late(it));
+        |node: &ScenarioNode| is_moment(node) && ends_of(node).is_some_and(|(low, _)| low >= end);
+    let mut late = scenario.paths(|node| node.key == FaultKeys::UNTIL && is_late(node));
     let begins_late = |path: &NodePath| scenario.at(path).get(FaultKeys::AT).is_some_and(is_late);
     late.extend(action_paths(scenario).into_iter().filter(begins_late));
     scenario.cut(&late);
@@ -102,7 +105,8 @@ fn end_at(scenario: &mut ScenarioNode, end: u64) {
 /// much time.
 pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
     let scenario = &best.scenario;
-    let (mut marks, mut granted) = (vec![0], Vec::new());
+    let mut marks = vec![0];
+    let mut granted = Vec::new();
     for path in scenario.paths(is_moment) {
         let ends = <[u64; 2]>::from(ends_of(scenario.at(&path)).expect("a moment is a time"));
         marks.extend(ends);
@@ -118,22 +122,31 @@ pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
         }
     }
     marks.sort_unstable();
-    let worth = (best.plan.duration.0 / PAUSES_MAX).max(10 * SECOND);
-    let pauses = marks.windows(2).map(|pair| (pair[1], pair[1] - pair[0]));
-    let pauses = pauses.filter(|(until, long)| *long >= worth && !granted.contains(until));
-    let ways = pauses.flat_map(|(until, long)| [long / 8 * 7, long / 2].map(|by| (until, by)));
-    ways.map(|(from, by)| {
-        let by = by - by % grain_within(by / 2);
-        let description = format!(
-            "move everything from {} onward {} earlier",
-            amounts::clock(SimTime(from)),
-            amounts::time(SimDuration(by))
-        );
-        Candidate::new(description, move |scenario| {
-            retime(scenario, |time| if time >= from { time - by } else { time });
-        })
+
+    let pause_min = (best.plan.duration.0 / PAUSES_MAX).max(10 * SECOND);
+    let mut candidates = Vec::new();
+    for pair in marks.windows(2) {
+        let until = pair[1];
+        let pause = until - pair[0];
+        if pause >= pause_min && !granted.contains(&until) {
+            candidates.push(moved_earlier(until, pause / 8 * 7));
+            candidates.push(moved_earlier(until, pause / 2));
+        }
+    }
+    candidates
+}
+
+/// Returns a candidate that moves the time `from` and all later ones earlier by about `by`.
+fn moved_earlier(from: u64, by: u64) -> Candidate {
+    let by = by - by % grain_within(by / 2);
+    let description = format!(
+        "move everything from {} onward {} earlier",
+        amounts::clock(SimTime(from)),
+        amounts::time(SimDuration(by))
+    );
+    Candidate::new(description, move |scenario| {
+        retime(scenario, |time| if time >= from { time - by } else { time });
     })
-    .collect()
 }
 
 /// Maps every time in a scenario through `moved`, including the ends of faults and of the run.
@@ -147,12 +160,16 @@ fn retime(scenario: &mut ScenarioNode, moved: impl Fn(u64) -> u64) {
             entry.set(FaultKeys::LASTS, time_form(shortened));
         }
     }
-    scenario.change_all(&mut |node| match ends_of(node).filter(|_| is_moment(node)) {
-        Some((low, high)) if low == high => node.form = time_form(moved(low)),
-        Some((low, high)) => {
-            node.form = NodeForm::Text([low, high].map(|end| exactly(moved(end))).join(".."));
+    scenario.change_all(&mut |node| {
+        if is_moment(node)
+            && let Some((low, high)) = ends_of(node)
+        {
+            node.form = if low == high {
+                time_form(moved(low))
+            } else {
+                NodeForm::Text([low, high].map(|end| exactly(moved(end))).join(".."))
+            };
         }
-        None => {}
     });
     let end = time_at(scenario, ScenarioKeys::DURATION).unwrap_or_default();
     scenario.set(ScenarioKeys::DURATION, time_form(moved(end)));
@@ -161,30 +178,39 @@ fn retime(scenario: &mut ScenarioNode, moved: impl Fn(u64) -> u64) {
 /// Returns the path and value of each time and fault duration in the scenario. Random ranges and
 /// the times inside expectations are left out.
 fn free_times(scenario: &ScenarioNode) -> Vec<(NodePath, u64)> {
-    let paths = scenario.paths(|it| is_moment(it) || it.key == FaultKeys::LASTS);
-    let paths = paths.into_iter().filter(|path| scenario.section(path) != ScenarioKeys::EXPECT);
-    let ends = paths.filter_map(|path| Some((ends_of(scenario.at(&path))?, path)));
-    ends.filter(|((low, high), _)| low == high).map(|((time, _), path)| (path, time)).collect()
+    let mut times = Vec::new();
+    for path in scenario.paths(|node| is_moment(node) || node.key == FaultKeys::LASTS) {
+        if scenario.section(&path) != ScenarioKeys::EXPECT
+            && let Some((low, high)) = ends_of(scenario.at(&path))
+            && low == high
+        {
+            times.push((path, low));
+        }
+    }
+    times
 }
 
 /// Returns candidates that round the scenario's times. The first candidates round all times
 /// together, and the rest round one time each. Coarser roundings come first.
 pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
-    let (times, mut all) = (free_times(&best.scenario), Vec::new());
+    let times = free_times(&best.scenario);
+    let mut all = Vec::new();
     let is_finer = |time: u64, grain: u64| time > grain && !time.is_multiple_of(grain);
     for grain in [MINUTE, SECOND, MILLI] {
-        let finer = Vec::from_iter(times.iter().filter(|it| is_finer(it.1, grain)).cloned());
+        let finer =
+            Vec::from_iter(times.iter().filter(|(_, time)| is_finer(*time, grain)).cloned());
         if finer.len() > 1 {
             all.push(Candidate::new(
                 format!("round all times to {}", amounts::time(SimDuration(grain))),
-                move |it| {
+                move |scenario| {
                     for (path, time) in &finer {
-                        it.at_mut(path).form = time_form(time - time % grain);
+                        scenario.at_mut(path).form = time_form(time - time % grain);
                     }
                 },
             ));
         }
     }
+
     for (path, time) in times {
         let ways = if best.property == PropertyKind::Invariant { 2 } else { 1 };
         let near =
@@ -192,8 +218,8 @@ pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
         for round in GRAINS.into_iter().filter(|&grain| is_finer(time, grain)).flat_map(near) {
             let description = format!("{} = {}", best.scenario.name_of(&path), exactly(round));
             let path = path.clone();
-            all.push(Candidate::new(description, move |it| {
-                it.at_mut(&path).form = time_form(round)
+            all.push(Candidate::new(description, move |scenario| {
+                scenario.at_mut(&path).form = time_form(round)
             }));
         }
     }
@@ -210,15 +236,18 @@ pub(super) fn shift(scenario: &mut ScenarioNode, property: PropertyKind, stream:
     let Some((path, time)) = times.get(stream.below(times.len().max(1) as u64) as usize) else {
         return;
     };
+
     let reach = (time >> stream.below(9)).max(MILLI);
     let by = stream.below(reach);
     let by = by - by % grain_within(reach / 64);
     let is_later = property == PropertyKind::Invariant && stream.below(2) == 0;
     let moved = |time: u64| if is_later { time + by } else { time.saturating_sub(by) };
+
     let is_begin = |path: &NodePath| scenario.at(path).key == FaultKeys::AT;
     let takes_others = is_begin(path) && stream.below(2) == 0;
-    let moves =
-        times.iter().filter(|it| it.0 == *path || takes_others && is_begin(&it.0) && it.1 >= *time);
+    let moves = times.iter().filter(|(other_path, other_time)| {
+        other_path == path || takes_others && is_begin(other_path) && other_time >= time
+    });
     for (path, time) in Vec::from_iter(moves) {
         scenario.at_mut(path).form = time_form(moved(*time));
     }
