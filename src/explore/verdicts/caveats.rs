@@ -10,7 +10,7 @@ const ESTIMATED: &str = "estimated";
 
 /// Returns `true` if a workload of `plan` is marked as a guess.
 pub(crate) fn has_estimated_workload(plan: &Plan) -> bool {
-    plan.workloads.iter().any(|it| it.is_estimated)
+    plan.workloads.iter().any(|workload| workload.is_estimated)
 }
 
 /// Marks `metrics`, which depend on lookups, if a workload of `plan` is a guess.
@@ -20,14 +20,14 @@ pub(crate) fn mark_lookup_metrics(
     plan: &Plan,
 ) {
     if has_estimated_workload(plan) {
-        caveats.extend(metrics.iter().map(|it| (it.name.clone(), ESTIMATED.to_string())));
+        caveats.extend(metrics.iter().map(|metric| (metric.name.clone(), ESTIMATED.to_string())));
     }
 }
 
 /// Returns the assumptions that the plugins make about the hosts of `plan`.
 pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
-    let all = plan.plugins.iter().flat_map(|it| (it.reporting.assumptions)(plan));
-    all.filter(|it| !it.hosts.is_empty()).collect()
+    let all = plan.plugins.iter().flat_map(|plugin| (plugin.reporting.assumptions)(plan));
+    all.filter(|assumption| !assumption.hosts.is_empty()).collect()
 }
 
 /// Marks those of `metrics` that depend on one of `assumptions`.
@@ -37,12 +37,21 @@ pub(crate) fn mark_assumed_metrics(
     assumptions: &[Assumption],
     plan: &Plan,
 ) {
-    for Metric { name, .. } in metrics.iter().filter(|_| !assumptions.is_empty()) {
-        let definition = plan.plugins.catalogue().find(name).map(|it| it.name);
+    if assumptions.is_empty() {
+        return;
+    }
+    for Metric { name, .. } in metrics {
+        let definition = plan.plugins.catalogue().find(name).map(|definition| definition.name);
         for Assumption { reason, metrics: patterns, .. } in assumptions {
-            if patterns.iter().any(|it| name.starts_with(it) || definition == Some(it.as_str())) {
+            let applies = |pattern: &String| {
+                name.starts_with(pattern) || definition == Some(pattern.as_str())
+            };
+            if patterns.iter().any(applies) {
                 let caveat = caveats.entry(name.clone()).or_default();
-                caveat.extend([if caveat.is_empty() { "" } else { ", " }, reason]);
+                if !caveat.is_empty() {
+                    caveat.push_str(", ");
+                }
+                caveat.push_str(reason);
             }
         }
     }
@@ -68,14 +77,18 @@ pub(crate) fn add_caveats(
         Some(caveat) => result.add_caveat(caveat),
         None => {}
     }
+
     let about = &expect.condition.about;
-    for it in assumptions.iter().filter(|it| it.conditions.contains(&expect.keyword)) {
-        if about.is_empty() || about.iter().any(|host| it.hosts.contains(host)) {
-            result.add_caveat(it.reason);
+    for Assumption { conditions, hosts, reason, .. } in assumptions {
+        if conditions.contains(&expect.keyword)
+            && (about.is_empty() || about.iter().any(|host| hosts.contains(host)))
+        {
+            result.add_caveat(reason);
         }
     }
+
     // The effect of such a setting is unknown, so any verdict may depend on it.
-    let ignored = plan.notes.iter().filter(|it| it.is_about_unsimulated_setting).count() as u64;
+    let ignored = plan.notes.iter().filter(|note| note.is_about_unsimulated_setting).count() as u64;
     if ignored > 0 {
         result.add_caveat(&format!("{} not simulated", pluralize(ignored, "registry setting")));
     }

@@ -24,6 +24,7 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
+/// An expectation, and what has been recorded about its condition so far.
 struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
@@ -95,7 +96,8 @@ impl Evaluator {
         conditions: impl Iterator<Item = (&'a Arc<ExpectPlan>, SimTime)>,
     ) -> Evaluator {
         let end = SimTime::ZERO + plan.duration;
-        let tracked = conditions.map(|(it, since)| track(it, (Mode::Reach, vec![(since, end)])));
+        let tracked =
+            conditions.map(|(expect, since)| track(expect, (Mode::Reach, vec![(since, end)])));
         Evaluator::of(plan, tracked.collect())
     }
 
@@ -110,7 +112,7 @@ impl Evaluator {
 
     /// Returns a number that increases whenever a state that an expectation tests changes.
     pub(crate) fn state_changes(&self) -> usize {
-        let changes = |it: &Expectation| match &it.tracking {
+        let changes = |expectation: &Expectation| match &expectation.tracking {
             Tracking::Signal(Signal { truth: Truth::Level(changes), .. }) => changes.len(),
             _ => 0,
         };
@@ -123,8 +125,11 @@ impl Evaluator {
             let edges = expectation.tracking.edges();
             observations.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));
         }
-        let (mut on_events, mut on_lookups) = (Subscribers::default(), Subscribers::default());
-        for (index, expect) in expectations.iter().map(|it| &it.plan).enumerate() {
+
+        let mut on_events = Subscribers::default();
+        let mut on_lookups = Subscribers::default();
+        for (index, expect) in expectations.iter().map(|expectation| &expectation.plan).enumerate()
+        {
             use ConditionEvaluation::{Each, Event, Interval, Level, Lookup, Metric, Tally};
             match &expect.condition.evaluation {
                 Level(level) => match level.name {
@@ -147,8 +152,10 @@ impl Evaluator {
                 Metric(_) | Interval(_) => {}
             }
         }
-        let watches_routine_events =
-            expectations.iter().any(|it| it.plan.condition.watches_routine_events);
+
+        let watches_routine_events = expectations
+            .iter()
+            .any(|expectation| expectation.plan.condition.watches_routine_events);
         Evaluator {
             plan,
             expectations,
@@ -182,15 +189,16 @@ impl Evaluator {
 
     /// Records a completed lookup.
     pub(crate) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
-        let (at, host) = (ended.lookup.ended, HostId(ended.lookup.client));
+        let at = ended.lookup.ended;
+        let host = HostId(ended.lookup.client);
         self.on_lookups.for_each(host, |index| {
             let Expectation { plan, mode, tracking, suspect_lookups, .. } =
                 &mut self.expectations[index];
             let (result, may_violate, is_decisive);
             match (tracking, &plan.condition.evaluation) {
                 (Tracking::Tally(_, counted, intervals), ConditionEvaluation::Tally(tally)) => {
-                    let (answer, is_goal) =
-                        (ended.lookup.answer, matches!(mode, Mode::Goal { .. }));
+                    let answer = ended.lookup.answer;
+                    let is_goal = matches!(mode, Mode::Goal { .. });
                     result = Some((tally.counts)(answer));
                     may_violate = count(tally, (host, at), (answer, is_goal), intervals, counted);
                     is_decisive = may_violate;
@@ -199,7 +207,9 @@ impl Evaluator {
                     if ended.lookup.answer != LookupResult::ClientDown =>
                 {
                     result = test(ended);
-                    result.into_iter().for_each(|good| signal.pulse(at, good));
+                    if let Some(holds) = result {
+                        signal.pulse(at, holds);
+                    }
                     may_violate = signal.may_cite(at);
                     is_decisive = result == Some(matches!(mode, Mode::Never));
                 }
@@ -208,14 +218,15 @@ impl Evaluator {
             if !may_violate {
                 return;
             }
+
             // Of the lookups that end at the same time, the first with the deciding result is kept.
             suspect_lookups.pop_if(|last| {
                 last.ended.lookup.ended == at && is_decisive && last.result != result
             });
             if suspect_lookups.last().is_none_or(|last| last.ended.lookup.ended < at) {
                 suspect_lookups.truncate(OBSERVATIONS_MAX);
-                let (ended, found) =
-                    (CompletedLookup { found: &[], ..*ended }, ended.found.to_vec());
+                let found = ended.found.to_vec();
+                let ended = CompletedLookup { found: &[], ..*ended };
                 suspect_lookups.push(SuspectLookup { ended, found, result });
             }
         });
@@ -225,8 +236,8 @@ impl Evaluator {
     pub(crate) fn lookup_overdue(&mut self, so_far: &CompletedLookup<'_>) {
         let client = HostId(so_far.lookup.client);
         self.on_lookups.for_each(client, |index| {
-            let one = &mut self.expectations[index];
-            one.overdue += u64::from(match &one.plan.condition.evaluation {
+            let expectation = &mut self.expectations[index];
+            expectation.overdue += u64::from(match &expectation.plan.condition.evaluation {
                 ConditionEvaluation::Tally(tally) => client.index_in(&tally.hosts).is_some(),
                 ConditionEvaluation::Lookup(_, test) => test(so_far) == Some(false),
                 _ => false,
@@ -241,7 +252,8 @@ impl Evaluator {
         let is_routine = || matches!(what, HostEventKind::Protocol(_, event) if event.is_routine());
         let is_offered =
             !self.on_events.is_empty() && (self.watches_routine_events || !is_routine());
-        let is_wanted = || self.expectations.iter().any(|it| it.is_concerned_by(what));
+        let is_wanted =
+            || self.expectations.iter().any(|expectation| expectation.is_concerned_by(what));
         debug_assert!(is_offered || self.on_events.is_empty() || !is_wanted());
         is_offered
     }
@@ -267,14 +279,16 @@ impl Evaluator {
     pub(crate) fn before_step(&mut self, index: usize, now: SimTime, world: &World) {
         let step = &self.plan.steps[index];
         let same = [Moment::Step(StepRef(index as u32)), Moment::At(now)];
-        let Some(gone) = step.action.completion_check(world) else { return };
+        let Some(is_complete) = step.action.completion_check(world) else { return };
         for (index, expectation) in self.expectations.iter_mut().enumerate() {
             if let ExpectKind::Goal { after, .. } = expectation.plan.kind
                 && same.contains(&after)
                 && expectation.tracking.can_hold_before()
             {
-                self.awaiting.extend(expectation.awaits.is_empty().then_some(index));
-                expectation.awaits.push(gone.clone());
+                if expectation.awaits.is_empty() {
+                    self.awaiting.push(index);
+                }
+                expectation.awaits.push(is_complete.clone());
             }
         }
     }
@@ -289,7 +303,7 @@ impl Evaluator {
         let end = SimTime::ZERO + self.plan.duration;
         self.awaiting.retain(|&index| {
             let expectation = &mut self.expectations[index];
-            expectation.awaits.retain(|gone| !gone(world));
+            expectation.awaits.retain(|is_complete| !is_complete(world));
             if expectation.awaits.is_empty()
                 && let ExpectKind::Goal { within, stays, .. } = expectation.plan.kind
             {
@@ -328,67 +342,39 @@ impl Evaluator {
         assumptions: &[Assumption],
         view: &View<'_>,
     ) -> Vec<ExpectationResult> {
-        let result = |one: &Expectation| {
-            let (condition, until) = (&one.plan.condition, one.until(&self.plan));
-            let mut evaluated = one.evaluate(end, metrics, view, |_, _| true);
-            if let (Tracking::Tally(_, counted, _), ConditionEvaluation::Tally(tally)) =
-                (&one.tracking, &condition.evaluation)
-                && tally.window.is_some()
+        let mut results = Vec::new();
+        for expectation in &self.expectations {
+            let expect = &expectation.plan;
+            let (mut verdict, mut detail) = expectation.verdict(&self.plan, end, metrics, view);
+            if verdict == Verdict::Fail
+                && let Some(final_state) = &expect.condition.final_state
             {
-                evaluated = account_for_empty_windows(evaluated, one.mode, counted);
+                detail += &format!("; {}", final_state(view));
             }
-            if until > end {
-                evaluated = one.cut_short(evaluated, (end, until), metrics, view);
-            }
-            let about = &condition.about;
-            let never_on =
-                !about.is_empty() && about.iter().all(|&host| view.hosts.first_up(host).is_none());
-            if evaluated.0 == Verdict::Pass && !one.awaits.is_empty() {
-                // The state before the step says nothing about the time after it.
-                evaluated = (Verdict::Inconclusive, "the step never took effect".into());
-            } else if evaluated.0 != Verdict::Fail && never_on {
-                let hosts = hosts_by_name(&self.plan, about);
-                evaluated = (Verdict::Inconclusive, format!("never powered on: {hosts}"));
-            }
-            if evaluated.0 == Verdict::Pass && one.depends_on_overdue_lookups(end) {
-                let (detail, open) = (evaluated.1, pluralize(one.overdue, "slow lookup"));
-                let detail = format!("{detail}, but {open} had not finished when the run ended");
-                evaluated = (Verdict::Inconclusive, detail);
-            }
-            let seen = one.tracking.lookups();
-            if let Some(least) = one.plan.lookups_min.filter(|&least| seen < least) {
-                let few = match seen {
-                    0 => format!("no lookups (at least {least} required)"),
-                    _ => format!("only {} (at least {least} required)", pluralize(seen, "lookup")),
-                };
-                evaluated = match (until > end, evaluated.0) {
-                    (true, Verdict::Fail) => evaluated,
-                    (true, _) => {
-                        (Verdict::Inconclusive, format!("{few} before the run ended at {end:#}"))
-                    }
-                    (false, _) => (Verdict::Fail, few),
-                };
-            }
-            let (mut verdict, mut detail) = evaluated;
-            if let (Some(look), Verdict::Fail) = (&condition.final_state, verdict) {
-                detail += &format!("; {}", look(view));
-            }
-            if verdict == Verdict::Fail && one.plan.is_for_some_run() {
+            if verdict == Verdict::Fail && expect.is_for_some_run() {
                 verdict = Verdict::Inconclusive;
                 detail += "; another seed may reach it, so only `winstorm sweep` can decide";
             }
-            let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
-            let violation = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
+
+            let violation =
+                (verdict == Verdict::Fail).then(|| expectation.violation(end, view, &detail));
             // The verdict on an invariant quotes the violation, including its excuse.
             if let Some(Violation { invariant: None, excuse: Some(excuse), .. }) = &violation {
                 detail += &format!(" ({excuse})");
             }
-            let mut result =
-                ExpectationResult { name, kind, verdict, detail, caveats: Vec::new(), violation };
-            add_caveats(&mut result, &one.plan, &self.plan, metric_caveats, assumptions);
-            result
-        };
-        self.expectations.iter().map(result).collect()
+
+            let mut result = ExpectationResult {
+                name: expect.name.clone(),
+                kind: expect.kind.keyword(),
+                verdict,
+                detail,
+                caveats: Vec::new(),
+                violation,
+            };
+            add_caveats(&mut result, expect, &self.plan, metric_caveats, assumptions);
+            results.push(result);
+        }
+        results
     }
 }
 
@@ -396,7 +382,8 @@ impl Evaluator {
 fn value_of(level: &Level, expect: &ExpectPlan, view: &View<'_>) -> Option<bool> {
     // A condition that holds for lack of a subject must still violate a `never` expectation.
     let is_never = matches!(expect.kind, ExpectKind::Never(_));
-    let is_vacuous = !is_never && expect.condition.has_subject.as_ref().is_some_and(|it| !it(view));
+    let is_vacuous =
+        !is_never && expect.condition.has_subject.as_ref().is_some_and(|exists| !exists(view));
     if is_vacuous { None } else { (level.now)(view) }
 }
 
@@ -441,9 +428,10 @@ fn cause(host_event: &HostEvent<'_>, View { plan, histories, world, .. }: &View<
 
 /// Returns the current state of the subject of an expectation that does not hold.
 fn observed_state(expect: &ExpectPlan, changed_by: Option<HostId>, view: &View<'_>) -> Observation {
-    let find =
-        expect.condition.offenders.as_ref().filter(|_| expect.condition.final_state.is_none());
-    let mut offenders = find.map(|find| find(view));
+    let mut offenders = match &expect.condition.offenders {
+        Some(find) if expect.condition.final_state.is_none() => Some(find(view)),
+        _ => None,
+    };
     let description = match &expect.condition.evaluation {
         ConditionEvaluation::Level(level) => (level.found)(view),
         ConditionEvaluation::Each(each) => {
@@ -503,8 +491,15 @@ fn track(expect: &Arc<ExpectPlan>, (mode, intervals): Demand) -> Expectation {
             Tracking::Signal(Signal::level(mode, intervals))
         }
     };
-    let (members, awaits, suspect_lookups, overdue) = Default::default();
-    Expectation { plan: expect.clone(), mode, tracking, members, awaits, suspect_lookups, overdue }
+    Expectation {
+        plan: expect.clone(),
+        mode,
+        tracking,
+        members: Members::default(),
+        awaits: Vec::new(),
+        suspect_lookups: Vec::new(),
+        overdue: 0,
+    }
 }
 
 impl Expectation {
@@ -524,7 +519,7 @@ impl Expectation {
         let Tracking::Signal(signal) = &mut self.tracking else {
             unreachable!("only signals subscribe to host events")
         };
-        let (at, host) = (host_event.at, host_event.host);
+        let HostEvent { at, host, .. } = *host_event;
         let how = &self.plan.condition.evaluation;
         let value = match (how, &host_event.kind) {
             (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
@@ -549,20 +544,94 @@ impl Expectation {
         signal.note_change(at, || observed_state(&self.plan, Some(host), view));
     }
 
+    /// Returns the verdict for a run that stopped at `end`, allowing for missing evidence.
+    fn verdict(
+        &self,
+        plan: &Plan,
+        end: SimTime,
+        metrics: &[Metric],
+        view: &View<'_>,
+    ) -> VerdictWithDetail {
+        let mut evaluated = self.evaluate(end, metrics, view, |_, _| true);
+        if let Tracking::Tally(_, counted, _) = &self.tracking
+            && let ConditionEvaluation::Tally(tally) = &self.plan.condition.evaluation
+            && tally.window.is_some()
+        {
+            evaluated = account_for_empty_windows(evaluated, self.mode, counted);
+        }
+
+        let until = self.until(plan);
+        let is_cut_short = until > end;
+        if is_cut_short {
+            evaluated = self.cut_short(evaluated, (end, until), metrics, view);
+        }
+        let (verdict, detail) = self.account_for_missing_evidence(evaluated, plan, end, view);
+
+        let Some(shortfall) = self.lookup_shortfall() else { return (verdict, detail) };
+        if !is_cut_short {
+            (Verdict::Fail, shortfall)
+        } else if verdict == Verdict::Fail {
+            (verdict, detail)
+        } else {
+            (Verdict::Inconclusive, format!("{shortfall} before the run ended at {end:#}"))
+        }
+    }
+
+    /// Makes a verdict inconclusive if it rests on a step, host or lookup that is still awaited.
+    /// A failure stands.
+    fn account_for_missing_evidence(
+        &self,
+        (verdict, detail): VerdictWithDetail,
+        plan: &Plan,
+        end: SimTime,
+        view: &View<'_>,
+    ) -> VerdictWithDetail {
+        if verdict == Verdict::Pass && !self.awaits.is_empty() {
+            // The state before the step says nothing about the time after it.
+            return (Verdict::Inconclusive, "the step never took effect".into());
+        }
+
+        let about = &self.plan.condition.about;
+        let never_on =
+            !about.is_empty() && about.iter().all(|&host| view.hosts.first_up(host).is_none());
+        if verdict != Verdict::Fail && never_on {
+            let hosts = hosts_by_name(plan, about);
+            return (Verdict::Inconclusive, format!("never powered on: {hosts}"));
+        }
+
+        if verdict == Verdict::Pass && self.depends_on_overdue_lookups(end) {
+            let open = pluralize(self.overdue, "slow lookup");
+            let detail = format!("{detail}, but {open} had not finished when the run ended");
+            return (Verdict::Inconclusive, detail);
+        }
+        (verdict, detail)
+    }
+
+    /// Describes the number of lookups, if it is less than `lookups_min` requires.
+    fn lookup_shortfall(&self) -> Option<String> {
+        let seen = self.tracking.lookups();
+        let least = self.plan.lookups_min.filter(|&least| seen < least)?;
+        Some(match seen {
+            0 => format!("no lookups (at least {least} required)"),
+            _ => format!("only {} (at least {least} required)", pluralize(seen, "lookup")),
+        })
+    }
+
     /// Returns whether the lookups that are overdue at the `end` of the run can still violate the
     /// expectation.
     fn depends_on_overdue_lookups(&self, end: SimTime) -> bool {
-        let is_last = |interval: &(SimTime, SimTime)| (interval.0..=interval.1).contains(&end);
-        self.overdue > 0
-            && self.mode == Mode::Always
-            && match (&self.tracking, &self.plan.condition.evaluation) {
-                (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
-                    let mut last = intervals.iter().zip(counted).filter(|it| is_last(it.0));
-                    last.any(|(_, counted)| !counted.holds_with_misses(tally, self.overdue))
-                }
-                (Tracking::Signal(signal), _) => signal.intervals.iter().any(is_last),
-                _ => false,
+        if self.overdue == 0 || self.mode != Mode::Always {
+            return false;
+        }
+        let is_last = |&(from, until): &(SimTime, SimTime)| (from..=until).contains(&end);
+        match (&self.tracking, &self.plan.condition.evaluation) {
+            (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
+                let mut last = intervals.iter().zip(counted).filter(|(span, _)| is_last(span));
+                last.any(|(_, counted)| !counted.holds_with_misses(tally, self.overdue))
             }
+            (Tracking::Signal(signal), _) => signal.intervals.iter().any(is_last),
+            _ => false,
+        }
     }
 
     /// Returns the verdict over the intervals that `counts` accepts. `counts` receives each
@@ -579,7 +648,8 @@ impl Expectation {
             (Tracking::Signal(signal), _) => return signal.evaluate(end),
             (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
                 let all = intervals.iter().copied().zip(counted.iter().copied());
-                let seen: Vec<_> = all.filter(|(s, c)| counts(*s, c.holds(tally))).collect();
+                let seen: Vec<_> =
+                    all.filter(|(span, counted)| counts(*span, counted.holds(tally))).collect();
                 evaluate_tallies(tally, self.mode, &seen, end)
             }
             (Tracking::Metric, ConditionEvaluation::Metric(measured)) => {
@@ -588,10 +658,11 @@ impl Expectation {
                 (if is_counted { verdict } else { Verdict::Inconclusive }, detail)
             }
             (Tracking::Intervals(intervals), ConditionEvaluation::Interval(condition)) => {
-                let holds = |&(from, until): &(SimTime, SimTime)| {
-                    counts((from, until), (condition.evaluate)(view, (from, until.min(end))).0)
+                let is_counted = |&(from, until): &(SimTime, SimTime)| {
+                    let (holds, ..) = (condition.evaluate)(view, (from, until.min(end)));
+                    counts((from, until), holds)
                 };
-                let intervals: Vec<_> = intervals.iter().copied().filter(holds).collect();
+                let intervals: Vec<_> = intervals.iter().copied().filter(is_counted).collect();
                 evaluate_intervals(condition, self.mode, &intervals, view, end)
             }
             _ => unreachable!("the tracking matches the condition"),
@@ -613,6 +684,7 @@ impl Expectation {
             if let Some(of_lookup) = self.violation_by_lookup(at, view) {
                 return if self.mode == Mode::Reach { of_lookup.since(since) } else { of_lookup };
             }
+
             let Observation { description, offenders, changed_by } = observation;
             let offenders = offenders.or_else(|| Some(condition.offenders.as_ref()?(view)));
             // The event of an unrelated host may merely be the first to reveal a change.
@@ -627,6 +699,7 @@ impl Expectation {
                 None => violation.with_hosts(changed_by).with_hosts(condition.about.clone()),
             }
         });
+
         violation.condition = Some(self.plan.keyword);
         if violation.objects.is_empty() {
             violation.objects.clone_from(&condition.objects);
@@ -637,8 +710,10 @@ impl Expectation {
     /// Returns the violation that an interval condition has recorded itself, if it has.
     fn own_violation(&self, end: SimTime, view: &View<'_>) -> Option<Violation> {
         let Tracking::Intervals(intervals) = &self.tracking else { return None };
-        let find =
-            self.plan.condition.first_violation.as_ref().filter(|_| self.mode != Mode::Never)?;
+        if self.mode == Mode::Never {
+            return None;
+        }
+        let find = self.plan.condition.first_violation.as_ref()?;
         let mut begun = intervals.iter().filter(|&&(from, _)| from <= end);
         begun.find_map(|&(from, until)| find(view, (from, until.min(end))))
     }
@@ -673,7 +748,8 @@ impl Expectation {
 
     /// Returns the violation by the lookup that ended at `at`, if a lookup violated the expectation.
     fn violation_by_lookup(&self, at: SimTime, view: &View<'_>) -> Option<Violation> {
-        let suspect = self.suspect_lookups.iter().find(|one| one.ended.lookup.ended == at)?;
+        let suspect =
+            self.suspect_lookups.iter().find(|suspect| suspect.ended.lookup.ended == at)?;
         let ended = CompletedLookup { found: &suspect.found, ..suspect.ended };
         let client = view.plan.name_of(HostId(ended.lookup.client));
         let description = format!("{client} {}", describe_lookup(&ended).description);
@@ -688,7 +764,7 @@ impl Expectation {
             Tracking::Tally(intervals, ..) | Tracking::Intervals(intervals) => intervals,
             Tracking::Metric => return end,
         };
-        intervals.iter().map(|interval| interval.1).max().unwrap_or(SimTime::ZERO)
+        intervals.iter().map(|&(_, until)| until).max().unwrap_or(SimTime::ZERO)
     }
 
     /// Adjusts the expectation's verdict for a run that stopped at `end`, although the expectation
@@ -704,8 +780,9 @@ impl Expectation {
         if matches!(self.tracking, Tracking::Signal(_)) || verdict == Verdict::Inconclusive {
             return (verdict, detail);
         }
-        let settled = |interval: (SimTime, SimTime), holds: bool| {
-            interval.1 <= end
+
+        let settled = |(_, interval_end): (SimTime, SimTime), holds: bool| {
+            interval_end <= end
                 || match &self.plan.condition.evaluation {
                     ConditionEvaluation::Tally(tally) => !holds && tally.is_final,
                     ConditionEvaluation::Metric(measured) => metric_is_final(measured, holds),
@@ -717,9 +794,9 @@ impl Expectation {
             Mode::Always | Mode::Never => Verdict::Fail,
             Mode::Reach | Mode::Goal { .. } => Verdict::Pass,
         };
-        let evaluated = self.evaluate(end, metrics, view, settled);
-        if evaluated.0 == final_verdict {
-            return evaluated;
+        let (settled_verdict, settled_detail) = self.evaluate(end, metrics, view, settled);
+        if settled_verdict == final_verdict {
+            return (settled_verdict, settled_detail);
         }
         (Verdict::Inconclusive, format!("{detail}, but the run ended at {end:#}, before {until:#}"))
     }

@@ -145,7 +145,8 @@ impl Signal {
 
     fn new(mode: Mode, intervals: Vec<(SimTime, SimTime)>, truth: Truth) -> Signal {
         let (active, no_subject, causes, found, discarded) = Default::default();
-        let (silence_counts, must_last) = (false, SimDuration::ZERO);
+        let silence_counts = false;
+        let must_last = SimDuration::ZERO;
         Signal {
             mode,
             intervals,
@@ -338,11 +339,11 @@ impl Signal {
                 }
             }
             Truth::Pulses(pulses) => {
-                let evaluated =
+                let (verdict, detail) =
                     evaluate_pulses(self.mode, &pulses[i], self.silence_counts, until, end);
-                match self.silence(&pulses[i], end).filter(|_| evaluated.0 == Pass) {
-                    Some(silent) => (Inconclusive, silent),
-                    None => evaluated,
+                match self.silence(&pulses[i], end) {
+                    Some(silent) if verdict == Pass => (Inconclusive, silent),
+                    _ => (verdict, detail),
                 }
             }
         };
@@ -351,9 +352,10 @@ impl Signal {
             Mode::Reach => evaluated.0 == Fail,
             Mode::Goal { .. } => false,
         };
-        match open && until > end {
-            true => (Inconclusive, format!("the run ended at {end:#}, before {until:#}")),
-            false => evaluated,
+        if open && until > end {
+            (Inconclusive, format!("the run ended at {end:#}, before {until:#}"))
+        } else {
+            evaluated
         }
     }
 
@@ -368,7 +370,8 @@ impl Signal {
             }
             // The goal was reached in time, but did not hold long enough.
             (Truth::Level(changes), _) => {
-                held(changes, true, from, end).next().filter(|run| run.0 <= until).map(|run| run.1)
+                let first = held(changes, true, from, end).next();
+                first.filter(|&(reached, _)| reached <= until).map(|(_, broken)| broken)
             }
             (Truth::Pulses(pulses), mode) => pulses[i].violating_pulse(mode),
         };
@@ -491,7 +494,8 @@ impl Signal {
                 match held(changes, !wanted, start, until.min(end)).next() {
                     None => (Pass, format!("{state}{}", amounts::during((from, until), end))),
                     Some((at, back)) => {
-                        let (lasted, cause) = (back.since(at), self.cause(at));
+                        let lasted = back.since(at);
+                        let cause = self.cause(at);
                         let found = self.found(": ", at);
                         (Fail, format!("violated at {at:#} for {lasted}{cause}{found}"))
                     }
@@ -512,9 +516,11 @@ impl Signal {
                     Some((at, _)) if at + stays <= end => {
                         let took = at.since(from);
                         let before = changes.partition_point(|&(change, _)| change < from);
-                        match at == from && before > 0 && changes[before - 1].1 {
-                            true => (Pass, format!("{HELD_ALREADY} {from:#}")),
-                            false => (Pass, format!("reached at {at:#}, {took} after {from:#}")),
+                        let was_true = matches!(changes[..before], [.., (_, true)]);
+                        if at == from && was_true {
+                            (Pass, format!("{HELD_ALREADY} {from:#}"))
+                        } else {
+                            (Pass, format!("reached at {at:#}, {took} after {from:#}"))
                         }
                     }
                     Some((at, _)) => (
@@ -549,11 +555,13 @@ impl Signal {
                 )
             }
             Some((at, _)) if at > until => {
-                let (cause, found) = (self.cause(at), self.found("; at the deadline, ", until));
+                let cause = self.cause(at);
+                let found = self.found("; at the deadline, ", until);
                 format!("missed the deadline ({until:#}); reached at {at:#}{cause}{found}")
             }
             Some((at, broken)) => {
-                let (after, cause) = (broken.since(at), self.cause(broken));
+                let after = broken.since(at);
+                let cause = self.cause(broken);
                 let found = self.found(": ", broken);
                 let lasted = match runs.next() {
                     Some((back, _)) => format!("for {}", back.since(broken)),

@@ -136,9 +136,9 @@ pub(crate) fn evaluate_tallies(
             (Verdict::Fail, text(t) + &amounts::during((*from, *until), end))
         }
         (_, None, _) => {
-            let (hits, all) =
-                seen.iter().fold((0, 0), |sum, (_, t)| (sum.0 + t.hits, sum.1 + t.all));
-            let missed = seen.iter().map(|(_, t)| t.missed).sum();
+            let hits = seen.iter().map(|(_, counted)| counted.hits).sum();
+            let all = seen.iter().map(|(_, counted)| counted.all).sum();
+            let missed = seen.iter().map(|(_, counted)| counted.missed).sum();
             (
                 Verdict::Pass,
                 text(&CountedLookups { hits, all, missed, ..CountedLookups::default() }),
@@ -187,7 +187,7 @@ pub(crate) fn evaluate_intervals(
     let all = Vec::from_iter(intervals.iter().filter(|(from, _)| *from <= end).map(evaluate));
     // A single interval decides the verdict, by either reaching or violating the condition.
     let decides = if mode == Mode::Always { Verdict::Fail } else { Verdict::Pass };
-    let with = |verdict| all.iter().find(|it| it.0 == verdict);
+    let with = |wanted| all.iter().find(|(verdict, _)| *verdict == wanted);
     let found = with(decides).or(with(Verdict::Inconclusive)).or(all.first()).cloned();
     found.unwrap_or((Verdict::Inconclusive, "the run ended before the checked period".into()))
 }
@@ -208,7 +208,8 @@ pub(crate) fn failed_interval(
         |from, until: SimTime| (condition.evaluate)(view, (from, until.min(end))).0 != wanted;
     let &(from, until) =
         intervals.iter().find(|&&(from, until)| from <= end && fails(from, until))?;
-    let (mut valid, mut broken) = (from, until.min(end));
+    let mut valid = from;
+    let mut broken = until.min(end);
     if (condition.is_final)(!wanted) && !fails(from, from) {
         while valid.0 + 1 < broken.0 {
             let middle = SimTime(valid.0.midpoint(broken.0));

@@ -32,8 +32,12 @@ impl Tracking {
         let Tracking::Signal(signal) = self else { return Vec::new() };
         match (&signal.truth, signal.mode) {
             (Truth::Pulses(_), _) => Vec::new(),
-            (_, Mode::Always | Mode::Never) => signal.intervals.iter().map(|s| s.0).collect(),
-            (_, Mode::Reach | Mode::Goal { .. }) => signal.intervals.iter().map(|s| s.1).collect(),
+            (_, Mode::Always | Mode::Never) => {
+                signal.intervals.iter().map(|&(from, _)| from).collect()
+            }
+            (_, Mode::Reach | Mode::Goal { .. }) => {
+                signal.intervals.iter().map(|&(_, until)| until).collect()
+            }
         }
     }
 
