@@ -44,11 +44,10 @@ impl Fingerprint {
         let at = violation.map_or(result.sim_time, |violation| violation.at.since(SimTime::ZERO));
         let at = at.as_secs_f64();
         let begun = result.faults.iter().filter(|fault| fault.from <= at);
-        let phases = begun.map(|fault| match at <= fault.until {
-            true => FaultPhase::DuringFault,
-            false => FaultPhase::AfterHeal,
+        let phases = begun.map(|fault| {
+            if at <= fault.until { FaultPhase::DuringFault } else { FaultPhase::AfterHeal }
         });
-        let invariant = violation.and_then(|it| it.invariant).map(String::from);
+        let invariant = violation.and_then(|violation| violation.invariant).map(String::from);
         Fingerprint {
             violated: invariant.unwrap_or_else(|| failure.title()),
             roles: violation.iter().flat_map(|one| one.roles()).map(String::from).collect(),

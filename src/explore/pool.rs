@@ -18,7 +18,11 @@ pub fn threads() -> usize {
 
 /// Runs `work` on each of `threads` threads and waits for them. `work` must obtain its own jobs.
 pub fn on_threads(threads: usize, work: impl Fn() + Sync) {
-    std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(&work))));
+    std::thread::scope(|scope| {
+        for _ in 0..threads {
+            scope.spawn(&work);
+        }
+    });
 }
 
 /// Runs the jobs `0..count` on `threads` threads, and passes their outcomes to `take` in job order.
@@ -36,14 +40,19 @@ pub fn in_order<T: Send>(
 ) {
     if threads <= 1 {
         // Waking another thread for each outcome is a noticeable part of a short run.
-        let outcome = |job| Some((job, catch_panic(|| work(job)).transpose()?));
-        return (0..count).map_while(outcome).for_each(|(job, outcome)| take(job, outcome));
+        for job in 0..count {
+            let Some(outcome) = catch_panic(|| work(job)).transpose() else { break };
+            take(job, outcome);
+        }
+        return;
     }
     let next = AtomicU64::new(0);
     let (sender, outcomes) = mpsc::channel();
     std::thread::scope(|scope| {
         for _ in 0..threads {
-            let (sender, next, work) = (sender.clone(), &next, &work);
+            let sender = sender.clone();
+            let next = &next;
+            let work = &work;
             scope.spawn(move || {
                 let jobs = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
                 for job in jobs.take_while(|&job| job < count) {
@@ -67,7 +76,9 @@ pub fn in_order<T: Send>(
                 expected += 1;
             }
         }
-        waiting.into_iter().for_each(|(job, outcome)| take(job, outcome));
+        for (job, outcome) in waiting {
+            take(job, outcome);
+        }
     });
 }
 

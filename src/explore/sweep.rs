@@ -88,15 +88,17 @@ pub fn sweep(
         sweep.rows.iter().map(|row| (row.combination, row.seed)).collect();
     let seeds = (options.seeds.end() - options.seeds.start()).saturating_add(1);
     let (first, step) = options.shard.map_or((0, 1), |(i, n)| (u64::from(i) - 1, u64::from(n)));
-    let (settings, last_seed) = (plan.combinations.len() as u64, AtomicU64::new(u64::MAX));
+    let combinations = plan.combinations.len() as u64;
     let job_of = |job: u64| {
         let job = first + job * step;
         let (combination, nth) = match options.enough {
             None => (job / seeds, job % seeds),
-            Some(_) => (job % settings, job / settings),
+            Some(_) => (job % combinations, job / combinations),
         };
         (combination as usize, options.seeds.start() + nth)
     };
+
+    let last_seed = AtomicU64::new(u64::MAX);
     let plans = PlanCache { plan, keeps_all: options.enough.is_some(), kept: Mutex::default() };
     let failed = Mutex::new(None);
     // `None` stops the sweep, and `Some(None)` skips a run whose result is already known.
@@ -116,6 +118,7 @@ pub fn sweep(
             }
         }
     };
+
     in_order(options.threads, count, work, |job, outcome| {
         let (combination, seed) = job_of(job);
         let Some(finished) = outcome.unwrap_or_else(|why| Some(FinishedRun::Aborted(why))) else {
@@ -134,11 +137,13 @@ pub fn sweep(
     if let Some(error) = failed.into_inner().unwrap_or_else(PoisonError::into_inner) {
         return Err(error);
     }
+
     if options.enough.is_some() {
-        let (first, last) = (*options.seeds.start(), sweep.rows.iter().map(|row| row.seed).max());
+        let first = *options.seeds.start();
+        let last = sweep.rows.iter().map(|row| row.seed).max();
         sweep.seeds = first..=last.unwrap_or(first);
-        sweep.ended_early =
-            sweep.seeds != options.seeds && sweep.rows.iter().any(|it| !it.for_some_run.is_empty());
+        sweep.ended_early = sweep.seeds != options.seeds
+            && sweep.rows.iter().any(|row| !row.for_some_run.is_empty());
     }
     sweep.finish();
     Ok(sweep)
@@ -189,18 +194,20 @@ pub fn begin(
 ) -> Result<Sweep, SweepError> {
     let mut combinations = Vec::new();
     let mut expectations: Vec<String> = Vec::new();
-    let (mut rules, mut expected_metrics) = (SortedSet::new(), SortedSet::new());
+    let mut rules = SortedSet::new();
+    let mut expected_metrics = SortedSet::new();
     for (index, choice) in plan.combinations.iter().enumerate() {
         let combined = plan.combination(index).map_err(SweepError::Changed)?;
         inspect(&combined);
         let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
         expectations.extend(distinct(titles.iter().map(String::as_str)));
-        expected_metrics.extend(combined.expects.iter().filter_map(|it| it.metric_name()));
+        expected_metrics.extend(combined.expects.iter().filter_map(|expect| expect.metric_name()));
         for set in combined.plugins.invariant_sets().filter(|set| (set.apply_to)(&combined)) {
             if let winstorm_scenario::Checking::Always { title, .. } = set.checking {
                 rules.insert(title);
             }
         }
+
         let values = choice.iter().zip(&plan.plan.vary);
         let alternatives = values.clone().map(|(&i, axis)| &axis.values[i]);
         let named = alternatives.filter(|value| value.pick.starts_with("vary."));
@@ -216,10 +223,12 @@ pub fn begin(
             faults: CommonFaults::Unknown,
         });
     }
+
     let mut expectations = unique_in_order(expectations.into_iter());
     expectations.extend(rules.into_iter().map(String::from));
     let axes = plan.plan.vary.iter().map(|axis| axis.name.clone()).collect();
-    let (catalogue, title) = (plan.plan.plugins.catalogue().clone(), plan.plan.title.clone());
+    let catalogue = plan.plan.plugins.catalogue().clone();
+    let title = plan.plan.title.clone();
     let seeds = options.seeds.clone();
     let mut sweep = Sweep::new(catalogue, title, seeds, axes, combinations, expectations);
     sweep.shard = options.shard;
@@ -228,35 +237,42 @@ pub fn begin(
         values.iter().flat_map(|value| [format!("--{name}"), value.clone()]).collect::<Vec<_>>()
     };
     sweep.options = [given("set", options.overrides), given("vary", options.varied)].concat();
-    sweep.options.extend(options.coverage.then(|| "--coverage".to_string()));
+    if options.coverage {
+        sweep.options.push("--coverage".to_string());
+    }
     Ok(sweep)
 }
 
 /// Returns a digest of the plan's `Debug` text, which includes all of its fields.
 fn digest_of(plan: Plan) -> u64 {
-    struct Folding(Digest, Vec<u8>);
+    const BLOCK_BYTES: usize = 4096;
+    struct Folding {
+        digest: Digest,
+        block: Vec<u8>,
+    }
     impl fmt::Write for Folding {
         fn write_str(&mut self, text: &str) -> fmt::Result {
             // Hash fixed-size blocks, because the formatter does not guarantee how it splits the
             // text.
             for &byte in text.as_bytes() {
-                self.1.push(byte);
-                if self.1.len() == 4096 {
-                    self.0.fold_bytes(&self.1);
-                    self.1.clear();
+                self.block.push(byte);
+                if self.block.len() == BLOCK_BYTES {
+                    self.digest.fold_bytes(&self.block);
+                    self.block.clear();
                 }
             }
             Ok(())
         }
     }
-    let mut folding = Folding(Digest::default(), Vec::with_capacity(4096));
+
+    let mut folding = Folding { digest: Digest::default(), block: Vec::with_capacity(BLOCK_BYTES) };
     // Exclude notes, file paths and comments. They depend on the command line or layout, and do not
     // affect a run.
     let (notes, files, opening_comment, text, source) = Default::default();
     let plan = Plan { notes, files, opening_comment, text, source, ..plan };
     write!(folding, "{plan:?}").expect("writing to memory cannot fail");
-    folding.0.fold_bytes(&folding.1);
-    folding.0.value()
+    folding.digest.fold_bytes(&folding.block);
+    folding.digest.value()
 }
 
 /// A cache of the plan built for each combination of a sweep's settings. If the runs are ordered by
@@ -293,13 +309,13 @@ fn run_one(
         return Ok(None);
     }
     let plan = plans.get(combination)?;
-    let mut on = true;
+    let mut proceeds = true;
     let mut progress = |_| {
-        on = !(options.stopped)();
-        on
+        proceeds = !(options.stopped)();
+        proceeds
     };
     let is_explained = seed - options.seeds.start() < IMPACT_SEEDS_EXPLAINED;
-    let mut investigation = is_explained.then(|| Investigation::of_impact(&plan)).flatten();
+    let mut investigation = if is_explained { Investigation::of_impact(&plan) } else { None };
     let keeps_series = seed - options.seeds.start() < LINES_SEEDS_MAX;
     let run_options = RunOptions {
         seed: Some(seed),
@@ -316,36 +332,44 @@ fn run_one(
         }
         outcome => outcome.map_err(|error| SweepError::Build(error.to_string()))?,
     };
-    if on && is_explained {
+
+    if proceeds && is_explained {
         explain_impact(&plan, &mut result, investigation, &options.stopped)
             .map_err(|error| SweepError::Build(error.to_string()))?;
         if seed == *options.seeds.start() {
             weigh_guesses(&plan, &mut result, &options.stopped)
                 .map_err(|error| SweepError::Build(error.to_string()))?;
         }
-        on = result.impact.is_none() || !(options.stopped)();
+        proceeds = result.impact.is_none() || !(options.stopped)();
     }
-    if !on {
+    if !proceeds {
         return Ok(None);
     }
+
     result.causes = match causes_of(&plan, &result, options.stopped) {
         Ok(causes) => causes,
         Err(DiagnosisError::Stopped) => return Ok(None),
         Err(error) => return Err(SweepError::Build(error.to_string())),
     };
-    let lines = match keeps_series {
-        true => result.sampled_series(plan.duration),
-        false => Vec::new(),
-    };
-    // Drop the bulky parts, because the result may wait in a queue before it becomes a row.
-    (result.series, result.histograms) = (Vec::new(), Vec::new());
-    (result.interruptions, result.events_by_time) = (Vec::new(), Vec::new());
-    (result.host_digests, result.notable) = (Vec::new(), Vec::new());
-    result.impact.iter_mut().for_each(|impact| impact.pairs.clear());
+    let lines = if keeps_series { result.sampled_series(plan.duration) } else { Vec::new() };
+    drop_bulky_parts(&mut result);
     Ok(Some(FinishedRun::Result(Box::new(result), lines)))
 }
 
-/// Investigates the failures of a run, as far as the budget allows, and returns the causes that were found.
+/// Drops what a row does not need, because `result` may wait in a queue before it becomes one.
+fn drop_bulky_parts(result: &mut RunResult) {
+    result.series = Vec::new();
+    result.histograms = Vec::new();
+    result.interruptions = Vec::new();
+    result.events_by_time = Vec::new();
+    result.host_digests = Vec::new();
+    result.notable = Vec::new();
+    if let Some(impact) = &mut result.impact {
+        impact.pairs.clear();
+    }
+}
+
+/// Investigates the failures of a run, as far as the budget allows, and returns their causes.
 fn causes_of(
     plan: &Arc<Plan>,
     result: &RunResult,
@@ -355,18 +379,22 @@ fn causes_of(
     let failures = (0..).zip(&result.expectations).filter_map(|(expectation, failure)| {
         Some((expectation, Diagnosis::new(plan, result, failure, stopped)?))
     });
-    for (expectation, diagnosis) in
-        failures.take(1 + (REPLAY_EVENTS / result.events.max(1)) as usize)
-    {
-        let cause = |(signature, summary)| FailureCause { expectation, signature, summary };
-        all.extend(diagnosis.causes().map(|found| summarize(&found.causes))?.map(cause));
+    let replays_max = 1 + (REPLAY_EVENTS / result.events.max(1)) as usize;
+    for (expectation, diagnosis) in failures.take(replays_max) {
+        if let Some((signature, summary)) = summarize(&diagnosis.causes()?.causes) {
+            all.push(FailureCause { expectation, signature, summary });
+        }
     }
     Ok(all)
 }
 
 /// Returns the signature and the description of `causes`, or `None` if there are none.
 pub(super) fn summarize(causes: &[Cause]) -> Option<(String, String)> {
+    if causes.is_empty() {
+        return None;
+    }
     let each = |text: fn(&Cause) -> String| Vec::from_iter(causes.iter().map(text));
     let signature = each(|cause| format!("{} at {}", cause.code, role_of(&cause.host))).join(", ");
-    (!causes.is_empty()).then(|| (signature, each(|cause| cause.summary.clone()).join(" ")))
+    let description = each(|cause| cause.summary.clone()).join(" ");
+    Some((signature, description))
 }
