@@ -83,6 +83,8 @@ pub struct RunResult {
     pub notes: Vec<Note>,
     /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
     pub warnings: Vec<String>,
+    /// Those of `warnings` that report a fault or step which never occurred because of its trigger.
+    pub trigger_warnings: Vec<String>,
     /// Whether the absence of warnings was one of the expectations, as with `--deny-warnings`.
     pub denies_warnings: bool,
     /// The state coverage, if requested.
@@ -119,6 +121,7 @@ impl RunResult {
             .chain(lanes)
             .chain(self.labels.values_mut())
             .chain(&mut self.warnings)
+            .chain(&mut self.trigger_warnings)
             .chain(needs.map(|need| &mut need.name))
             .chain(self.series.iter_mut().flat_map(|series| [&mut series.chart, &mut series.line]))
             .chain(self.faults.iter_mut().map(|fault| &mut fault.hit))
