@@ -282,7 +282,8 @@ fn parse_keywords(mut text: &str, page: CodePage) -> Result<LmhostsKeywords, Lmh
             return Err(LmhostsErrorKind::Trailing(split_word(text).0.to_string()));
         };
         let end = after.find(|c: char| c.is_whitespace() || c == '#').unwrap_or(after.len());
-        let (word, rest) = (&text[..=end], after[end..].trim_start());
+        let word = &text[..=end];
+        let rest = after[end..].trim_start();
         let group = |name: &str, suffix| {
             let bad = |why| LmhostsErrorKind::BadGroup(word.to_string(), why);
             NetbiosName::new_in(name, suffix, page).map(Some).map_err(bad)

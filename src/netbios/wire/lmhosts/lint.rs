@@ -30,7 +30,8 @@ pub fn lint_line(line: &str, to_client: bool, page: CodePage) -> Option<String> 
     loop {
         let after = rest.strip_prefix('#')?;
         let end = after.find(|c: char| c.is_whitespace() || c == '#').unwrap_or(after.len());
-        let (word, next) = (&after[..end], after[end..].trim_start());
+        let word = &after[..end];
+        let next = after[end..].trim_start();
         let group = word.starts_with("DOM:") || word.starts_with("SG:");
         if !group && !["MH", "PRE", "NOFNR"].contains(&word) {
             return Some(text(word, intended_keyword(word, next).or_else(|| of_client(word))?));
@@ -56,8 +57,8 @@ fn intended_keyword(word: &str, next: &str) -> Option<String> {
     if let Some((key, name)) = word.split_once(':') {
         let key = key.to_ascii_uppercase();
         let is_near = |known: &&str| key.len() > 1 && is_within_one_edit(&key, known);
-        let near = ["DOM", "SG"].into_iter().find(is_near);
-        return near.filter(|_| !name.is_empty()).map(|near| format!("#{near}:{name}"));
+        let near = ["DOM", "SG"].into_iter().find(is_near)?;
+        return if name.is_empty() { None } else { Some(format!("#{near}:{name}")) };
     }
     match capitals.as_str() {
         "MH" => Some("#MH".to_string()),
@@ -74,7 +75,8 @@ fn intended_keyword(word: &str, next: &str) -> Option<String> {
 /// Returns `true` if the strings differ by at most one substituted, missing or extra letter.
 fn is_within_one_edit(one: &str, other: &str) -> bool {
     let same = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
-    let (one, other) = (&one.as_bytes()[same..], &other.as_bytes()[same..]);
+    let one = &one.as_bytes()[same..];
+    let other = &other.as_bytes()[same..];
     let ends = one.iter().rev().zip(other.iter().rev()).take_while(|(a, b)| a == b).count();
     one.len() - ends <= 1 && other.len() - ends <= 1
 }

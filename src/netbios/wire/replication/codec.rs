@@ -44,7 +44,9 @@ impl Message {
         if claimed as usize != actual {
             return Err(ReplicationError::Length { claimed, actual });
         }
-        let (reserved, handle, message_type) = (reader.u32()?, reader.u32()?, reader.u32()?);
+        let reserved = reader.u32()?;
+        let handle = reader.u32()?;
+        let message_type = reader.u32()?;
         let body = match message_type {
             START_REQUEST => ReplicationBody::StartRequest(read_start(&mut reader)?),
             START_RESPONSE => ReplicationBody::StartResponse(read_start(&mut reader)?),

@@ -198,8 +198,11 @@ impl ReplicaRecord {
         }
         let [_, _, _, _, name @ ..] = reader.array::<20>()?;
         let [.., flags, _, _, _, _] = reader.array::<12>()?;
-        let (version, address, _trailer) = (reader.u64()?, reader.ipv4()?, reader.u32()?);
-        let (name, addresses) = (NetbiosName::from_bytes(name), ReplicaAddresses::Unique(address));
+        let version = reader.u64()?;
+        let address = reader.ipv4()?;
+        let _trailer = reader.u32()?;
+        let name = NetbiosName::from_bytes(name);
+        let addresses = ReplicaAddresses::Unique(address);
         Ok(ReplicaRecord::new(name, ScopeId::none(), version, addresses).with_flags(flags))
     }
 
@@ -246,7 +249,9 @@ const PLAIN: [u8; ReplicaRecord::LEN_MIN] = {
 /// Returns `true` if `bytes` encode a plain record; see [`PLAIN`].
 #[inline]
 fn is_plain(bytes: &[u8; ReplicaRecord::LEN_MIN]) -> bool {
-    let (first, suffix, flags) = (bytes[4], bytes[19], bytes[27]);
+    let first = bytes[4];
+    let suffix = bytes[19];
+    let flags = bytes[27];
     bytes[..4] == PLAIN[..4]
         && bytes[20..27] == PLAIN[20..27]
         && bytes[28..32] == PLAIN[28..32]
