@@ -26,7 +26,8 @@ pub(super) struct CacheEntry {
 impl CacheEntry {
     /// Creates an entry for a unique name with one address and no expiry.
     pub(super) fn new(name: NetbiosName, first: Ipv4Addr) -> CacheEntry {
-        let (expires, more) = (SimTime::MAX, Box::default());
+        let expires = SimTime::MAX;
+        let more = Box::default();
         CacheEntry { name, expires, group: false, by_broadcast: false, first, more }
     }
 }

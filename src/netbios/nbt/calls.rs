@@ -120,7 +120,8 @@ impl NbtClient {
     /// Reports the client's settings if a service has asked for them.
     pub(super) fn report_settings(&self, out: &mut NbtOut) {
         if self.pending.as_ref().is_some_and(|pending| pending.wants_settings) {
-            let (scope, node_type) = (self.config.scope.clone(), self.node_type());
+            let scope = self.config.scope.clone();
+            let node_type = self.node_type();
             let has_server = self.uses_servers();
             out.push(NameReply::Settings { scope, node_type, has_server }.into());
         }

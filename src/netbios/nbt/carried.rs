@@ -38,7 +38,8 @@ impl NbtClient {
         let pending = self.pending.as_deref();
         let carry = |held: &LocalName| {
             let claims = pending.iter().flat_map(|pending| &pending.claims);
-            let callers = claims.filter(|it| it.name == held.name && held.is_on(it.adapter));
+            let callers =
+                claims.filter(|claim| claim.name == held.name && held.is_on(claim.adapter));
             let users = usize::from(held.users).saturating_sub(callers.count()) as u8;
             let is_leaving = held.is_being_released() && held.after_release == AfterRelease::Remove;
             let LocalName { name, kind, service, is_user_name: user, .. } = *held;
@@ -54,7 +55,8 @@ impl NbtClient {
 
     /// Replaces the startup names of a client that has not started yet with the carried `state`.
     pub(crate) fn restore(&mut self, state: CarriedState) {
-        (self.names, self.server_name_lost) = (state.names, state.server_name_lost);
+        self.names = state.names;
+        self.server_name_lost = state.server_name_lost;
         if !state.preloaded_from.is_empty() {
             self.pending.get_or_insert_default().preloaded_from = state.preloaded_from;
         }

@@ -98,7 +98,8 @@ impl NbtClient {
     /// cluster group. The new client shares this client's current configuration and claims no names
     /// at startup.
     pub(crate) fn for_address(&self, address: Ipv4Addr, first_id: u16) -> NbtClient {
-        let (config, servers) = (Arc::clone(&self.config), Arc::clone(&self.servers));
+        let config = Arc::clone(&self.config);
+        let servers = Arc::clone(&self.servers);
         NbtClient::without_names(config, &[address], servers, first_id)
     }
 
@@ -387,7 +388,8 @@ impl NbtClient {
             return;
         }
         self.choice.switch_to(server, self.config.profile.return_rule, now);
-        let (from, to) = (self.server_address(from), self.server_address(server));
+        let from = self.server_address(from);
+        let to = self.server_address(server);
         out.push(NbtOutput::ServerSwitched { from, to });
     }
 
@@ -561,7 +563,9 @@ impl NbtClient {
     fn replace_servers(&mut self, servers: &[Ipv4Addr]) {
         if *self.servers != *servers {
             self.servers = servers.into();
-            self.pending.iter_mut().for_each(|pending| pending.tag_requests.clear());
+            if let Some(pending) = &mut self.pending {
+                pending.tag_requests.clear();
+            }
         }
         self.choice = ServerChoice::new();
     }
@@ -600,7 +604,8 @@ impl NbtClient {
         {
             first = (at, NbtTimer::Status(index));
         }
-        if let Some((at, index)) = self.pending.as_ref().and_then(|it| it.first_tag_request())
+        if let Some((at, index)) =
+            self.pending.as_ref().and_then(|pending| pending.first_tag_request())
             && at < first.0
         {
             first = (at, NbtTimer::TagRequest(index));
@@ -738,8 +743,11 @@ impl Machine for NbtClient {
                 if config.scope != self.config.scope {
                     self.cache.purge();
                 }
-                self.pending.iter_mut().for_each(|pending| pending.tag_requests.clear());
-                (self.config, self.choice) = (config, ServerChoice::new());
+                if let Some(pending) = &mut self.pending {
+                    pending.tag_requests.clear();
+                }
+                self.config = config;
+                self.choice = ServerChoice::new();
                 self.reclaim_all(now, out);
             }
             NbtInput::Purge => self.cache.purge(),

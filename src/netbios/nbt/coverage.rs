@@ -61,8 +61,9 @@ impl NbtClient {
         cells: &mut CellCounts,
     ) {
         let is_echo = broadcast && self.has_address(*source.ip()) && source.port() == PORT;
-        let is_status = packet.question.as_ref().is_some_and(|it| it.rr_type == TYPE_NBSTAT)
-            || packet.answer.as_ref().is_some_and(|it| it.rr_type == TYPE_NBSTAT);
+        let is_status =
+            packet.question.as_ref().is_some_and(|question| question.rr_type == TYPE_NBSTAT)
+                || packet.answer.as_ref().is_some_and(|answer| answer.rr_type == TYPE_NBSTAT);
         let Some((name, scope)) = packet.name() else { return };
         if is_echo || is_status || *scope != self.config.scope {
             return;
@@ -74,9 +75,11 @@ impl NbtClient {
             (false, Opcode::Release) => Input::Release,
             (false, _) => Input::Claim,
             (true, Opcode::Query) => {
-                let same = (0..self.queries.len()).filter(|&it| self.queries[it].name == *name);
-                let index = same.min_by_key(|&it| self.queries[it].id != packet.id);
-                let state = index.map_or(LookupState::NoLookup, |it| self.lookup_state(it));
+                // Prefer the lookup that has the packet's transaction ID.
+                let same =
+                    (0..self.queries.len()).filter(|&index| self.queries[index].name == *name);
+                let index = same.min_by_key(|&index| self.queries[index].id != packet.id);
+                let state = index.map_or(LookupState::NoLookup, |index| self.lookup_state(index));
                 let input = if is_positive { LookupInput::Found } else { LookupInput::NotFound };
                 return cells.record(state, input);
             }
@@ -86,9 +89,9 @@ impl NbtClient {
             (true, _) => Input::Refused,
         };
         // A multihomed host can have one entry for each adapter.
-        let same = (0..self.names.len()).filter(|&it| self.names[it].name == *name);
-        let index = same.min_by_key(|&it| self.names[it].id != packet.id);
-        cells.record(index.map_or(State::Absent, |it| self.covered_state(it)), input);
+        let same = (0..self.names.len()).filter(|&index| self.names[index].name == *name);
+        let index = same.min_by_key(|&index| self.names[index].id != packet.id);
+        cells.record(index.map_or(State::Absent, |index| self.covered_state(index)), input);
     }
 
     pub(super) fn cover_name_timer(&self, index: usize, cells: &mut CellCounts) {

@@ -79,19 +79,23 @@ impl NbtClient {
         broadcast: bool,
         out: &mut NbtOut,
     ) {
-        let (asked, name) = ((packet.id, packet.flags), &question.name);
+        let asked = (packet.id, packet.flags);
+        let name = &question.name;
         if let Some(index) = self.held_for(name, from) {
             let flags = self.flags_of(index);
             let entry = |&address: &Ipv4Addr| NbEntry { flags, address };
-            let ((first, more), ttl) = (self.addresses_of(index), self.config.profile.name_ttl);
+            let (first, more) = self.addresses_of(index);
+            let ttl = self.config.profile.name_ttl;
             let entries = Vec::from_iter([&first].into_iter().chain(more).map(entry));
             self.reply(from, out, |buffer| {
                 compose::query_answer(question, asked, Responder::EndNode, ttl, &entries, buffer);
             });
         } else if !broadcast {
-            let ((id, request), scope) = (asked, &question.scope);
+            let (id, request) = asked;
+            let scope = &question.scope;
             self.reply(from, out, |buffer| {
-                let (who, code) = (Responder::EndNode, Rcode::NameError);
+                let who = Responder::EndNode;
+                let code = Rcode::NameError;
                 compose::negative_query_response(id, who, code, name, scope, request, buffer);
             });
         }
@@ -115,7 +119,8 @@ impl NbtClient {
             return;
         }
         let entry = NbEntry { flags: self.flags_of(index), address: self.addresses_of(index).0 };
-        let (id, scope) = (packet.id, &self.config.scope);
+        let id = packet.id;
+        let scope = &self.config.scope;
         self.reply(from, out, |buffer| {
             compose::registration_response(id, Rcode::Active, name, scope, 0, entry, buffer);
         });
@@ -159,7 +164,8 @@ impl NbtClient {
         if *name != NetbiosName::ANY && self.find(name).is_none() {
             return;
         }
-        let (names, scope) = (self.status_names(), &self.config.scope);
+        let names = self.status_names();
+        let scope = &self.config.scope;
         let statistics = NodeStatistics::new(self.unit_id());
         self.reply(from, out, |buffer| {
             compose::node_status_response(id, name, scope, &names, &statistics, buffer);

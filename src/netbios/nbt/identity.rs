@@ -148,7 +148,9 @@ impl Identity {
         let computer = |suffix| (self.computer.with_suffix(suffix), Unique);
         let domain = |suffix, kind| (self.domain.with_suffix(suffix), kind);
         if let Some(suffixes) = &self.suffixes {
-            suffixes.iter().for_each(|&suffix| start(&[computer(suffix)], false));
+            for &suffix in suffixes.iter() {
+                start(&[computer(suffix)], false);
+            }
         } else {
             start(&[computer(Suffix::WORKSTATION), domain(Suffix::WORKSTATION, Group)], false);
             start(&[computer(Suffix::MESSENGER)], false);

@@ -507,7 +507,8 @@ impl NbtProfile {
     /// Returns the profile of Samba 4.17, as measured on nmbd and, for lookups by programs, on
     /// smbclient (`docs/appendix.md`).
     pub fn samba() -> NbtProfile {
-        let (dead_time, round) = (SimDuration::from_mins(10), SimDuration::from_mins(20));
+        let dead_time = SimDuration::from_mins(10);
+        let round = SimDuration::from_mins(20);
         NbtProfile {
             label: "samba",
             cache_life: SimDuration::from_secs(660),

@@ -32,10 +32,13 @@ impl NbtClient {
         now: SimTime,
         out: &mut NbtOut,
     ) {
-        let Some(question) = packet.question.as_ref().filter(|it| it.rr_type == TYPE_NB) else {
+        let Some(question) =
+            packet.question.as_ref().filter(|question| question.rr_type == TYPE_NB)
+        else {
             return;
         };
-        let (name, scope) = (&question.name, &question.scope);
+        let name = &question.name;
+        let scope = &question.scope;
         let serves = self.config.profile.proxy && self.is_running() && *scope == self.config.scope;
         let is_own = self.has_address(*from.ip()) || self.find(name).is_some();
         if !serves || is_own || packet.flags.is_response() || name.suffix() == Suffix::LOCAL_MASTER
@@ -50,7 +53,8 @@ impl NbtClient {
                     entry.address.is_broadcast() || entry.address & subnet.mask == subnet.network
                 };
                 if !known.is_empty() && !known.iter().any(is_near) {
-                    let (asked, ttl) = ((packet.id, packet.flags), self.config.profile.name_ttl);
+                    let asked = (packet.id, packet.flags);
+                    let ttl = self.config.profile.name_ttl;
                     self.reply(from, out, |to| {
                         compose::query_answer(question, asked, Responder::EndNode, ttl, &known, to)
                     });
@@ -63,7 +67,8 @@ impl NbtClient {
                 if let Some(&holder) = known.first()
                     && known.iter().all(|entry| entry.address != claimed.address)
                 {
-                    let (id, code) = (packet.id, Rcode::Active);
+                    let id = packet.id;
+                    let code = Rcode::Active;
                     self.reply(from, out, |to| {
                         compose::registration_response(id, code, name, scope, 0, holder, to)
                     });

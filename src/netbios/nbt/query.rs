@@ -100,8 +100,8 @@ impl Query {
 
     /// Returns the indexes of the servers to which the current request is sent.
     pub(super) fn servers(&self) -> impl Iterator<Item = u8> + use<> {
-        let (mut only, mut awaited) =
-            (self.awaited.is_empty().then_some(self.server), self.awaited.iter());
+        let mut only = self.awaited.is_empty().then_some(self.server);
+        let mut awaited = self.awaited.iter();
         std::iter::from_fn(move || only.take().or_else(|| awaited.next()))
     }
 

@@ -138,7 +138,9 @@ impl NbtClient {
     fn outstanding_query(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
         self.queries.iter().position(|query| {
             let may_answer = match query.phase {
-                QueryPhase::Ask => query.servers().any(|it| self.server_address(it) == from),
+                QueryPhase::Ask => {
+                    query.servers().any(|server| self.server_address(server) == from)
+                }
                 QueryPhase::Broadcast => true,
                 QueryPhase::File | QueryPhase::Wait | QueryPhase::Follow => false,
             };

@@ -27,8 +27,10 @@ impl NbtClient {
         for held in &mut self.names {
             let waits = held.phase == NamePhase::Idle && held.is_at_server();
             if waits && !held.failed && !held.claim_again {
-                let wait = wait.filter(|_| !skips || held.is_group());
-                held.timer = wait.map_or(SimTime::MAX, |wait| held.granted_at + nonzero_wait(wait));
+                held.timer = match wait {
+                    Some(wait) if !skips || held.is_group() => held.granted_at + nonzero_wait(wait),
+                    _ => SimTime::MAX,
+                };
             }
         }
     }
@@ -40,9 +42,10 @@ impl NbtClient {
         let usual = usual.into_iter().chain(profile.refresh_max).min();
         // Q164308: a single failed name causes all names to be refreshed at every sweep.
         let failed = |held: &LocalName| held.state == NameState::Conflict || held.is_by_broadcast();
-        match profile.failure_refreshes_all && self.names.iter().any(failed) {
-            true => Some(usual.map_or(profile.sweep, |usual| usual.min(profile.sweep))),
-            false => usual,
+        if profile.failure_refreshes_all && self.names.iter().any(failed) {
+            Some(usual.map_or(profile.sweep, |usual| usual.min(profile.sweep)))
+        } else {
+            usual
         }
     }
 
@@ -54,10 +57,7 @@ impl NbtClient {
     fn refresh_server(&self, failed: bool) -> u8 {
         let count = self.server_count().max(1);
         let server = self.choice.refresh_start(self.config.profile.return_rule, count);
-        match self.config.profile.swaps_at_refresh && !failed {
-            true => (server + 1) % count,
-            false => server,
-        }
+        if self.config.profile.swaps_at_refresh && !failed { (server + 1) % count } else { server }
     }
 
     /// Returns a name to the idle phase and schedules its next refresh.

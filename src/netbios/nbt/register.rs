@@ -89,9 +89,10 @@ impl NbtClient {
                 && held.phase == NamePhase::Idle
                 && !held.claim_again
         };
-        let Some(index) = self.names.iter().position(waits).filter(|_| self.is_running()) else {
+        let Some(index) = self.names.iter().position(waits) else { return };
+        if !self.is_running() {
             return;
-        };
+        }
         match holder {
             Some(other) if !self.has_address(other) => {
                 self.lose_name(index, EVENT_DUPLICATE, other, out)
@@ -162,7 +163,8 @@ impl NbtClient {
 
     /// Sends or resends the request for the name's current phase.
     pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
-        let (held, profile) = (&mut self.names[index], &self.config.profile);
+        let held = &mut self.names[index];
+        let profile = &self.config.profile;
         held.tries += 1;
         held.timer = now + held.retry_policy().wait_after(held.tries, profile);
         let held = &self.names[index];
@@ -182,10 +184,12 @@ impl NbtClient {
             let position = held.only_adapter().unwrap_or(held.address);
             let claim = self.claim_of(index, self.address_at(position.into()), false);
             let server = self.server_address(held.server);
-            let (to, bytes) = (SocketAddrV4::new(server, PORT), out.write(|to| write(&claim, to)));
-            out.push(match multihomed && held.is_being_released() && !self.has_address(server) {
-                true => NbtOutput::SendFrom { from: claim.address, to, bytes },
-                false => NbtOutput::Send { to, bytes },
+            let to = SocketAddrV4::new(server, PORT);
+            let bytes = out.write(|buffer| write(&claim, buffer));
+            out.push(if multihomed && held.is_being_released() && !self.has_address(server) {
+                NbtOutput::SendFrom { from: claim.address, to, bytes }
+            } else {
+                NbtOutput::Send { to, bytes }
             });
         } else {
             self.broadcast(held.adapter, out, |from, to| {
@@ -209,7 +213,8 @@ impl NbtClient {
 
     /// Returns the fields of a request that claims the local name at `index` for `address`.
     pub(super) fn claim_of(&self, index: usize, address: Ipv4Addr, broadcast: bool) -> Claim<'_> {
-        let (held, profile) = (&self.names[index], &self.config.profile);
+        let held = &self.names[index];
+        let profile = &self.config.profile;
         Claim {
             id: held.id,
             name: &held.name,
@@ -229,9 +234,10 @@ impl NbtClient {
             !self.config.profile.injected_bugs.contains(&NbtInjectedBug::NoSecondary);
         let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
         let server = self.names[index].server;
-        let next = match self.has_tags() {
-            true => self.next_of_tag(server),
-            false => (self.names[index].servers_tried + 1 < count).then(|| (server + 1) % count),
+        let next = if self.has_tags() {
+            self.next_of_tag(server)
+        } else {
+            (self.names[index].servers_tried + 1 < count).then(|| (server + 1) % count)
         };
         let held = &mut self.names[index];
         match (held.phase, next) {
@@ -271,7 +277,8 @@ impl NbtClient {
         if !self.config.profile.overwrite_demand {
             return self.claimed_by_broadcast(index, now, out);
         }
-        (self.names[index].phase, self.names[index].tries) = (NamePhase::Overwrite, 0);
+        self.names[index].phase = NamePhase::Overwrite;
+        self.names[index].tries = 0;
         self.send_request(index, now, out);
     }
 

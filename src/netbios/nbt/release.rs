@@ -83,7 +83,9 @@ impl NbtClient {
         now: SimTime,
         out: &mut NbtOut,
     ) {
-        let (count, more) = (self.server_count(), self.addresses_of(index).1.len());
+        let count = self.server_count();
+        let (_, further_addresses) = self.addresses_of(index);
+        let more = further_addresses.len();
         let skips_others = self.config.profile.releases_first_adapter && !self.is_running();
         let held = &mut self.names[index];
         if !skips_others && usize::from(held.address) < more {

@@ -128,15 +128,20 @@ impl NbtClient {
     }
 
     fn send_query(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
-        let (query, config) = (&mut self.queries[index], &self.config);
+        let query = &mut self.queries[index];
+        let config = &self.config;
         let is_broadcast = query.phase == QueryPhase::Broadcast;
         query.tries += 1;
         query.timer = now + query.retry_policy().wait_after(query.tries, &config.profile);
-        let (Query { id, name, adapter, .. }, servers) = (*query, query.servers());
+        let Query { id, name, adapter, .. } = *query;
+        let servers = query.servers();
         let write = |buffer: &mut _| compose::query(id, &name, &config.scope, is_broadcast, buffer);
-        match is_broadcast {
-            true => self.broadcast(adapter, out, |_, buffer| write(buffer)),
-            false => servers.for_each(|it| self.send(self.server_address(it), out, write)),
+        if is_broadcast {
+            self.broadcast(adapter, out, |_, buffer| write(buffer));
+        } else {
+            for server in servers {
+                self.send(self.server_address(server), out, write);
+            }
         }
     }
 
@@ -292,8 +297,8 @@ impl NbtClient {
                 );
             }
             QueryOwner::Resolver(request, _) => {
-                let (addresses, way) =
-                    (resolution.addresses(out).collect(), source.outcome(resolution));
+                let addresses = resolution.addresses(out).collect();
+                let way = source.outcome(resolution);
                 out.push(NameReply::LookedUp { request, addresses, way }.into());
             }
             QueryOwner::Proxy => {}
@@ -327,7 +332,9 @@ impl NbtClient {
         for lead in Vec::from_iter(leads.copied()) {
             let Some(index) = self.find_query(&lead) else { continue };
             let query = &mut self.queries[index];
-            (query.current_failed, query.server_responded, query.asked) = (false, false, false);
+            query.current_failed = false;
+            query.server_responded = false;
+            query.asked = false;
             self.start_query(index, now, out);
         }
     }
@@ -352,10 +359,13 @@ impl NbtClient {
             self.note_server_response(index, now, out);
         }
         let more: Box<[Ipv4Addr]> = match entries.next() {
-            Some(second) => [second].into_iter().chain(entries).map(|it| it.address).collect(),
+            Some(second) => {
+                [second].into_iter().chain(entries).map(|entry| entry.address).collect()
+            }
             None => Box::default(),
         };
-        let (group, first) = (first.flags.is_group(), first.address);
+        let group = first.flags.is_group();
+        let first = first.address;
         let entry =
             CacheEntry { group, by_broadcast: !by_server, more, ..CacheEntry::new(name, first) };
         let source = if by_server { AnswerSource::Wins(from) } else { AnswerSource::Broadcast };
@@ -382,7 +392,8 @@ impl NbtClient {
     fn note_server_response(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let query = &mut self.queries[index];
         query.server_responded = true;
-        let (failed, server) = (std::mem::take(&mut query.current_failed), query.server);
+        let failed = std::mem::take(&mut query.current_failed);
+        let server = query.server;
         self.choice.down_until = SimTime::ZERO;
         if failed && server != self.choice.current && self.choice.failback == FailbackState::Primary
         {

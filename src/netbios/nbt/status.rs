@@ -25,7 +25,8 @@ impl NbtClient {
         address: Ipv4Addr,
         now: SimTime,
     ) -> bool {
-        let (id, runs) = (self.new_id(), self.is_running());
+        let id = self.new_id();
+        let runs = self.is_running();
         let statuses = &mut self.pending.get_or_insert_default().statuses;
         let fits = runs && statuses.len() < QUERIES_MAX;
         if fits {
@@ -51,7 +52,8 @@ impl NbtClient {
     /// Sends or resends the node status request at `index`, or abandons it after the last try.
     pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let pending = self.pending.as_mut().expect("a node status request is outstanding");
-        let (status, profile) = (&mut pending.statuses[index], &self.config.profile);
+        let status = &mut pending.statuses[index];
+        let profile = &self.config.profile;
         if status.tries >= RetryPolicy::ServiceQuery.tries(profile) {
             return self.end_status(index, Vec::new(), now, out);
         }
@@ -109,7 +111,8 @@ impl NbtClient {
                 return out.push(NameReply::NodeStatus { request, address, names }.into());
             }
             StatusPurpose::File(mut scan) => {
-                let answered = self.has_address(address) || names.iter().any(|it| it.name == name);
+                let answered =
+                    self.has_address(address) || names.iter().any(|entry| entry.name == name);
                 scan.tried.push(((name, address), answered));
                 return self.continue_lmhosts_scan(scan, now, out);
             }

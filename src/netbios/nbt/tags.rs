@@ -29,7 +29,7 @@ impl NbtClient {
     /// Returns the servers from index `first` on that have the same tag as `server`.
     fn with_tag_of(&self, server: u8, first: u8) -> impl Iterator<Item = u8> {
         let tag = |server| {
-            self.config.tags.iter().position(|it| it.contains(&self.server_address(server)))
+            self.config.tags.iter().position(|tagged| tagged.contains(&self.server_address(server)))
         };
         let all = first..self.server_count().min(ServerSet::CAPACITY);
         all.filter(move |&other| tag(other) == tag(server))
@@ -55,8 +55,8 @@ impl NbtClient {
     pub(super) fn tags_unanswered(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let silent = self.queries[index].awaited;
         for server in silent.iter() {
-            let (address, until) =
-                (self.server_address(server), now + self.config.profile.wins_down);
+            let address = self.server_address(server);
+            let until = now + self.config.profile.wins_down;
             self.pending.get_or_insert_default().dead_until.insert(address, until);
         }
         let next = silent.iter().filter_map(|server| self.next_of_tag(server));
@@ -71,19 +71,26 @@ impl NbtClient {
         now: SimTime,
         out: &mut NbtOut,
     ) {
-        let others = self.queries[index].awaited.iter().filter(|&it| self.server_address(it) != by);
+        let others =
+            self.queries[index].awaited.iter().filter(|&server| self.server_address(server) != by);
         self.queries[index].awaited = others.collect();
         if self.queries[index].awaited.is_empty() {
             self.servers_exhausted(index, now, out);
         }
     }
 
+    /// Returns whether `server` is still marked as dead, because it has failed to respond.
+    fn is_marked_dead(&self, server: u8, now: SimTime) -> bool {
+        let Some(pending) = &self.pending else { return false };
+        pending.dead_until.get(&self.server_address(server)).is_some_and(|&end| now < end)
+    }
+
+    /// Sends the query at `index` to each of the servers `first`, or to the next live server of the
+    /// same tag.
     fn query_tags_from(&mut self, index: usize, first: ServerSet, now: SimTime, out: &mut NbtOut) {
-        let is_dead = |server| {
-            let marks = self.pending.as_ref().map(|pending| &pending.dead_until);
-            marks.and_then(|it| it.get(&self.server_address(server))).is_some_and(|&end| now < end)
+        let alive = |server| {
+            self.with_tag_of(server, server).find(|&other| !self.is_marked_dead(other, now))
         };
-        let alive = |server| self.with_tag_of(server, server).find(|&it| !is_dead(it));
         let awaited = ServerSet::from_iter(first.iter().filter_map(alive));
         self.queries[index].awaited = awaited;
         let Some(server) = awaited.iter().next() else {
@@ -104,12 +111,15 @@ impl NbtClient {
             _ if self.registers_as_multihomed(index) => compose::multihomed_registration,
             _ => compose::registration,
         };
-        let (addresses, own) = ([&[first], more].concat(), self.with_tag_of(own, 0).next());
-        let servers = ServerSet::from_iter(self.first_of_each_tag().filter(|&it| Some(it) != own));
-        self.pending.get_or_insert_default().tag_requests.retain(|it| it.name != name);
+        let addresses = [&[first], more].concat();
+        let own = self.with_tag_of(own, 0).next();
+        let servers =
+            ServerSet::from_iter(self.first_of_each_tag().filter(|&server| Some(server) != own));
+        self.pending.get_or_insert_default().tag_requests.retain(|request| request.name != name);
         for server in servers.iter() {
             for &address in &addresses {
-                let (id, mut packet) = (self.new_id(), Vec::new());
+                let id = self.new_id();
+                let mut packet = Vec::new();
                 write(&Claim { id, ..self.claim_of(index, address, false) }, &mut packet);
                 let policy = self.names[index].retry_policy();
                 let request = TagRequest { name, id, packet, server, policy, tries: 0, timer: now };
@@ -123,7 +133,9 @@ impl NbtClient {
         let mut request = self.pending.get_or_insert_default().tag_requests.remove(index);
         if request.tries >= request.policy.tries(&self.config.profile) {
             let Some(next) = self.next_of_tag(request.server) else { return };
-            (request.server, request.policy, request.tries) = (next, RetryPolicy::Fallback, 0);
+            request.server = next;
+            request.policy = RetryPolicy::Fallback;
+            request.tries = 0;
         }
         self.send_tag_request(request, now, out);
     }
@@ -145,8 +157,9 @@ impl NbtClient {
         out: &mut NbtOut,
     ) -> bool {
         let mut requests = self.pending.iter().flat_map(|pending| &pending.tag_requests);
-        let is_answered = |it: &TagRequest| {
-            (it.id, it.name, self.server_address(it.server)) == (packet.id, *name, from)
+        let is_answered = |request: &TagRequest| {
+            let server = self.server_address(request.server);
+            request.id == packet.id && request.name == *name && server == from
         };
         let Some(index) = requests.position(is_answered) else { return false };
         let wait = self.wack_wait(packet.answer.as_ref().map_or(0, |record| record.ttl));
@@ -158,7 +171,8 @@ impl NbtClient {
         requests.remove(index);
         if packet.flags.rcode() == Rcode::Active
             && packet.flags.opcode() != Opcode::Release
-            && let Some(held) = self.find(name).filter(|&it| !self.names[it].is_being_released())
+            && let Some(held) =
+                self.find(name).filter(|&held| !self.names[held].is_being_released())
         {
             self.on_refused(held, Rcode::Active, from, now, out);
         }

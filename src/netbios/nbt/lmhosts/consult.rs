@@ -15,7 +15,7 @@ use winstorm_wire::NetbiosName;
 
 impl NbtClient {
     fn lmhosts(&self) -> Option<&Lmhosts> {
-        self.config.lmhosts.as_deref().filter(|_| self.config.profile.uses_lmhosts)
+        if self.config.profile.uses_lmhosts { self.config.lmhosts.as_deref() } else { None }
     }
 
     /// Returns the entry that the `#PRE` lines give for `name`.
@@ -29,7 +29,7 @@ impl NbtClient {
     /// be read.
     pub(crate) fn can_preload(&self, name: NetbiosName) -> bool {
         let profile = &self.config.profile;
-        self.lmhosts().is_some_and(|it| it.preloaded(name, profile, &|_| Some(true)).is_some())
+        self.lmhosts().is_some_and(|file| file.preloaded(name, profile, &|_| Some(true)).is_some())
     }
 
     /// Continues preloading the `#PRE` lines of included LMHOSTS files. Contacts the next file
@@ -61,7 +61,8 @@ impl NbtClient {
         }
         let id = self.new_id();
         let query = &mut self.queries[index];
-        (query.phase, query.id) = (QueryPhase::File, id);
+        query.phase = QueryPhase::File;
+        query.id = id;
         // Windows checks the timer once per period, so up to two periods pass (Q314053).
         query.timer = now + self.config.profile.lmhosts_timeout * 2;
         self.continue_lmhosts_scan(LmhostsScan { query: Some(id), tried: Vec::new() }, now, out);

@@ -78,7 +78,8 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
         });
         self.lines += lines.len();
         self.include_stack.push(file.name.clone());
-        let (mut parts, mut block) = (Vec::new(), None);
+        let mut parts = Vec::new();
+        let mut block = None;
         for (line, read) in lines {
             let read = read.map_err(|skip| skip.reason());
             if let Err(message) = read.and_then(|read| self.add(line, read, &mut parts, &mut block))

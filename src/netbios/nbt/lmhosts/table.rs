@@ -61,7 +61,8 @@ impl Lmhosts {
         profile: &NbtProfile,
         reaches: Reachability<'_>,
     ) -> Option<CacheEntry> {
-        let (mut found, mut room) = (MatchingLines::default(), profile.preloads_max);
+        let mut found = MatchingLines::default();
+        let mut room = profile.preloads_max;
         let is_preloaded = Suffix::OF_COMPUTER.contains(&name.suffix());
         let _ = self.walk(profile.reads_all_alternates, reaches, &mut |run| {
             for (line, above) in run.mentioning(name) {
@@ -145,9 +146,10 @@ impl MatchingLines {
         any_suffix: bool,
         profile: &NbtProfile,
     ) -> bool {
-        let is_named = match line.exact {
-            true => line.name == name,
-            false => any_suffix && line.name.with_suffix(name.suffix()) == name,
+        let is_named = if line.exact {
+            line.name == name
+        } else {
+            any_suffix && line.name.with_suffix(name.suffix()) == name
         };
         let is_member = [line.keywords.domain, line.keywords.group].contains(&Some(name));
         if !is_named && !is_member {

@@ -74,7 +74,8 @@ pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
             let hint = "correct the spelling, or declare both in a [domain] table";
             builder.out.warn(Diagnostic::new(node.span, message).hint(hint));
         }
-        let (name, netbios) = (text.to_string(), netbios_uppercase(text, page));
+        let name = text.to_string();
+        let netbios = netbios_uppercase(text, page);
         builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup: false });
     }
 }
@@ -83,10 +84,14 @@ pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
 /// NetBIOS name.
 fn find_domain(builder: &PlanBuilder<'_>, text: &str) -> Option<DomainRef> {
     let all = || (0..).map(DomainRef).zip(builder.plan.domains());
+    if let Some((exact, _)) = all().find(|(_, domain)| domain.name == text) {
+        return Some(exact);
+    }
     let netbios = netbios_uppercase(text, builder.plan.code_page);
     let mut same = all().filter(|(_, domain)| domain.netbios == netbios);
-    let only = same.next().filter(|_| same.next().is_none());
-    all().find(|(_, domain)| domain.name == text).or(only).map(|(domain, _)| domain)
+    let (first, _) = same.next()?;
+    let is_ambiguous = same.next().is_some();
+    if is_ambiguous { None } else { Some(first) }
 }
 
 /// Resolves the domain that `node` names, by its key in the scenario or by its NetBIOS name.
@@ -310,7 +315,8 @@ fn client_from_registry(
     builder.warn_unusable_values(RegistryOrigin::Host(host), &reading.diagnostics);
     builder.warn_unread_values(&values, &netbt::READS);
     let NetBtSettings { parameters, servers, scope } = reading.settings;
-    (plan.scope, plan.registry_sets_type) = (scope, parameters.node_type.is_some());
+    plan.scope = scope;
+    plan.registry_sets_type = parameters.node_type.is_some();
     for name in NetBtParameters::NAMES {
         let (Some(scenario_key), Some(value)) = (key_of(name), registry.get(&key, name)) else {
             continue;
@@ -341,9 +347,11 @@ pub(crate) fn check_client_edit(
     hosts: &[HostId],
     values: &RegistryValues<'_>,
 ) {
-    let (origin, written) = (values.origin, &values.registry);
+    let origin = values.origin;
+    let written = &values.registry;
     let Some(nbt) = hosts.iter().find_map(|&host| builder.plan.nbt_of(host)) else { return };
-    let (mut profile, key) = (nbt.profile.clone(), known_key(netbt::PARAMETERS));
+    let mut profile = nbt.profile.clone();
+    let key = known_key(netbt::PARAMETERS);
     builder.warn_unusable_values(origin, &NetBtSettings::read(written).diagnostics);
     builder.warn_unread_values(values, &netbt::READS);
     for name in NetBtParameters::NAMES {
@@ -386,9 +394,10 @@ impl NameScopeKeys<'_> {
 pub fn needs_netbt(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) {
     if builder.plan.nbt_of(host).is_none() {
         let name = builder.plan.hosts[host.index()].name.clone();
-        let message = match builder.plan.runs_program(host) {
-            true => format!("host `{name}` runs an external program instead of a simulated client"),
-            false => format!("NetBIOS over TCP/IP is disabled on host `{name}`"),
+        let message = if builder.plan.runs_program(host) {
+            format!("host `{name}` runs an external program instead of a simulated client")
+        } else {
+            format!("NetBIOS over TCP/IP is disabled on host `{name}`")
         };
         builder.report_error(span, message);
     }
@@ -397,7 +406,9 @@ pub fn needs_netbt(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) {
 /// Resolves the hosts that `node` names, and reports an error for each that has no NetBT client.
 pub fn netbt_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostId> {
     let hosts = builder.host_set(node);
-    hosts.iter().for_each(|&host| needs_netbt(builder, host, node.span));
+    for &host in &hosts {
+        needs_netbt(builder, host, node.span);
+    }
     hosts
 }
 

@@ -248,7 +248,8 @@ fn lookup_success(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
         Some(window) => format!(" in each window of {}", amounts::time(window)),
         None => String::new(),
     };
-    let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
+    let share = amounts::odds(at_least);
+    let who = builder.describer().hosts(&hosts);
     let description = format!("at least {share} of lookups by {who} succeed{each}");
     let tally = Tally {
         hosts,
@@ -309,8 +310,8 @@ fn current_server(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let keys = CurrentServerKeys::read(table);
     let hosts = querying_hosts(builder, keys.hosts);
     let server = wins_host(builder, keys.server?)?;
-    let (who, which) =
-        (builder.describer().hosts(&hosts), describe_server(&builder.describer(), server));
+    let who = builder.describer().hosts(&hosts);
+    let which = describe_server(&builder.describer(), server);
     let wanted = builder.plan.server_address(server);
     let used = |host: HostId, view: &View<'_>| {
         view.world.host(host).nbt().and_then(|nbt| nbt.current_server())
@@ -399,7 +400,8 @@ fn registered(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition>
     let keys = RegisteredKeys::read(table);
     let hosts = querying_hosts(builder, keys.hosts);
     let at_least = keys.at_least;
-    let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
+    let share = amounts::odds(at_least);
+    let who = builder.describer().hosts(&hosts);
     let description = format!("at least {share} of {who} are running with all names registered");
     let each = PerHostCondition { at_least, ..registration_of(builder, hosts.clone()) };
     let question = NameCondition::Registered(hosts.clone());
@@ -498,7 +500,8 @@ fn answer_limit(
     let keys = AnswerLimitKeys::read(table);
     let hosts = querying_hosts(builder, keys.querying.hosts);
     let at_most = keys.at_most?;
-    let (most, who) = (amounts::amount(at_most), builder.describer().hosts(&hosts));
+    let most = amounts::amount(at_most);
+    let who = builder.describer().hosts(&hosts);
     let description = format!("{most} answers to {who} {are}");
     let tally = Tally {
         hosts,
@@ -556,7 +559,8 @@ fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         let message = "this condition checks nothing about the answer";
         builder.out.refuse(table.start(), message, format!("add one of: {}", checks.join(", ")));
     }
-    let (name, describer) = (name?.name, builder.describer());
+    let name = name?.name;
+    let describer = builder.describer();
     let lists = [("starts with", &starts_with), ("contains", &contains), ("omits", &lacks)];
     let mut parts = Vec::new();
     for (verb, addresses) in lists {
@@ -581,13 +585,11 @@ fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
 fn describe_missing_names(host: HostId, view: &View<'_>) -> String {
     let name = view.plan.name_of(host);
     let there = view.world.host(host);
-    let Some(nbt) = there.nbt().filter(|_| there.is_running()) else {
-        let why = if there.is_running() {
-            "has no valid address for its subnet"
-        } else {
-            "is not running"
-        };
-        return format!("{name} {why}");
+    if !there.is_running() {
+        return format!("{name} is not running");
+    }
+    let Some(nbt) = there.nbt() else {
+        return format!("{name} has no valid address for its subnet");
     };
     match unregistered_name(nbt) {
         Some((own, NameState::Registered { .. })) => {

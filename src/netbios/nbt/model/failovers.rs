@@ -236,7 +236,8 @@ fn could_answer(address: Ipv4Addr, client: HostId, now: SimTime, world: &World) 
     let Some(interface) = world.net.interface_at(address) else { return false };
     let Some(server) = host_at(address, world) else { return false };
     let (subnet, ..) = world.net.interface(interface);
-    let (here, there) = (endpoint(client, world), (subnet, ActorId(server.0)));
+    let here = endpoint(client, world);
+    let there = (subnet, ActorId(server.0));
     world.host(server).is_running()
         && world.host(server).wins().is_some()
         && connects(client, address, now, world)

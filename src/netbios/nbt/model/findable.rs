@@ -194,7 +194,10 @@ pub(crate) fn is_registered(host: HostId, plan: &WorldPlan, world: &World) -> bo
 /// acknowledged them.
 pub(super) fn has_all_names(host: HostId, world: &World) -> bool {
     let host = world.host(host);
-    let Some(nbt) = host.nbt().filter(|_| host.is_running()) else { return false };
+    if !host.is_running() {
+        return false;
+    }
+    let Some(nbt) = host.nbt() else { return false };
     let mut names = nbt.owned_names().peekable();
     names.peek().is_some() && names.all(|own| matches!(own.state, NameState::Registered { .. }))
 }

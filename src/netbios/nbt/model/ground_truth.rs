@@ -54,12 +54,15 @@ pub(crate) struct NameGroundTruth {
 impl NameGroundTruth {
     pub(super) fn new(plan: &Arc<Plan>) -> NameGroundTruth {
         let may_never_run = |target: &LookupTarget| {
-            target.host.is_some_and(|h| plan.hosts[h.index()].boot == Boot::Off)
+            target.host.is_some_and(|host| plan.hosts[host.index()].boot == Boot::Off)
         };
         let (machines, others): (Vec<_>, Vec<_>) =
             plan.looked_up_names().partition(|target| names_single_host(target));
-        let machines: SortedSet<NetbiosName> =
-            machines.into_iter().filter(|t| may_never_run(t)).map(|target| target.name).collect();
+        let machines: SortedSet<NetbiosName> = machines
+            .into_iter()
+            .filter(|target| may_never_run(target))
+            .map(|target| target.name)
+            .collect();
         let others = others.into_iter().map(|target| target.name);
         let names: SortedSet<NetbiosName> = others.chain(machines.iter().copied()).collect();
         let held = plan.holders(&names).into_iter();
@@ -91,7 +94,7 @@ impl NameGroundTruth {
         if let Some(place) = self.index_of(&target.name) {
             return u32::MAX - place as u32;
         }
-        let resource = target.resource.map(|it| self.plan.virtual_servers()[it.index()].id);
+        let resource = target.resource.map(|server| self.plan.virtual_servers()[server.index()].id);
         let host_count = self.plan.hosts.len() as u32;
         target.host.map_or(host_count + resource.unwrap_or(0), |host| host.0)
     }
@@ -188,10 +191,21 @@ impl NameGroundTruth {
         world: &World,
     ) -> LookupResult {
         let used = self.selected_address(client, found, now, world);
-        if !names_single_host(target) || self.index_of(&target.name).is_some() {
-            let asked = LookupFacts { name: &target.name, found, used, client, now, world };
-            return self.classify_other_name(&asked);
+        let asked = LookupFacts { name: &target.name, found, used, client, now, world };
+        if names_single_host(target) && self.index_of(&target.name).is_none() {
+            self.classify_computer_name(target, &asked)
+        } else {
+            self.classify_other_name(&asked)
         }
+    }
+
+    /// Classifies the lookup of a name that belongs to one host or virtual server.
+    fn classify_computer_name(
+        &self,
+        target: &LookupTarget,
+        asked: &LookupFacts<'_>,
+    ) -> LookupResult {
+        let &LookupFacts { used, client, now, world, .. } = asked;
         let (is_up, address) = match (target.host, target.resource) {
             (Some(host), _) => {
                 let host = world.host(host);
@@ -199,8 +213,8 @@ impl NameGroundTruth {
             }
             (None, Some(server)) => {
                 let server = &self.plan.virtual_servers()[server.index()];
-                let now = (server.state_now)(server.id, world);
-                (now.is_online, now.address.or(Some(server.address)))
+                let state = (server.state_now)(server.id, world);
+                (state.is_online, state.address.or(Some(server.address)))
             }
             (None, None) => unreachable!("the name belongs to one host or virtual server"),
         };
@@ -215,6 +229,7 @@ impl NameGroundTruth {
             }
             (None, None) => false,
         };
+
         match (is_up, used) {
             (true, None) => LookupResult::Failed,
             (true, Some(used)) if leads(used) => LookupResult::Right,
@@ -230,8 +245,9 @@ impl NameGroundTruth {
             }
             (false, None) => LookupResult::RightlyAbsent,
             (false, Some(used)) => {
-                let had =
-                    target.host.map_or(address == Some(used), |it| self.has_had(it, used, world));
+                let had = target
+                    .host
+                    .map_or(address == Some(used), |host| self.has_had(host, used, world));
                 let is_wrong = !had && self.is_manual(target.name, used);
                 if is_wrong { LookupResult::Wrong } else { LookupResult::Ghost }
             }
@@ -246,7 +262,10 @@ impl NameGroundTruth {
         now: SimTime,
         world: &World,
     ) -> Option<Ipv4Addr> {
-        let Some(nbt) = (found.len() > 1).then(|| self.plan.nbt_of(client)).flatten() else {
+        if found.len() <= 1 {
+            return found.first().copied();
+        }
+        let Some(nbt) = self.plan.nbt_of(client) else {
             return found.first().copied();
         };
         let adapters = world.adapters(client).map(|(_, on, _)| world.net.prefix(on));
@@ -262,17 +281,21 @@ impl NameGroundTruth {
     /// Classifies the lookup of a name that does not belong to a computer.
     fn classify_other_name(&self, asked: &LookupFacts<'_>) -> LookupResult {
         let no_holders = Holders::default();
-        let holders = self.index_of(asked.name).map_or(&no_holders, |place| &self.named[place].1);
+        let holders = match self.index_of(asked.name).map(|place| &self.named[place]) {
+            Some((_, holders)) => holders,
+            None => &no_holders,
+        };
         let needs_live_holder = holders.requires_live_holder(asked.name);
         // A client that wants any member of a group tries every address in the list.
         let tried = if needs_live_holder { asked.found } else { asked.used.as_slice() };
         if tried.iter().any(|&address| leads_to_holder(holders, address, asked)) {
             return LookupResult::Right;
         }
+
         let expected =
             needs_live_holder || holders.is_never_held() || self.is_currently_held(holders, asked);
         let is_manual =
-            |address: &Ipv4Addr| holders.addresses.iter().any(|it| it.address == *address);
+            |address: &Ipv4Addr| holders.addresses.iter().any(|given| given.address == *address);
         let had = |address: &Ipv4Addr| {
             holders.hosts.iter().any(|&host| self.has_had(host, *address, asked.world))
                 || is_manual(address) && (holders.group || holders.hosts.is_empty())
@@ -307,7 +330,7 @@ impl NameGroundTruth {
         let any_scope = !holders.hosts.iter().any(|&host| shares_scope(host));
         let mut hosts = holders.hosts.iter().filter(|&&host| any_scope || shares_scope(host));
         hosts.any(|&host| holds(host, holders, asked))
-            || holders.addresses.iter().any(|it| leads_to_holder(holders, it.address, asked))
+            || holders.addresses.iter().any(|given| leads_to_holder(holders, given.address, asked))
     }
 }
 
@@ -338,9 +361,9 @@ fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>
 /// Returns `true` if the name is manually assigned to `address` at `now`. Always returns `false`
 /// for a unique name that some host claims for itself.
 fn is_manually_assigned(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
-    let mut given = holders.addresses.iter();
+    let mut assigned = holders.addresses.iter();
     (holders.group || holders.hosts.is_empty())
-        && given.any(|it| it.address == address && it.period.contains(&now))
+        && assigned.any(|given| given.address == address && given.period.contains(&now))
 }
 
 /// Returns whether `client` and `host` both run NetBT and have different NetBIOS scopes.
@@ -392,8 +415,9 @@ fn holds(host: HostId, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
     if !live.is_running() {
         return false;
     }
-    let Some(nbt) = live.nbt().filter(|_| !holders.aliased.contains(&host)) else {
-        return !live.address().is_unspecified() && holders.hosts.contains(&host);
+    let nbt = match live.nbt() {
+        Some(nbt) if !holders.aliased.contains(&host) => nbt,
+        _ => return !live.address().is_unspecified() && holders.hosts.contains(&host),
     };
     nbt.owned_names().any(|own| {
         let held = matches!(own.state, NameState::Registered { .. } | NameState::Registering);

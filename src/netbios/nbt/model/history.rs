@@ -248,7 +248,8 @@ impl NbtHistory {
 
 /// Reports that a client has given up on the server at `address`.
 fn report_detection(address: Ipv4Addr, run: &mut Recording<'_>) {
-    let (plan, world) = (run.plan, run.world);
+    let plan = run.plan;
+    let world = run.world;
     run.detected(&|host| {
         let server = plan.server_on(host).map(|server| plan.server_address(server));
         world.host(host).address() == address || server == Some(address)

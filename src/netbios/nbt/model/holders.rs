@@ -46,7 +46,9 @@ impl UniqueNameHolders {
 
     /// Returns every name that has a holder.
     pub(super) fn names(&self) -> impl Iterator<Item = NetbiosName> {
-        (0..self.first.len()).filter(|&it| self.first[it].is_some()).map(|it| self.name(it))
+        (0..self.first.len())
+            .filter(|&number| self.first[number].is_some())
+            .map(|number| self.name(number))
     }
 
     /// Returns the names that have several holders, in sorted order.

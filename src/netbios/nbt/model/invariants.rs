@@ -212,8 +212,8 @@ impl ClaimChecker {
                 && nbt.config().scope == won.nbt.config().scope
         };
         let earlier =
-            self.holders.range(keys_of(won.name)).filter(|held| *held.1 < won.claim.began);
-        earlier.map(|held| held.0.1).filter(|&other| other != won.host).find(|&other| {
+            self.holders.range(keys_of(won.name)).filter(|&(_, &since)| since < won.claim.began);
+        earlier.map(|(&(_, host), _)| host).filter(|&other| other != won.host).find(|&other| {
             run.world.host(other).subnet() == run.world.host(won.host).subnet()
                 && run.world.host(other).nbt().is_some_and(defends)
                 && self.was_available(other, won, run)

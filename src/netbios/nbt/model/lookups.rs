@@ -124,7 +124,8 @@ fn lookup_probe(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Probe> {
         builder.report_error(node.span, "a lookup probe needs exactly one host");
     }
     let target = keys.name.resolve(builder);
-    let (host, target) = (*hosts.first()?, target?);
+    let host = *hosts.first()?;
+    let target = target?;
     let description =
         format!("time for {} to resolve {}", builder.describer().host(host), target.name);
     let by = program(builder, &keys.caller, &hosts, &[target]);
@@ -179,8 +180,8 @@ fn program(
 /// host can look up only its own domain through DNS, because it knows other domains only by their
 /// NetBIOS names.
 fn is_own_domain(plan: &WorldPlan, world: &World, host: HostId, target: LookupTarget) -> bool {
-    let (asked, own) =
-        (target.name.text_in(plan.code_page), plan.nbt_of(host).and_then(|nbt| nbt.domain));
+    let asked = target.name.text_in(plan.code_page);
+    let own = plan.nbt_of(host).and_then(|nbt| nbt.domain);
     let hook = plan.part_of_group::<ResolverHook>(host);
     match own {
         Some(_) => plan.domain_name(own) == asked,
@@ -235,7 +236,9 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         builder.out.refuse(keys.in_turn.span(), message, "add `distribution = \"fixed\"`");
     }
     let turns = if in_turn { " in turn" } else { "" };
-    let (hosts, pace, describer) = (hosts?, pace?, builder.describer());
+    let hosts = hosts?;
+    let pace = pace?;
+    let describer = builder.describer();
     let description = format!(
         "{} {} up {}{turns}{by_key}, {}{}",
         describer.hosts(&hosts),

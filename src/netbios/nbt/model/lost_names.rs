@@ -122,7 +122,8 @@ impl LostNames {
         let ran_before = std::mem::replace(&mut self.has_running_server, runs_now);
         // While no server runs, a different rule decides whether a name is known.
         let is_local = self.has_many_servers() && ran_before && runs_now;
-        let Some(server) = run.plan.server_on(host).filter(|_| is_local) else {
+        let server = if is_local { run.plan.server_on(host) } else { None };
+        let Some(server) = server else {
             for name in held.names() {
                 self.check(&name, held, run);
             }

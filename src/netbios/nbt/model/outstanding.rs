@@ -40,7 +40,8 @@ impl OutstandingLookups {
         details: Option<&mut ClientDetails>,
         run: &mut Recording<'_>,
     ) {
-        let (now, world) = (run.now, run.world);
+        let now = run.now;
+        let world = run.world;
         match *event {
             NbtProtocolEvent::LookupStarted(request, target, program) => {
                 self.file_latest();
@@ -63,7 +64,8 @@ impl OutstandingLookups {
                     ended: now,
                     answer: truth.classify(host, &asked.target, found, now, world),
                 };
-                let (name, program) = (asked.target.name, asked.program);
+                let name = asked.target.name;
+                let program = asked.program;
                 let ended = CompletedLookup { lookup, name, found, method: way, program };
                 if let Some(details) = details {
                     details.record_lookup(&ended, run.plan);

@@ -28,13 +28,20 @@ const KINDS: &[&str] = &[
 
 fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     // Check both ports, because a DNS server queries from its own port, which is the lower one.
-    let is_name_service = header.source.port() == PORT || header.destination.port() == PORT;
-    let packet = is_name_service.then(|| NamePacket::decode(payload).ok())??;
+    if header.source.port() != PORT && header.destination.port() != PORT {
+        return None;
+    }
+    let packet = NamePacket::decode(payload).ok()?;
     let name = packet.name().map_or("a name".into(), |(name, _)| name.to_string());
     let record = packet.answer.as_ref().or(packet.additional.as_ref());
-    let at = abbreviate_list(record.iter().flat_map(|it| it.entries()).map(|it| it.address));
+    let entries = record.iter().flat_map(|record| record.entries());
+    let at = abbreviate_list(entries.map(|entry| entry.address));
     let ttl = record.map_or(0, |record| record.ttl);
-    let rr_type = packet.question.as_ref().map(|it| it.rr_type).or(record.map(|it| it.rr_type));
+    let rr_type = match &packet.question {
+        Some(question) => Some(question.rr_type),
+        None => record.map(|record| record.rr_type),
+    };
+
     let is_response = packet.flags.is_response();
     let (label, description) = match (is_response, packet.opcode(), packet.flags.rcode()) {
         (false, ..) if rr_type == Some(TYPE_NBSTAT) => {
@@ -77,9 +84,10 @@ fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescr
             format!("a negative response for {name} (error code {})", code.code()),
         ),
     };
+
     let client = if is_response { header.destination } else { header.source };
     let transaction = Some(hash_bytes(format!("{client} {}", packet.id).as_bytes()));
-    let about = packet.name().map(|_| name).into_iter().collect();
+    let about = if packet.name().is_some() { vec![name] } else { Vec::new() };
     Some(PacketDescription { about, transaction, ..PacketDescription::new(label, description) })
 }
 
@@ -114,6 +122,7 @@ fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
         (7, "name is in conflict"),
     ];
     let types = [(1, "A"), (2, "NS"), (10, "NULL"), (TYPE_NB, "NB"), (TYPE_NBSTAT, "NBSTAT")];
+
     out.heading(0, "NetBIOS Name Service")
         .hex("Transaction ID", packet.id)
         .flags("Flags", packet.flags.0, &flags)
@@ -121,25 +130,25 @@ fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     if packet.flags.is_response() {
         out.code("Result code", packet.flags.rcode().code(), &rcodes);
     }
-    if let Some(it) = &packet.question {
-        out.heading(1, "Question").netbios_name("Name", &it.name, &it.scope);
-        out.code("Type", it.rr_type, &types);
+    if let Some(question) = &packet.question {
+        out.heading(1, "Question").netbios_name("Name", &question.name, &question.scope);
+        out.code("Type", question.rr_type, &types);
     }
     let records = [&packet.answer, &packet.authority, &packet.additional];
     for (section, record) in ["Answer", "Authority", "Additional"].iter().zip(records) {
         let Some(record) = record else { continue };
         out.heading(1, format!("{section} record"));
         // A record without a name of its own points to the packet's first name.
-        if let Some((name, scope)) = record.name.as_ref().map(|it| (&it.0, &it.1)).or(packet.name())
-        {
+        let own_name = record.name.as_ref().map(|(name, scope)| (name, scope));
+        if let Some((name, scope)) = own_name.or(packet.name()) {
             out.netbios_name("Name", name, scope);
         }
         out.code("Type", record.rr_type, &types).field("TTL", format!("{} s", record.ttl));
         if record.rr_type == TYPE_NB {
-            out.list(record.entries(), |out, it| {
-                let kind = if it.flags.is_group() { "group" } else { "unique" };
-                let node = it.flags.node_type();
-                out.field("Address", format!("{} ({kind}, {node:?}-node)", it.address))
+            out.list(record.entries(), |out, entry| {
+                let kind = if entry.flags.is_group() { "group" } else { "unique" };
+                let node = entry.flags.node_type();
+                out.field("Address", format!("{} ({kind}, {node:?}-node)", entry.address))
             });
         } else if let Some(status) = record.node_status() {
             let flags = [
@@ -149,7 +158,9 @@ fn fields(_: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
                 (0x400, "active"),
                 (0x200, "permanent"),
             ];
-            out.list(status.names(), |out, it| out.flags(&it.name.to_string(), it.flags.0, &flags));
+            out.list(status.names(), |out, entry| {
+                out.flags(&entry.name.to_string(), entry.flags.0, &flags)
+            });
         }
     }
 }

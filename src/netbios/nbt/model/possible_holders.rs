@@ -157,7 +157,7 @@ impl NameHoldersExt for Plan {
             // A manually assigned address is no longer expected once its record is deleted or the
             // name is released.
             let holders = found.get_mut(name).map(|holders| &mut holders.addresses);
-            for given in holders.into_iter().flatten().filter(|it| it.period.start <= at) {
+            for given in holders.into_iter().flatten().filter(|given| given.period.start <= at) {
                 given.period.end = at.min(given.period.end);
             }
         }
@@ -202,9 +202,15 @@ impl NameHoldersExt for Plan {
             let Some(wins) = self.wins_of(server) else { continue };
             let mappings = wins.statics.iter().flat_map(|one| self.mapped_names(server, one));
             let files = wins.static_files.iter().flat_map(|file| self.names_in(server, file));
-            mappings.chain(files).for_each(|given| visit(given, SimTime::ZERO));
+            for given in mappings.chain(files) {
+                visit(given, SimTime::ZERO);
+            }
         }
-        let by_services = self.parts.of().iter().map(|given| (SimTime::ZERO, given));
-        by_services.chain(self.facts()).for_each(|(at, given)| visit(*given, at));
+        for given in self.parts.of() {
+            visit(*given, SimTime::ZERO);
+        }
+        for (at, given) in self.facts() {
+            visit(*given, at);
+        }
     }
 }

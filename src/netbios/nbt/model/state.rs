@@ -39,8 +39,10 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
         };
         out.row(SERVERS, &[&server]);
     }
-    for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > view.monotonic_time()) {
-        out.row(CACHE, &[&name, &address, &view.describe_time(expires)]);
+    for (name, address, expires) in nbt.cached() {
+        if expires > view.monotonic_time() {
+            out.row(CACHE, &[&name, &address, &view.describe_time(expires)]);
+        }
     }
 }
 

@@ -233,7 +233,8 @@ fn log_on(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let page = builder.plan.code_page;
     let user = NetbiosName::new_in(keys.user?, Suffix::MESSENGER, page).ok()?;
     let description = format!("{user} logs on at {}", builder.describer().host(host));
-    let (input, holder) = (NbtInput::LogOn { user }, Assignee::Host(host));
+    let input = NbtInput::LogOn { user };
+    let holder = Assignee::Host(host);
     let step = input_step(&[host], description, netbios_unavailable, input);
     Some(step.with_fact(NameAssignment { name: user, group: false, holder }))
 }

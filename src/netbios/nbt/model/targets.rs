@@ -67,7 +67,8 @@ pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Ne
 /// about it vacuous. A name that was observed in a real network is not a typo.
 pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     let observed = observed_names(builder);
-    let (mut asked, mut counted) = (SortedMap::new(), SortedMap::new());
+    let mut asked = SortedMap::new();
+    let mut counted = SortedMap::new();
     for NameReference { name, span, is_looked_up } in std::mem::take(builder.plan.parts.of_mut()) {
         let places = if is_looked_up { &mut asked } else { &mut counted };
         if !observed.contains(&span) {
@@ -201,11 +202,12 @@ fn only_one(
 }
 
 fn target_of(builder: &PlanBuilder<'_>, name: NetbiosName) -> LookupTarget {
-    let unique = !name.suffix().is_domain_suffix();
+    if name.suffix().is_domain_suffix() {
+        return LookupTarget { name, host: None, resource: None };
+    }
     let text = name.text_in(builder.plan.code_page);
-    let host = builder.hosts_by_computer.get(&text).copied().filter(|_| unique);
-    let resource =
-        if unique && host.is_none() { builder.plan.virtual_server_named(&name) } else { None };
+    let host = builder.hosts_by_computer.get(&text).copied();
+    let resource = if host.is_none() { builder.plan.virtual_server_named(&name) } else { None };
     LookupTarget { name, host, resource }
 }
 

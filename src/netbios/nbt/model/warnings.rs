@@ -138,8 +138,9 @@ fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
             let hint = "boot one of the hosts in a step, or choose other hosts";
             builder.out.warn(Diagnostic::new(entry.key_span, message).hint(hint));
         }
-        let own = |host: &&HostId| targets.iter().all(|t| t.host == Some(**host));
-        if let Some(host) = workload.workload.hosts.iter().find(own).filter(|_| !targets.is_empty())
+        let own = |host: &&HostId| targets.iter().all(|target| target.host == Some(**host));
+        if !targets.is_empty()
+            && let Some(host) = workload.workload.hosts.iter().find(own)
         {
             let name = builder.plan.name_of(*host);
             let message = format!(
@@ -221,7 +222,8 @@ fn warn_rival_masters(builder: &mut PlanBuilder<'_>) {
     let mut reported = None;
     for (host, own) in builder.plan.host_refs().zip(&builder.plan.hosts) {
         let Some(nbt) = builder.plan.nbt_of(host).filter(|nbt| nbt.local_master) else { continue };
-        let (span, two) = (builder.span_of(host), &own.name);
+        let span = builder.span_of(host);
+        let two = &own.name;
         let group = (nbt.domain, nbt.scope.clone().unwrap_or_default());
         match masters.iter().find(|(on, of, _)| *of == group && own.address_on(*on).is_some()) {
             _ if reported == Some(span) => {}
