@@ -199,7 +199,9 @@ impl Core {
     /// Stores a record in the table and the database, and reports any change of state.
     pub fn put(&mut self, record: NameRecord, out: &mut Outbox<WinsOutput>) {
         let bytes = out.write(|buf| record.encode(buf));
-        let (name, kind, state) = (record.name, record.kind, record.state);
+        let name = record.name;
+        let kind = record.kind;
+        let state = record.state;
         let members_change = kind.has_member_list()
             && (self.names.get(&name, &record.scope))
                 .is_some_and(|old| !old.addresses().eq(record.addresses()));
@@ -238,7 +240,9 @@ impl Core {
         let key = out.write(|buf| NameRecord::encode_key(name, scope, buf));
         self.emit_undo(&old, out);
         self.store(StoreOp::Delete { key }, out);
-        let (name, kind, before) = (*name, old.kind, Some(old.state));
+        let name = *name;
+        let kind = old.kind;
+        let before = Some(old.state);
         self.observe(Observation::State { name, kind, before, after: None }, out);
         self.audit(Some(&old), None, out);
         Some(old)

@@ -72,9 +72,10 @@ pub struct Counters {
 impl KindCounts {
     /// Increments the group or the unique count.
     pub(super) fn add(&mut self, group: bool) {
-        match group {
-            true => self.group += 1,
-            false => self.unique += 1,
+        if group {
+            self.group += 1;
+        } else {
+            self.unique += 1;
         }
     }
 

@@ -94,12 +94,18 @@ impl Core {
 
     /// Notes that one challenge of a name has ended.
     pub(super) fn cover_challenge_end(&mut self, name: &NetbiosName, scope: &ScopeId) {
-        let place = self.challenged.iter().position(|it| (&it.0, &it.1) == (name, scope));
+        let place = self.challenge_index(name, scope);
         self.challenged.swap_remove(place.expect("the challenge was noted when it began"));
     }
 
+    fn challenge_index(&self, name: &NetbiosName, scope: &ScopeId) -> Option<usize> {
+        self.challenged
+            .iter()
+            .position(|(other_name, other_scope)| other_name == name && other_scope == scope)
+    }
+
     fn covered_state(&self, name: &NetbiosName, scope: &ScopeId) -> State {
-        if self.challenged.iter().any(|it| (&it.0, &it.1) == (name, scope)) {
+        if self.challenge_index(name, scope).is_some() {
             return State::Challenged;
         }
         let Some(record) = self.names.get(name, scope) else { return State::Absent };

@@ -135,12 +135,13 @@ impl WinsEvent {
     /// 3.51 uses the same IDs as later versions, except for two events (Q149318, Q185815). Samba
     /// has no event IDs.
     pub const fn number(self, version: WinsVersion) -> Option<u16> {
+        let (in_nt35, in_later) = self.numbers();
         match (version, self) {
             (WinsVersion::SambaAd | WinsVersion::Nmbd, _) => None,
-            (WinsVersion::Nt35, _) => self.numbers().0,
+            (WinsVersion::Nt35, _) => in_nt35,
             (WinsVersion::Nt351, WinsEvent::OwnScavenged) => Some(4137),
             (WinsVersion::Nt351, WinsEvent::DatabaseDamaged) => Some(4294),
-            _ => self.numbers().1,
+            _ => in_later,
         }
     }
 }

@@ -50,7 +50,8 @@ pub fn parse_lmhosts(
     text: &[u8],
     page: CodePage,
 ) -> Result<(Vec<LmhostsEntry>, Vec<LmhostsSkip>), LmhostsError> {
-    let (mut entries, mut skips) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
+    let mut skips = Vec::new();
     for (line, read) in read_lines(text, page)? {
         match read {
             Ok(LmhostsLine::Mapping(mapping)) => add_entries(line, mapping, &mut entries),

@@ -124,7 +124,8 @@ impl StaticMapping {
     /// Returns the names that the mapping creates in `version`.
     pub fn names(&self, version: WinsVersion) -> impl Iterator<Item = NetbiosName> + use<> {
         let suffixes = if self.exact { &[] } else { self.kind.suffixes(version) };
-        let (name, exact) = (self.name, self.exact);
+        let name = self.name;
+        let exact = self.exact;
         let several = suffixes.iter().map(move |&suffix| name.with_suffix(suffix));
         exact.then_some(name).into_iter().chain(several)
     }

@@ -135,7 +135,9 @@ impl Eq for Members {}
 impl FromIterator<Member> for Members {
     fn from_iter<I: IntoIterator<Item = Member>>(members: I) -> Members {
         let mut list = Members::none();
-        members.into_iter().for_each(|member| list.push(member));
+        for member in members {
+            list.push(member);
+        }
         list
     }
 }

@@ -177,8 +177,10 @@ impl NameTable {
             }
             slot
         });
-        let (owner, version) = (record.owner, IndexKey::of_version(&record, slot));
-        let (state, stamp) = (record.state, IndexKey::of_stamp(&record, slot));
+        let owner = record.owner;
+        let version = IndexKey::of_version(&record, slot);
+        let state = record.state;
+        let stamp = IndexKey::of_stamp(&record, slot);
         self.earliest_stamp = Some(record.stamp.min(self.earliest_stamp.unwrap_or(record.stamp)));
         let old = self.slots.replace(slot, Some(record));
         if let Some(index) = self.by_stamp.get_mut() {
@@ -223,7 +225,8 @@ impl NameTable {
     /// Returns all records in name order. Each call sorts the whole table, so avoid it on the
     /// request path.
     pub fn iter(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
-        let mut all = Vec::from_iter(self.by_name.slots().map(|it| (self.slots.unstamped(it), it)));
+        let mut all =
+            Vec::from_iter(self.by_name.slots().map(|slot| (self.slots.unstamped(slot), slot)));
         all.sort_unstable_by_key(|&(record, _)| (record.name, &record.scope));
         all.into_iter().map(|(_, slot)| self.slots.get(slot))
     }
@@ -311,7 +314,9 @@ impl NameTable {
             let mut keys = Vec::from_iter((0..self.slot_count()).filter_map(key));
             keys.sort_unstable();
             let mut index = SortedIndex::new();
-            keys.into_iter().for_each(|key| index.replace(None, Some(key)));
+            for key in keys {
+                index.replace(None, Some(key));
+            }
             index
         })
     }

@@ -58,7 +58,9 @@ impl Ctx<'_> {
         if owner == self.core.own {
             self.core.repair_counter(version, EventSubject::SERVER, self.out);
         }
-        let (profile, wall, is_own) = (&self.core.profile, self.now.wall, owner == self.core.own);
+        let profile = &self.core.profile;
+        let wall = self.now.wall;
+        let is_own = owner == self.core.own;
         let stamp = match put.state {
             _ if put.is_static => WallTime::NEVER,
             RecordState::Active if is_own => wall + profile.renewal_interval,

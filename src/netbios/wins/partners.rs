@@ -1,6 +1,6 @@
 //! The configuration of replication partners: the registry values under `Wins\Partners` (Q135922).
 
-use super::profile::WinsProfile;
+use super::profile::{UPDATE_COUNT, WinsProfile};
 use super::record::Owner;
 use std::cmp::Ordering;
 use std::net::Ipv4Addr;
@@ -88,7 +88,7 @@ impl Partner {
                 members_first: false,
             }),
             push: Some(PushPartner {
-                update_count: Some(20),
+                update_count: Some(UPDATE_COUNT),
                 at_start: false,
                 on_address_change: false,
                 only_dynamic: false,

@@ -87,8 +87,10 @@ pub struct GroupMask(pub [u8; 16]);
 impl GroupMask {
     /// Parses exactly 32 hexadecimal digits. Returns `None` for any other text.
     pub fn parse(text: &str) -> Option<GroupMask> {
-        let valid = text.len() == 32 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
-        let mask = u128::from_str_radix(text, 16).ok().filter(|_| valid)?;
+        if text.len() != 32 || !text.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+            return None;
+        }
+        let mask = u128::from_str_radix(text, 16).ok()?;
         Some(GroupMask(mask.to_be_bytes()))
     }
 
@@ -109,7 +111,9 @@ profile! {
     fn new(version: WinsVersion, service_pack: u8) {
         use WinsVersion::*;
         let from = |first: WinsVersion, pack: u8| (version, service_pack) >= (first, pack);
-        let (samba, samba_ad, nmbd) = (version.is_samba(), version == SambaAd, version == Nmbd);
+        let samba = version.is_samba();
+        let samba_ad = version == SambaAd;
+        let nmbd = version == Nmbd;
     }
 
     /// The release that this profile describes.
@@ -685,9 +689,9 @@ profile! {
 
 /// A timer or limit outside its documented range.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[error("{} {}", self.field(), self.problem())]
 pub enum ProfileError {
     /// A duration in the profile is shorter than its documented minimum.
-    #[error("{field} is {value}, below its minimum of {minimum}")]
     TooShort {
         /// The name of the profile field.
         field: &'static str,
@@ -696,7 +700,6 @@ pub enum ProfileError {
         minimum: SimDuration,
     },
     /// A duration in the profile is longer than its documented maximum.
-    #[error("{field} is {value}, above its maximum of {maximum}")]
     TooLong {
         /// The name of the profile field.
         field: &'static str,
@@ -705,7 +708,6 @@ pub enum ProfileError {
         maximum: SimDuration,
     },
     /// A number in the profile is outside its allowed range.
-    #[error("{field} is {value}, but must be from {low} to {high}")]
     OutOfRange {
         /// The name of the profile field.
         field: &'static str,
@@ -716,6 +718,32 @@ pub enum ProfileError {
         /// The maximum allowed value.
         high: u64,
     },
+}
+
+impl ProfileError {
+    /// Returns the name of the profile field whose value is out of range.
+    pub(crate) fn field(&self) -> &'static str {
+        match *self {
+            Self::TooShort { field, .. }
+            | Self::TooLong { field, .. }
+            | Self::OutOfRange { field, .. } => field,
+        }
+    }
+
+    /// Returns the part of the message that follows the name of the field.
+    pub(crate) fn problem(&self) -> String {
+        match self {
+            Self::TooShort { value, minimum, .. } => {
+                format!("is {value}, below its minimum of {minimum}")
+            }
+            Self::TooLong { value, maximum, .. } => {
+                format!("is {value}, above its maximum of {maximum}")
+            }
+            Self::OutOfRange { value, low, high, .. } => {
+                format!("is {value}, but must be from {low} to {high}")
+            }
+        }
+    }
 }
 
 /// The default and minimum value of `UpdateCount` (Q135922, Q147356).
@@ -774,9 +802,10 @@ impl WinsProfile {
             (false, true) => self.renewal_interval.min(hours(96)),
             (false, false) => self.extinction_interval,
         };
-        let timeout = match nt {
-            true => self.extinction_timeout,
-            false => self.extinction_timeout.max(self.renewal_interval),
+        let timeout = if nt {
+            self.extinction_timeout
+        } else {
+            self.extinction_timeout.max(self.renewal_interval)
         };
         let mut events = Vec::new();
         let interval = interval.max(longest_pull);
@@ -829,9 +858,12 @@ impl WinsProfile {
         // 0x7FFFFFFF seconds in the registry; 999 h in the user interface of NT.
         let longest = SimDuration::from_secs(0x7FFF_FFFF);
         let longest_nt = if nt { hours(999) } else { longest };
-        let mut timer = |field, value, minimum, maximum| match self.version.is_samba() {
-            true => within(field, value, SimDuration::from_secs(1), longest),
-            false => within(field, value, minimum, maximum),
+        let mut timer = |field, value, minimum, maximum| {
+            if self.version.is_samba() {
+                within(field, value, SimDuration::from_secs(1), longest);
+            } else {
+                within(field, value, minimum, maximum);
+            }
         };
         timer(Self::RENEWAL_INTERVAL, self.renewal_interval, SimDuration::from_mins(40), longest);
         // At least the renewal interval in NT (Q142305), and always at least twice the minimum

@@ -70,7 +70,8 @@ impl<'a> EncodedRecord<'a> {
         let kind = NameKind::from_code(flags);
         let state = RecordState::from_code(flags >> 2).ok_or(RecordBytesError::BadState)?;
         let owner = Owner(reader.ipv4()?);
-        let (version, stamp) = (VersionId(reader.u64()?), WallTime(reader.u64()?));
+        let version = VersionId(reader.u64()?);
+        let stamp = WallTime(reader.u64()?);
         let count = reader.u8()?;
         if usize::from(count) > MEMBERS_MAX {
             return Err(RecordBytesError::TooManyMembers(count));

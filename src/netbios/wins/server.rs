@@ -223,7 +223,9 @@ impl WinsServer {
         let longest = pulls.filter_map(|pull| pull.interval).max().unwrap_or_default();
         let (profile, events) = self.core.profile.clone().fitted(longest);
         self.core.profile = profile;
-        events.into_iter().for_each(|event| self.core.log(event, out));
+        for event in events {
+            self.core.log(event, out);
+        }
         if self.core.profile.fit_check_maximum() {
             self.core.log(WinsEvent::CheckMaximumAdjusted, out);
         }

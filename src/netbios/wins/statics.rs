@@ -119,7 +119,9 @@ impl Ctx<'_> {
             // A single static member makes the whole `<1C>` or multihomed list static (Q146052).
             // The dynamic members of a user-defined group continue to age.
             if kind == NameKind::Multihomed || name.suffix() == Suffix::DOMAIN_CONTROLLERS {
-                members.iter_mut().for_each(|m| m.stamp = WallTime::NEVER);
+                for member in members.iter_mut() {
+                    member.stamp = WallTime::NEVER;
+                }
             }
         }
         let group = [GROUP_ADDRESS];
@@ -171,7 +173,8 @@ impl Ctx<'_> {
         }
         let Some(version) = self.core.assign_version(name, self.out) else { return Ok(()) };
         record.members.remove(address);
-        (record.owner, record.version) = (self.core.own, version);
+        record.owner = self.core.own;
+        record.version = version;
         self.core.put(record, self.out);
         Ok(())
     }
@@ -215,7 +218,11 @@ pub fn mappings_from_lmhosts(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
         known.addresses.push(entry.address);
     }
     // An address that is listed twice keeps its last position.
-    for addresses in list.iter_mut().map(|it| &mut it.addresses).filter(|it| it.len() > 1) {
+    for addresses in list
+        .iter_mut()
+        .map(|mapping| &mut mapping.addresses)
+        .filter(|addresses| addresses.len() > 1)
+    {
         let mut seen = SortedSet::new();
         addresses.reverse();
         addresses.retain(|&address| seen.insert(address));

@@ -41,7 +41,9 @@ fn replaced(entries: &[LmhostsEntry]) -> SortedMap<u32, String> {
     for entry in entries.iter().rev().filter(|entry| entry.kind == StaticType::Unique) {
         let by = *last.entry((entry.name, entry.exact)).or_insert(entry);
         if by.address != entry.address {
-            let (name, line, address) = (entry.name, by.line, by.address);
+            let name = entry.name;
+            let line = by.line;
+            let address = by.address;
             found.insert(
                 entry.line,
                 format!("line {line} overrides this entry: it maps {name} to {address}"),

@@ -24,7 +24,7 @@ impl Backups {
     pub(crate) fn start(&mut self, ctx: &Ctx<'_>) {
         *self = Backups::default();
         self.schedule(ctx.core.timer_phase, ctx.core, ctx.now);
-        let elapsed = ctx.elapsed_since(|it| it.backed_up);
+        let elapsed = ctx.elapsed_since(|schedule| schedule.backed_up);
         self.next = self.next.map(|at| SimTime(at.0.saturating_sub(elapsed.0)).max(ctx.now.time));
     }
 
@@ -33,9 +33,10 @@ impl Backups {
     pub(crate) fn stop(&mut self, may_back_up: bool, ctx: &mut Ctx<'_>) {
         *self = Backups::default();
         if may_back_up && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {
-            match ctx.core.profile.logging {
-                true => ctx.out.push(WinsOutput::Backup(BackupReason::AtStop)),
-                false => ctx.core.log(WinsEvent::BackupFailed, ctx.out),
+            if ctx.core.profile.logging {
+                ctx.out.push(WinsOutput::Backup(BackupReason::AtStop))
+            } else {
+                ctx.core.log(WinsEvent::BackupFailed, ctx.out)
             }
         }
     }

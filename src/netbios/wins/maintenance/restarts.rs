@@ -13,8 +13,8 @@ impl Ctx<'_> {
     /// Adjusts the schedule at startup, for an outage or a clock that was set back.
     pub(crate) fn resume_schedule(&mut self) {
         let now = self.now.wall;
-        let outage =
-            self.elapsed_since(|it| it.scavenged) > self.core.profile.scavenge_period() + OUTAGE;
+        let outage = self.elapsed_since(|schedule| schedule.scavenged)
+            > self.core.profile.scavenge_period() + OUTAGE;
         self.update_schedule(|schedule| {
             *schedule = Schedule::from_numbers(schedule.numbers().map(|at| at.min(now.0)));
             if outage {

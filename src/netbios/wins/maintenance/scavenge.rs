@@ -91,11 +91,14 @@ impl Scavenger {
     /// unless the server keeps a schedule.
     pub(crate) fn start(&mut self, ctx: &Ctx<'_>) {
         let Ctx { core, now, .. } = ctx;
-        let earlier_service = ctx.elapsed_since(|it| it.in_service);
+        let earlier_service = ctx.elapsed_since(|schedule| schedule.in_service);
         let wait = core.timer_phase.first_wait(core.profile.scavenge_period());
-        let wait = SimDuration(wait.0.saturating_sub(ctx.elapsed_since(|it| it.scavenged).0));
-        let phase =
-            core.schedule.map_or(core.timer_phase, |_| TimerPhase { elapsed: earlier_service });
+        let since_last_pass = ctx.elapsed_since(|schedule| schedule.scavenged);
+        let wait = SimDuration(wait.0.saturating_sub(since_last_pass.0));
+        let phase = match core.schedule {
+            Some(_) => TimerPhase { elapsed: earlier_service },
+            None => core.timer_phase,
+        };
         *self = Scavenger {
             next_pass: Some(now.time + wait),
             next_owner_cleanup: Some(
@@ -167,11 +170,12 @@ impl Scavenger {
         let any = expired.peek().is_some();
         if !wanted.verify_only {
             // The bug of Q149318: versions that the previous pass covered are not examined again.
-            let from = match ctx.core.profile.scavenger_starts_wrong {
-                true => self.first_unscanned,
-                false => VersionId::ZERO,
+            let from = if ctx.core.profile.scavenger_starts_wrong {
+                self.first_unscanned
+            } else {
+                VersionId::ZERO
             };
-            let ours = expired.filter(|(_, r)| r.owner == own && r.version >= from);
+            let ours = expired.filter(|(_, record)| record.owner == own && record.version >= from);
             versions.extend(ours.map(|(_, record)| record.version));
             versions.sort_unstable();
         }
@@ -210,6 +214,7 @@ impl Scavenger {
         let PassRequest { manual, force, verify_only } = pass.request;
         let verified = pass.to_verify.values().sum();
         ctx.core.verifications_wanted.extend(pass.to_verify.keys());
+
         if pass.released + pass.tombstoned + pass.deleted_own > 0 {
             ctx.core.log(WinsEvent::OwnScavenged, ctx.out);
         }
@@ -219,10 +224,12 @@ impl Scavenger {
                 if forced { WinsEvent::TombstonesForced } else { WinsEvent::TombstonesScavenged };
             ctx.core.log(event, ctx.out);
         }
+
         let last = &mut ctx.core.counters.last;
-        match manual {
-            true => last.scavenging_admin = Some(ctx.now.wall),
-            false => last.scavenging_periodic = Some(ctx.now.wall),
+        if manual {
+            last.scavenging_admin = Some(ctx.now.wall);
+        } else {
+            last.scavenging_periodic = Some(ctx.now.wall);
         }
         if !verify_only {
             last.scavenging_tombstones = Some(ctx.now.wall);
@@ -234,6 +241,7 @@ impl Scavenger {
             let now = ctx.now.wall;
             ctx.update_schedule(|schedule| schedule.scavenged = now);
         }
+
         let Pass { released, tombstoned, .. } = pass;
         let deleted = pass.deleted_own + pass.deleted_replicas;
         ctx.observe(Observation::Scavenged { released, tombstoned, deleted, verified });
@@ -274,23 +282,24 @@ impl Pass {
     fn scavenge_replicas(&mut self, ctx: &mut Ctx<'_>) -> bool {
         let chunk = ctx.core.profile.scavenge_chunk.max(1) as usize;
         let own = ctx.core.own;
-        let expired = ctx.core.names.expired(self.cursor, self.cutoff).take(chunk);
-        let due: Vec<_> = expired
-            .map(|(key, it)| (key, (it.owner != own).then(|| (it.name, it.scope.clone()))))
-            .collect();
-        let mut replicas = false;
-        let more = due.len() == chunk;
-        for (entry, replica) in due {
-            if let Some((name, scope)) = replica {
-                replicas = true;
-                self.scavenge_record(&name, &scope, ctx);
+        // Collect the names first, because scavenging changes the table.
+        let mut replicas = Vec::new();
+        let mut visited = 0;
+        for (key, record) in ctx.core.names.expired(self.cursor, self.cutoff).take(chunk) {
+            if record.owner != own {
+                replicas.push((record.name, record.scope.clone()));
             }
-            self.cursor = Some(entry);
+            self.cursor = Some(key);
+            visited += 1;
         }
-        if replicas {
+
+        for (name, scope) in &replicas {
+            self.scavenge_record(name, scope, ctx);
+        }
+        if !replicas.is_empty() {
             ctx.core.log(WinsEvent::ScavengeReplicaProgress, ctx.out);
         }
-        more
+        visited == chunk
     }
 
     /// Scavenges one expired record. Returns `false` if the record needs a new version and none is
@@ -303,7 +312,8 @@ impl Pass {
         match step {
             Expiry::Leave => {}
             Expiry::Verify => {
-                let (owner, mut record) = (stored.owner, stored.into_owned());
+                let owner = stored.owner;
+                let mut record = stored.into_owned();
                 if ctx.core.profile.scavenge_raises_replicas {
                     // The bug of Q187555: the replica keeps its owner but gets a version from the
                     // local counter.
@@ -391,8 +401,9 @@ fn keeps_foreign_members(core: &Core, record: &NameRecord) -> bool {
 fn drop_statics(ctx: &mut Ctx<'_>) -> u32 {
     let own = ctx.core.own;
     let keep = ctx.core.profile.statics_dropped_above as usize;
-    let statics = ctx.core.names.iter().filter(|r| r.is_static() && r.owner != own);
-    let lost: Vec<_> = statics.skip(keep).map(|it| (it.name, it.scope.clone())).collect();
+    let statics = ctx.core.names.iter().filter(|record| record.is_static() && record.owner != own);
+    let lost: Vec<_> =
+        statics.skip(keep).map(|record| (record.name, record.scope.clone())).collect();
     for (name, scope) in &lost {
         ctx.core.delete(name, scope, ctx.out);
     }

@@ -74,7 +74,8 @@ impl Agreements {
     /// Returns the time at which the last lasting agreement ended, or `None` if there was none or
     /// it continues.
     pub(super) fn last_end(&self) -> Option<SimTime> {
-        self.lasting().next_back()?.1
+        let (_, until) = self.lasting().next_back()?;
+        until
     }
 
     /// Returns the periods between the lasting agreements. `start` precedes all agreements.

@@ -42,41 +42,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
              ends within a minute.",
         ),
         "All servers give the same answers, because every change has replicated.",
-        |builder, entry| {
-            let servers = match entry.node.value {
-                Toml::Switch(_) => builder.plan.wins_servers().collect(),
-                _ => wins_hosts(builder, &entry.node),
-            };
-            if servers.len() < 2 {
-                let diagnostic = Diagnostic::new(
-                    entry.node.span,
-                    "`databases_agree` needs at least two WINS servers",
-                );
-                builder.out.add(diagnostic.based_on(Basis::Scenario));
-            }
-            let who = describe_servers(&builder.describer(), &servers);
-            let description = format!("the databases of {who} have the same active records");
-            let all = Vec::from_iter(builder.plan.wins_servers());
-            let place = |server: &HostId| all.binary_search(server).ok();
-            let places: Vec<usize> = servers.iter().filter_map(place).collect();
-            let now = move |view: &View<'_>| {
-                Some(view.history::<WinsHistory>()?.convergence.agree(places.iter().copied()))
-            };
-            let about = hosts_of(&servers, &builder.plan);
-            let condition = Condition::level(description, about, affects_records, now, |_| None)
-                .with_fact(NameCondition::DatabasesAgree(servers.clone()));
-            let compared = servers.clone();
-            let condition = condition.with_offenders(move |view| disagreeing(&compared, view));
-            Some(Condition {
-                final_state: Some(Box::new(move |view| {
-                    let differs = difference(&servers, view);
-                    differs
-                        .unwrap_or_else(|| "the databases agree at the end of the run".to_string())
-                })),
-                must_last: LASTING,
-                ..condition
-            })
-        },
+        |builder, entry| Some(databases_agree(builder, &entry.node)),
     ),
     table_keyword(
         key(
@@ -119,6 +85,51 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 
 const SERVERS: &[Kind] = &[Switch, Hosts];
 
+/// A name and its scope, which together identify a record.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct ScopedName {
+    name: NetbiosName,
+    scope: ScopeId,
+}
+
+/// A record on which two servers disagree.
+struct Difference {
+    pair: [HostId; 2],
+    key: ScopedName,
+}
+
+fn databases_agree(builder: &mut PlanBuilder<'_>, node: &Item) -> Condition {
+    let servers = match node.value {
+        Toml::Switch(_) => builder.plan.wins_servers().collect(),
+        _ => wins_hosts(builder, node),
+    };
+    if servers.len() < 2 {
+        let message = "`databases_agree` needs at least two WINS servers";
+        builder.out.add(Diagnostic::new(node.span, message).based_on(Basis::Scenario));
+    }
+    let who = describe_servers(&builder.describer(), &servers);
+    let description = format!("the databases of {who} have the same active records");
+
+    // The history knows a server by its position among all servers.
+    let all = Vec::from_iter(builder.plan.wins_servers());
+    let place = |server: &HostId| all.binary_search(server).ok();
+    let places: Vec<usize> = servers.iter().filter_map(place).collect();
+    let now = move |view: &View<'_>| {
+        Some(view.history::<WinsHistory>()?.convergence.agree(places.iter().copied()))
+    };
+
+    let about = hosts_of(&servers, &builder.plan);
+    let compared = servers.clone();
+    let condition = Condition::level(description, about, affects_records, now, |_| None)
+        .with_fact(NameCondition::DatabasesAgree(servers.clone()))
+        .with_offenders(move |view| disagreeing(&compared, view));
+    let final_state = move |view: &View<'_>| {
+        difference(&servers, view)
+            .unwrap_or_else(|| "the databases agree at the end of the run".to_string())
+    };
+    Condition { final_state: Some(Box::new(final_state)), must_last: LASTING, ..condition }
+}
+
 /// The keys that select a record on some servers. `server_lacks` has no others.
 #[derive(Keys)]
 #[keys(table = "an absent record")]
@@ -143,7 +154,8 @@ fn server_lacks(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let description = format!("there is no active record of {name}{in_scope} on {who}");
     let lacks = |record: Option<&NameRecord>| record.is_none_or(|record| !record.is_active());
     let all = servers.clone();
-    let condition = record_condition(builder, description, servers, (name, scope), None, lacks);
+    let key = ScopedName { name, scope };
+    let condition = record_condition(builder, description, servers, key, None, lacks);
     Some(condition.only_while(move |view| all_run(&all, view)))
 }
 
@@ -224,7 +236,8 @@ fn owner_known(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     let servers = keys.checked.server.map(|node| wins_hosts(builder, node));
     let owner = keys.owner.and_then(|node| builder.address_of(node)).map(|(address, _)| address);
     let within = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
-    let (servers, owner) = (servers?, owner?);
+    let servers = servers?;
+    let owner = owner?;
     let know = if servers.len() == 1 { "knows" } else { "know" };
     let who = describe_servers(&builder.describer(), &servers);
     let whom = name_of_address(&builder.describer(), owner);
@@ -274,22 +287,34 @@ fn record_condition(
     builder: &PlanBuilder<'_>,
     description: String,
     servers: Vec<HostId>,
-    key: (NetbiosName, ScopeId),
+    key: ScopedName,
     wanted: Option<WantedRecord>,
     fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
 ) -> Condition {
-    let (name, sought, put) = (key.0, key.clone(), wanted.is_some());
+    let name = key.name;
+    let wants_record = wanted.is_some();
     let question = NameCondition::Record {
         servers: servers.clone(),
         name,
-        scope: key.1.clone(),
+        scope: key.scope.clone(),
         fits: Box::new(fits.clone()),
         addresses: wanted.as_ref().map_or(Vec::new(), |wanted| wanted.addresses.clone()),
     };
-    let holds = move |at, view: &View<'_>| fits(record_at(at, &sought, view).as_deref());
-    let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
-    let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
-    let offender = move |view: &View<'_>| first_mismatch(&same, |server| fits(server, view));
+
+    // The condition outlives this call, so each of its closures owns a copy of what it needs.
+    let holds = {
+        let key = key.clone();
+        move |server, view: &View<'_>| fits(record_at(server, &key, view).as_deref())
+    };
+    let now = {
+        let servers = servers.clone();
+        let holds = holds.clone();
+        move |view: &View<'_>| Some(servers.iter().all(|server| holds(*server, view)))
+    };
+    let offender = {
+        let servers = servers.clone();
+        move |view: &View<'_>| first_mismatch(&servers, |server| holds(server, view))
+    };
     let example = offender.clone();
     let offending_key = key.clone();
     let offenders = move |view: &View<'_>| {
@@ -298,8 +323,11 @@ fn record_condition(
         Offenders { excuse, ..Offenders::hosts(hosts_of(&[server], view.plan)) }
     };
     let found = move |view: &View<'_>| Some(describe_record(example(view)?, &key, view));
+
     let about = hosts_of(&servers, &builder.plan);
-    let causes = move |c: &RecordChanged| c.put == put && servers == [c.server] && c.name == name;
+    let causes = move |change: &RecordChanged| {
+        change.put == wants_record && servers == [change.server] && change.name == name
+    };
     Condition::level_of_name(
         description,
         about,
@@ -321,12 +349,7 @@ struct WantedRecord {
 
 impl WantedRecord {
     /// Returns the documented rule because of which `server` lacks this record now, if there is one.
-    fn excuse(
-        &self,
-        server: HostId,
-        key: &(NetbiosName, ScopeId),
-        view: &View<'_>,
-    ) -> Option<Excuse> {
+    fn excuse(&self, server: HostId, key: &ScopedName, view: &View<'_>) -> Option<Excuse> {
         if self.state != RecordState::Active || !all_run(&[server], view) {
             return None;
         }
@@ -337,7 +360,7 @@ impl WantedRecord {
                 return None;
             }
         }
-        view.history::<WinsHistory>()?.rule_effects.excuse(&key.0, &missing)
+        view.history::<WinsHistory>()?.rule_effects.excuse(&key.name, &missing)
     }
 }
 
@@ -353,7 +376,8 @@ fn count_condition(
     count: impl Fn(&WinsServer) -> u64 + Copy + Send + Sync + 'static,
     found: impl Fn(String, u64) -> String + Send + Sync + 'static,
 ) -> Condition {
-    let (about, all) = (hosts_of(&servers, &builder.plan), servers.clone());
+    let about = hosts_of(&servers, &builder.plan);
+    let all = servers.clone();
     let count =
         move |at, view: &View<'_>| running_wins_at(at, view.plan, view.world).map_or(0, count);
     let now = move |view: &View<'_>| {
@@ -403,10 +427,12 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let addresses = keys.addresses.map(|nodes| builder.addresses_of(nodes));
     let owner = keys.owner.and_then(|node| wins_host(builder, node));
     let version = builder.count_range(keys.version_min, keys.version_max, None);
-    let (servers, name) = (servers?, target?.name);
+    let servers = servers?;
+    let name = target?.name;
     let ServerKnowsKeys { state, is_static, .. } = keys;
     let kind = keys.kind.map(StaticType::kind);
     let scope = keys.record.scope.resolve(builder);
+
     let in_scope = in_scope(&scope);
     let describer = builder.describer();
     let mut parts = vec![keyword_of(state)];
@@ -429,6 +455,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     if !version.is_open() {
         description.push_str(&format!(", version {}", amounts::count_range(&version)));
     }
+
     let sorted = |mut addresses: Vec<Ipv4Addr>| {
         addresses.sort();
         addresses
@@ -445,14 +472,15 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
             && kind.is_none_or(|kind| record.kind == kind)
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    Some(record_condition(builder, description, servers, (name, scope), wanted, move |record| {
+    let key = ScopedName { name, scope };
+    Some(record_condition(builder, description, servers, key, wanted, move |record| {
         record.is_some_and(&fits)
     }))
 }
 
 fn record_at<'a>(
     server: HostId,
-    (name, scope): &(NetbiosName, ScopeId),
+    ScopedName { name, scope }: &ScopedName,
     view: &View<'a>,
 ) -> Option<Cow<'a, NameRecord>> {
     running_wins_at(server, view.plan, view.world)?.core().names.get(name, scope)
@@ -462,58 +490,63 @@ fn record_at<'a>(
 /// describes the first record that differs, in name order. Returns `None` if all the databases
 /// agree.
 fn difference(servers: &[HostId], view: &View<'_>) -> Option<String> {
-    let is_stopped = |it: &&HostId| running_wins_at(**it, view.plan, view.world).is_none();
+    let is_stopped = |server: &&HostId| running_wins_at(**server, view.plan, view.world).is_none();
     if let Some(stopped) = servers.iter().find(is_stopped) {
         return Some(format!("WINS is not running on {}", view.plan.server_name(*stopped)));
     }
-    let Some((pair, name)) = first_difference(servers, view) else {
+    let Some(Difference { pair, key }) = first_difference(servers, view) else {
         let View { plan, world, .. } = view;
         let is_cut_off =
             |server: &&HostId| is_unreachable(current_host(**server, plan, world), world);
         let server = *servers.iter().find(is_cut_off)?;
         return Some(format!("no client can reach {}", plan.server_name(server)));
     };
-    let [a, b] = pair.map(|server| describe_record(server, &name, view));
-    Some(format!("the servers disagree on {}{}: {a}, {b}", name.0, in_scope(&name.1)))
+    let [first, second] = pair.map(|server| describe_record(server, &key, view));
+    Some(format!("the servers disagree on {}{}: {first}, {second}", key.name, in_scope(&key.scope)))
 }
 
 /// Returns two of `servers` that disagree and the name on which they do, or else all of them.
 fn disagreeing(servers: &[HostId], view: &View<'_>) -> Offenders {
-    match first_difference(servers, view).filter(|_| all_run(servers, view)) {
-        Some((pair, (name, _))) => Offenders::hosts(hosts_of(&pair, view.plan)).with_object(name),
-        None => Offenders::hosts(hosts_of(servers, view.plan)),
+    if all_run(servers, view)
+        && let Some(Difference { pair, key }) = first_difference(servers, view)
+    {
+        return Offenders::hosts(hosts_of(&pair, view.plan)).with_object(key.name);
     }
+    Offenders::hosts(hosts_of(servers, view.plan))
 }
 
 /// Returns the first two of `servers` that disagree, and the first name on which they do.
-fn first_difference(
-    servers: &[HostId],
-    view: &View<'_>,
-) -> Option<([HostId; 2], (NetbiosName, ScopeId))> {
+fn first_difference(servers: &[HostId], view: &View<'_>) -> Option<Difference> {
     let databases = &view.history::<WinsHistory>()?.convergence.databases;
-    let fingerprints = |server: HostId| -> SortedMap<(NetbiosName, ScopeId), u64> {
-        let names =
-            running_wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
-        let entry = |record: Cow<'_, NameRecord>| {
-            let RecordView::Active(fingerprint) = RecordView::of(&record) else { return None };
-            let is_compared = !databases.is_released(&record.name);
-            is_compared.then(|| ((record.name, record.scope.clone()), fingerprint))
-        };
-        names.into_iter().flatten().filter_map(entry).collect()
+    let fingerprints = |server: HostId| {
+        let mut all = SortedMap::new();
+        let Some(wins) = running_wins_at(server, view.plan, view.world) else { return all };
+        for record in wins.core().names.iter() {
+            if let RecordView::Active(fingerprint) = RecordView::of(&record)
+                && !databases.is_released(&record.name)
+            {
+                let key = ScopedName { name: record.name, scope: record.scope.clone() };
+                all.insert(key, fingerprint);
+            }
+        }
+        all
     };
+
     let (&first, others) = servers.split_first()?;
     let mine = fingerprints(first);
-    others.iter().find_map(|&other| {
+    for &other in others {
         let theirs = fingerprints(other);
-        let differs = |name: &&(NetbiosName, ScopeId)| mine.get(name) != theirs.get(name);
-        let name = mine.keys().chain(theirs.keys()).filter(differs).min()?;
-        Some(([first, other], name.clone()))
-    })
+        let differs = |key: &&ScopedName| mine.get(key) != theirs.get(key);
+        if let Some(key) = mine.keys().chain(theirs.keys()).filter(differs).min() {
+            return Some(Difference { pair: [first, other], key: key.clone() });
+        }
+    }
+    None
 }
 
 /// Describes a server's record for a name, as in `wins-a has 10.1.0.5 (active, version 12 of
 /// wins-a)`.
-fn describe_record(server: HostId, name: &(NetbiosName, ScopeId), view: &View<'_>) -> String {
+fn describe_record(server: HostId, name: &ScopedName, view: &View<'_>) -> String {
     let View { plan, world, .. } = view;
     let own = plan.server_name(server);
     if running_wins_at(server, plan, world).is_none() {

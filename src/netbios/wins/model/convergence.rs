@@ -134,7 +134,8 @@ impl Convergence {
     }
 
     fn draw(&mut self, server: usize, names: Option<u64>, now: SimTime) {
-        let (at, value) = (now.as_secs_f64(), names.map_or(f64::NAN, |names| names as f64));
+        let at = now.as_secs_f64();
+        let value = names.map_or(f64::NAN, |names| names as f64);
         let points = &mut self.charts[server];
         match points.last_mut() {
             Some((_, last)) if *last == value => {}

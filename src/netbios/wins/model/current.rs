@@ -29,7 +29,13 @@ pub(crate) fn wins_at<'a>(
 /// Returns the name of the WINS server at `address`. A clustered server is named by its network
 /// name and address, whichever node runs it.
 pub(crate) fn describe_server_at(view: &HostView<'_>, address: Ipv4Addr) -> String {
-    match view.plan.parts.of::<ClusteredWins>().iter().find(|it| it.address == Some(address)) {
+    match view
+        .plan
+        .parts
+        .of::<ClusteredWins>()
+        .iter()
+        .find(|cluster| cluster.address == Some(address))
+    {
         Some(clustered) => format!("{} ({address})", clustered.name.to_uppercase()),
         None => view.describe_address(address),
     }
@@ -53,8 +59,9 @@ pub(super) fn record_count(
     state: Option<RecordState>,
 ) -> u64 {
     let names = &wins.core().names;
-    let count =
-        |state| owner.map_or_else(|| names.count_in(state), |it| names.count_of(Owner(it), state));
+    let count = |state| {
+        owner.map_or_else(|| names.count_in(state), |owner| names.count_of(Owner(owner), state))
+    };
     let states = [RecordState::Active, RecordState::Released, RecordState::Tombstone];
     state.map_or_else(|| states.map(count).iter().sum(), count) as u64
 }
@@ -62,6 +69,8 @@ pub(super) fn record_count(
 /// Returns the number of requests to change a name record that are queued for the host's processor.
 /// Returns NaN while the host is off.
 pub(crate) fn queue_length(host: &Host) -> f64 {
-    let server = host.hardware().filter(|_| host.is_up());
-    server.map_or(f64::NAN, |server| server.cpu().waiting(NAME_CHANGES) as f64)
+    match host.hardware() {
+        Some(hardware) if host.is_up() => hardware.cpu().waiting(NAME_CHANGES) as f64,
+        _ => f64::NAN,
+    }
 }

@@ -24,10 +24,14 @@ pub(crate) fn describe_servers(describer: &Describer<'_>, servers: &[HostId]) ->
 
 /// Returns the name of the host or server at `address`, or else the address itself.
 pub(crate) fn name_of_address(describer: &Describer<'_>, address: Ipv4Addr) -> String {
-    let host = describer.plan.hosts.iter().find(|host| host.address == address);
-    let name = host.map(|host| host.name.clone());
-    let server = || describer.plan.server_at(address).map(|it| describer.plan.server_name(it));
-    name.or_else(server).unwrap_or_else(|| address.to_string())
+    let plan = describer.plan;
+    if let Some(host) = plan.hosts.iter().find(|host| host.address == address) {
+        host.name.clone()
+    } else if let Some(server) = plan.server_at(address) {
+        plan.server_name(server)
+    } else {
+        address.to_string()
+    }
 }
 
 pub(crate) fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMapping) -> String {
@@ -57,7 +61,9 @@ pub fn server_lines(describer: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
     if !wins.starts_after.is_zero() {
         lines.push(format!("starts {} after its host boots", time(wins.starts_after)));
     }
-    lines.extend(wins.has_file.then(|| "keeps its database in a redb file".into()));
+    if wins.has_file {
+        lines.push("keeps its database in a redb file".into());
+    }
     lines.extend(changes("", &wins.changed));
     lines
 }
@@ -85,8 +91,12 @@ fn describe_pull(pull: &PullPartner, host: &str) -> String {
     if let Some(at) = pull.first_at {
         text.push_str(&format!(", first at {}", clock(SimTime::ZERO + at)));
     }
-    text.extend((!pull.at_start).then_some(", not at startup"));
-    text.extend(pull.members_first.then_some(", with high precedence for its 1C members"));
+    if !pull.at_start {
+        text.push_str(", not at startup");
+    }
+    if pull.members_first {
+        text.push_str(", with high precedence for its 1C members");
+    }
     text
 }
 
@@ -97,8 +107,14 @@ fn describe_push(push: &PushPartner, host: &str) -> String {
         Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),
         None => text.push_str(" on demand"),
     }
-    text.extend(push.at_start.then_some(", at startup"));
-    text.extend(push.on_address_change.then_some(", when an address changes"));
-    text.extend(push.only_dynamic.then_some(", dynamic records only"));
+    if push.at_start {
+        text.push_str(", at startup");
+    }
+    if push.on_address_change {
+        text.push_str(", when an address changes");
+    }
+    if push.only_dynamic {
+        text.push_str(", dynamic records only");
+    }
     text
 }

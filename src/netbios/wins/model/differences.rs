@@ -161,7 +161,7 @@ impl Differences {
             let running = group.iter().copied().filter(|&server| databases.host(server).is_some());
             let differs = !databases.agree(running);
             for &server in group {
-                let marked = databases.host(server).filter(|_| differs);
+                let marked = if differs { databases.host(server) } else { None };
                 let before = std::mem::replace(&mut self.servers[server].marked, marked);
                 if before == marked {
                     continue;

@@ -85,7 +85,8 @@ impl RecordView {
 
     /// Returns `record` as a client would see it.
     pub(super) fn of(record: &NameRecord) -> RecordView {
-        let (name, scope) = (&record.name, record.scope.as_bytes());
+        let name = &record.name;
+        let scope = record.scope.as_bytes();
         RecordView::new(
             record.state,
             record.kind,

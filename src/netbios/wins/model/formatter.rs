@@ -134,20 +134,24 @@ impl TracedServer {
         };
         let old = self.records.get(&name);
         let was_challenged = self.challenged == Some(name);
-        let (is_own, version) = (new.owner == wins.core().own, new.version);
+        let is_own = new.owner == wins.core().own;
+        let version = new.version;
         let holder = holders(new, who);
         let of = if is_own { String::new() } else { format!(", owner {}", who(new.owner.0)) };
         let does = if is_own { "registers" } else { "stores a replica of" };
         // The record of a normal group has no member addresses.
         let is_group = new.addresses().eq([Ipv4Addr::BROADCAST]);
-        let subject = |preposition| match is_group {
-            true => format!("the group name {name}"),
-            false => format!("{name} {preposition} {holder}"),
+        let subject = |preposition| {
+            if is_group {
+                format!("the group name {name}")
+            } else {
+                format!("{name} {preposition} {holder}")
+            }
         };
         let enters = format!("{does} {}, version {version}{of}", subject("for"));
         let addresses = |record: &NameRecord| SortedSet::from_iter(record.addresses());
         let moved = |old: &NameRecord| {
-            old.kind.has_single_holder() && !old.addresses().any(|it| new.has_address(it))
+            old.kind.has_single_holder() && !old.addresses().any(|address| new.has_address(address))
         };
         let decision = match (new.state, old.filter(|old| old.state == new.state)) {
             (RecordState::Released, None) => format!("marks {} as released", subject("of")),
@@ -223,11 +227,13 @@ impl TracedServer {
             }
             Observation::Pulled { from, owner, records } => {
                 let records = pluralize(records.into(), "record");
-                let (owner, from) = (who(owner.0), who(from));
+                let owner = who(owner.0);
+                let from = who(from);
                 return unnamed(Change, format!("pulls {records} owned by {owner} from {from}"));
             }
             Observation::PullBlocked { partner, name, owner } => {
-                let (partner, owner) = (who(partner), who(owner.0));
+                let partner = who(partner);
+                let owner = who(owner.0);
                 let text = format!("aborts its pull from {partner} at {name}, static on {owner}");
                 (Change, text, name)
             }

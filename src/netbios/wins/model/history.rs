@@ -87,7 +87,8 @@ pub(super) struct ServerHistory {
 /// Creates the history of a run of `plan`, or returns `None` if the plan has no WINS server.
 pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
     let grain = SimDuration(plan.duration.0 / CHART_STEPS);
-    let (mut servers, mut indices) = (Vec::new(), Vec::new());
+    let mut servers = Vec::new();
+    let mut indices = Vec::new();
     for id in plan.wins_servers() {
         indices.extend(plan.server_hosts(&id).iter().map(|&host| (host, servers.len())));
         servers.push(ServerHistory {
@@ -307,7 +308,8 @@ impl WinsHistory {
         {
             self.on_database_change(index, host, run);
         }
-        let (server, totals) = (&mut self.servers[index], &mut self.counts);
+        let server = &mut self.servers[index];
+        let totals = &mut self.counts;
         match *seen {
             Observation::Answered { positive, request, .. } => {
                 totals.add(if positive { &ANSWERED_YES } else { &ANSWERED_NO }, 1);

@@ -73,13 +73,23 @@ fn has_strict_server(plan: &Plan) -> bool {
     all.any(|wins| wins.profile.commit == CommitMode::Strict)
 }
 
-/// If this event wipes or restores the database of a server, returns the server and the time since
-/// which its writes are lost. The invariant checkers discard what they have recorded since then.
+/// The writes to a server's database that a wipe or a restore has undone.
+struct LostWrites {
+    owner: Owner,
+    since: SimTime,
+}
+
+/// Returns the writes that this event undoes, if any. The invariant checkers discard what they have
+/// recorded about them.
 #[inline]
-fn lost_writes(host_event: &HostEvent<'_>, plan: &Plan) -> Option<(Owner, SimTime)> {
+fn lost_writes(host_event: &HostEvent<'_>, plan: &Plan) -> Option<LostWrites> {
     let since = host_event.kind.disk_lost_since()?;
     let server = plan.server_on(host_event.host)?;
-    plan.wins_cluster(server).is_none().then(|| (Owner(plan.server_address(server)), since))
+    // The database of a clustered server is on a shared disk, which is spared.
+    if plan.wins_cluster(server).is_some() {
+        return None;
+    }
+    Some(LostWrites { owner: Owner(plan.server_address(server)), since })
 }
 
 /// Returns `true` if `record` is active, dynamic, and unique or multihomed.
@@ -94,21 +104,32 @@ fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameReco
 
 /// A checker that tracks the highest version each server has assigned, and when.
 #[derive(Clone, Default)]
-struct VersionChecker(SortedMap<Owner, (VersionId, SimTime)>);
+struct VersionChecker {
+    latest: SortedMap<Owner, Assignment>,
+}
+
+/// A version ID, and when its owner assigned it.
+#[derive(Clone)]
+struct Assignment {
+    version: VersionId,
+    at: SimTime,
+}
 
 impl History for VersionChecker {
     fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
-        if let Some((owner, since)) = lost_writes(host_event, run.plan) {
-            self.0.retain(|server, (_, assigned)| *server != owner || *assigned < since);
+        if let Some(LostWrites { owner, since }) = lost_writes(host_event, run.plan) {
+            self.latest.retain(|server, assignment| *server != owner || assignment.at < since);
         }
         if let Some(WinsProtocolEvent::Observed(seen)) = host_event.kind.protocol_event()
             && let Observation::VersionAssigned { name, owner, version } = *seen
-            && let Some((highest, then)) = self.0.insert(owner, (version, host_event.at))
+            && let Some(Assignment { version: highest, at: then }) =
+                self.latest.insert(owner, Assignment { version, at: host_event.at })
         {
             run.checked(VERSIONS_RISE);
             if version <= highest {
-                let (server, version, highest) =
-                    (run.name_of(host_event.host), version.0, highest.0);
+                let server = run.name_of(host_event.host);
+                let version = version.0;
+                let highest = highest.0;
                 let what = format!(
                     "{server} assigns version {version} to {name}, but had already reached \
                      {highest} at {then}"
@@ -140,9 +161,10 @@ struct Grant {
 impl History for GrantChecker {
     fn record(&mut self, host_event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let &HostEvent { at, host, kind: what } = host_event;
-        if let Some((owner, since)) = lost_writes(host_event, run.plan) {
+        if let Some(LostWrites { owner, since }) = lost_writes(host_event, run.plan) {
             self.grants.entry(owner).or_default().retain(|_, grant| grant.at < since);
         }
+
         if let Some(&NbtProtocolEvent::Name(name, NameState::Registered { by })) =
             what.protocol_event()
             && let Registrar::Wins(server) = by
@@ -150,7 +172,8 @@ impl History for GrantChecker {
                 *self.servers.entry(server).or_insert_with(|| run.plan.server_at(server))
             && let Some(wins) = wins_at(server, run.plan, run.world)
         {
-            let (core, address) = (wins.core(), run.world.host(host).address());
+            let core = wins.core();
+            let address = run.world.host(host).address();
             if core.profile.commit == CommitMode::Strict && resolves_to(core, &name, address) {
                 self.grants
                     .entry(core.own)
@@ -158,6 +181,7 @@ impl History for GrantChecker {
                     .insert(name, Grant { client: host, address, at });
             }
         }
+
         let Some(event @ (WinsProtocolEvent::Record { .. } | WinsProtocolEvent::Up)) =
             what.protocol_event()
         else {
@@ -177,7 +201,8 @@ impl History for GrantChecker {
                     run.checked(GRANT_KEPT);
                 }
                 for (name, Grant { client, at: then, .. }) in grants.extract_if(.., is_gone) {
-                    let (server, who) = (run.name_of(host), run.name_of(client));
+                    let server = run.name_of(host);
+                    let who = run.name_of(client);
                     let what = format!(
                         "{server} has lost {name}, which it registered for {who} at {then}"
                     );
@@ -195,10 +220,12 @@ fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
     registered(core, name).is_some_and(|record| record.has_address(address))
 }
 
-/// Checks that a running host does not lose a name that it holds. The field stores each WINS
-/// server's records as they were before the current event.
+/// Checks that a running host does not lose a name that it holds.
 #[derive(Clone, Default)]
-struct HolderChecker(SortedMap<HostId, Registrations>);
+struct HolderChecker {
+    /// The records of each WINS server as they were before the current event.
+    known: SortedMap<HostId, Registrations>,
+}
 
 /// Copies of the records of one server that are registrations; see [`is_registration`].
 #[derive(Clone, Default)]
@@ -209,6 +236,17 @@ struct Registrations {
 }
 
 impl Registrations {
+    /// Replaces all copies with the registrations that `core` has now.
+    fn reload(&mut self, core: &Core) {
+        self.records.fill(None);
+        for record in core.names.unsorted() {
+            if record.scope.is_none() && is_registration(&record) {
+                let place = self.of(&record.name);
+                *place = Some(record.into_owned());
+            }
+        }
+    }
+
     fn of(&mut self, name: &NetbiosName) -> &mut Option<NameRecord> {
         let number = self.numbers.intern(name.as_bytes());
         if number == self.records.len() {
@@ -223,17 +261,11 @@ impl History for HolderChecker {
         let Some(event) = host_event.kind.protocol_event() else { return };
         let world = run.world;
         let core = || Some(world.host(host_event.host).wins()?.core());
+        // `rule` is the invariant that the change could violate, if any.
         let (name, rule) = match *event {
             WinsProtocolEvent::Up => {
                 let Some(core) = core() else { return };
-                let known = self.0.entry(host_event.host).or_default();
-                known.records.fill(None);
-                for record in core.names.unsorted() {
-                    if record.scope.is_none() && is_registration(&record) {
-                        let place = known.of(&record.name);
-                        *place = Some(record.into_owned());
-                    }
-                }
+                self.known.entry(host_event.host).or_default().reload(core);
                 return;
             }
             WinsProtocolEvent::Record { name, .. } => (name, None),
@@ -245,14 +277,14 @@ impl History for HolderChecker {
                     return run.checked(HELD_NAME_ACTIVE);
                 }
                 Observation::Releasing { name, from } => {
-                    let known = self.0.entry(host_event.host).or_default().of(&name);
+                    let known = self.known.entry(host_event.host).or_default().of(&name);
                     let is_by_holder =
                         known.as_ref().is_some_and(|record| record.has_address(from));
-                    (name, (!is_by_holder).then_some(HELD_NAME_ACTIVE))
+                    (name, if is_by_holder { None } else { Some(HELD_NAME_ACTIVE) })
                 }
                 // NT 3.5x lets the replica win and sends the holder a release demand (Q136571).
                 Observation::ReplicaApplied { .. }
-                    if core().is_some_and(|it| it.profile.replica_beats_own) =>
+                    if core().is_some_and(|core| core.profile.replica_beats_own) =>
                 {
                     return;
                 }
@@ -265,9 +297,12 @@ impl History for HolderChecker {
             | WinsProtocolEvent::Changed(_)
             | WinsProtocolEvent::Committed => return,
         };
+
         let Some(core) = core() else { return };
-        let known = self.0.entry(host_event.host).or_default().of(&name);
-        if let Some(rule) = rule.filter(|_| known.is_some()) {
+        let known = self.known.entry(host_event.host).or_default().of(&name);
+        if let Some(rule) = rule
+            && known.is_some()
+        {
             run.checked(rule);
         }
         let before = match registered(core, &name) {
@@ -296,7 +331,9 @@ fn find_violation(
     &HostEvent { at, host, .. }: &HostEvent<'_>,
     run: &Recording<'_>,
 ) -> Option<Violation> {
-    let (name, world, server) = (before.name, run.world, run.name_of(host));
+    let name = before.name;
+    let world = run.world;
+    let server = run.name_of(host);
     let holder_at = |address| {
         let holder = host_at(address, world)?;
         let holds = world.host(holder).is_up() && world.host(holder).nbt()?.holds_on(&name, None);
@@ -304,9 +341,12 @@ fn find_violation(
     };
     let wall = world.host(host).wall(at);
     // The holder of an expired record has no claim to the name.
-    let mut members =
-        before.live_members(core.own, wall).filter(|_| !core.has_expired(before, wall));
-    let holder = members.find_map(|member| holder_at(member.address))?;
+    if core.has_expired(before, wall) {
+        return None;
+    }
+    let holder =
+        before.live_members(core.own, wall).find_map(|member| holder_at(member.address))?;
+
     let who = run.name_of(holder);
     let violation =
         |what| Violation::of(rule, at, what).with_hosts([host, holder]).with_object(name);
@@ -317,7 +357,10 @@ fn find_violation(
     // A conflict between two replicas is for their owners to challenge.
     let is_concerned = before.owner == core.own || now.owner == core.own;
     let is_kept = now.addresses().any(|address| holder_at(address) == Some(holder));
-    let address = now.addresses().next().filter(|_| is_concerned && !is_kept)?;
+    if !is_concerned || is_kept {
+        return None;
+    }
+    let address = now.addresses().next()?;
     let what = format!(
         "{server} maps {name} to {address}, although {who} registered the name there and still \
          owns it"

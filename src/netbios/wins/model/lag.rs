@@ -204,9 +204,12 @@ fn senders(servers: &[ServerHistory], plan: &Plan) -> Vec<Vec<usize>> {
 /// are given by their index, and `senders` comes from [`senders`].
 fn sources_of(server: usize, senders: &[Vec<usize>]) -> impl Iterator<Item = usize> {
     let mut is_found = vec![false; senders.len()];
-    let (mut next, mut missing) = (vec![server], senders.len() - 1);
+    let mut next = vec![server];
+    let mut missing = senders.len() - 1;
     is_found[server] = true;
-    while let Some(to) = next.pop().filter(|_| missing > 0) {
+    while missing > 0
+        && let Some(to) = next.pop()
+    {
         for &from in &senders[to] {
             if !std::mem::replace(&mut is_found[from], true) {
                 next.push(from);

@@ -36,15 +36,16 @@ fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDe
     }
     let mut frames = FrameReader::default();
     frames.feed(payload);
-    let message = frames.next_frame().ok().flatten().and_then(|it| Message::decode(it).ok());
+    let message = frames.next_frame().ok().flatten().and_then(|frame| Message::decode(frame).ok());
     // A packet without a whole message is taken to be part of a long list of records.
     let Some(message) = message.filter(Message::is_wins) else {
         let text = format!("{} bytes of a long record list", payload.len());
         return described("pulled records", &text);
     };
-    let who =
-        |address| plan.server_at(address).map_or(address.to_string(), |it| plan.server_name(it));
-    let entry = |it: &OwnerRecord| format!("{} up to {}", who(it.owner), it.version_max);
+    let who = |address| {
+        plan.server_at(address).map_or(address.to_string(), |server| plan.server_name(server))
+    };
+    let entry = |entry: &OwnerRecord| format!("{} up to {}", who(entry.owner), entry.version_max);
     let map = |owners: &[OwnerRecord]| abbreviate_list(owners.iter().map(entry));
     match &message.body {
         ReplicationBody::StartRequest(_) => {
@@ -62,8 +63,10 @@ fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDe
         ReplicationBody::MapResponse { owners, .. } => {
             described("version map", &format!("the owner-version map: {}", map(owners)))
         }
-        ReplicationBody::RecordsRequest(it) => {
-            let (min, max, owner) = (it.version_min, it.version_max, who(it.owner));
+        ReplicationBody::RecordsRequest(request) => {
+            let min = request.version_min;
+            let max = request.version_max;
+            let owner = who(request.owner);
             described(
                 "pull",
                 &format!("a pull request for versions {min} to {max} owned by {owner}"),
@@ -76,8 +79,8 @@ fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDe
             let description = described("pulled records", text.trim_end_matches([':', ' ']))?;
             Some(PacketDescription { about, ..description })
         }
-        ReplicationBody::Notification(it) => {
-            described("push", &format!("a push notification: {}", map(&it.owners)))
+        ReplicationBody::Notification(notification) => {
+            described("push", &format!("a push notification: {}", map(&notification.owners)))
         }
         ReplicationBody::UnknownOpcode { .. } | ReplicationBody::UnknownType { .. } => None,
     }
@@ -86,13 +89,14 @@ fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDe
 /// Appends the fields of an announcement, or of the whole messages that a TCP segment starts with.
 fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     if header.transport == Transport::Udp {
-        let Ok(it) = Announcement::decode(payload) else { return };
+        let Ok(announcement) = Announcement::decode(payload) else { return };
         out.heading(0, "WINS partner autodiscovery")
-            .field("Opcode", if it.up { "server is up" } else { "server is going down" })
-            .list(it.addresses, |out, address| out.field("Address", address));
+            .field("Opcode", if announcement.up { "server is up" } else { "server is going down" })
+            .list(announcement.addresses, |out, address| out.field("Address", address));
         return;
     }
-    let (mut frames, mut left) = (FrameReader::default(), payload.len());
+    let mut frames = FrameReader::default();
+    let mut left = payload.len();
     frames.feed(payload);
     while let Ok(Some(frame)) = frames.next_frame()
         && let Some(message) = Message::decode(frame).ok().filter(Message::is_wins)
@@ -110,12 +114,12 @@ fn body_fields(body: &ReplicationBody, out: &mut PacketFields) {
     use ReplicationBody as Body;
     const TYPE: &str = "Message type";
     match body {
-        Body::StartRequest(it) | Body::StartResponse(it) => {
+        Body::StartRequest(start) | Body::StartResponse(start) => {
             let kind = if matches!(body, Body::StartRequest(_)) { "Request" } else { "Response" };
             out.field(TYPE, format!("Association Start {kind}"))
-                .hex("Sender association handle", it.sender_handle)
-                .field("Major version", it.major)
-                .field("Minor version", it.minor)
+                .hex("Sender association handle", start.sender_handle)
+                .field("Major version", start.major)
+                .field("Minor version", start.minor)
         }
         Body::Stop(why) => {
             out.field(TYPE, "Association Stop Request");
@@ -125,17 +129,19 @@ fn body_fields(body: &ReplicationBody, out: &mut PacketFields) {
         Body::MapResponse { owners, .. } => {
             out.field(TYPE, "Owner-Version Map Response").list(owners, owner_fields)
         }
-        Body::RecordsRequest(it) => owner_fields(out.field(TYPE, "Name Records Request"), it),
+        Body::RecordsRequest(request) => {
+            owner_fields(out.field(TYPE, "Name Records Request"), request)
+        }
         Body::RecordsResponse(records) => out
             .field(TYPE, "Name Records Response")
             .field("Number of name records", records.len())
             .list(records, record_fields),
-        Body::Notification(it) => out
+        Body::Notification(notification) => out
             .field(TYPE, "Update Notification")
-            .field("Propagate", it.propagate)
-            .field("Persistent association", it.persistent)
-            .field("Initiator", it.initiator)
-            .list(&it.owners, owner_fields),
+            .field("Propagate", notification.propagate)
+            .field("Persistent association", notification.persistent)
+            .field("Initiator", notification.initiator)
+            .list(&notification.owners, owner_fields),
         Body::UnknownOpcode { .. } | Body::UnknownType { .. } => out.field(TYPE, "unknown"),
     };
 }
@@ -158,8 +164,8 @@ fn record_fields<'a>(out: &'a mut PacketFields, record: &ReplicaRecord) -> &'a m
         .field("Version", record.version);
     match &record.addresses {
         Unique(address) | NormalGroup(address) => out.field("Address", address),
-        SpecialGroup(members) | Multihomed(members) => out.list(members, |out, it| {
-            out.field("Address", format!("{} (owner {})", it.address, it.owner))
+        SpecialGroup(members) | Multihomed(members) => out.list(members, |out, member| {
+            out.field("Address", format!("{} (owner {})", member.address, member.owner))
         }),
     }
 }

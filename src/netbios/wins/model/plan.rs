@@ -179,8 +179,10 @@ impl WinsPlanExt for WorldPlan {
         // Skip whole groups, because this runs for each owner in each traced message.
         let groups = self.by_group().map(|(first, hosts)| first.0..first.0 + hosts.len() as u32);
         let groups = groups.filter(|hosts| {
-            let mut nodes = self.parts.of::<ClusteredWins>().iter().flat_map(|it| &it.hosts);
-            self.own_wins(HostId(hosts.start)).is_some() || nodes.any(|it| hosts.contains(&it.0))
+            let mut nodes =
+                self.parts.of::<ClusteredWins>().iter().flat_map(|cluster| &cluster.hosts);
+            self.own_wins(HostId(hosts.start)).is_some()
+                || nodes.any(|node| hosts.contains(&node.0))
         });
         groups.flatten().map(HostId).filter(|&host| self.wins_of(host).is_some())
     }
@@ -285,14 +287,15 @@ impl winstorm_language::ProfileDefaults for WinsProfile {
 /// part, on `dns proxy`, or on nmbd's reaction to a clock jump.
 pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
     let servers = |version, applies: fn(HostProfile) -> bool| {
-        let has_version = |host| plan.wins_of(host).is_some_and(|it| it.profile.version == version);
+        let has_version =
+            |host| plan.wins_of(host).is_some_and(|wins| wins.profile.version == version);
         let all = plan.wins_servers().filter(|&host| has_version(host));
         Vec::from_iter(all.filter(|&host| applies(plan.group_of(host).profile)))
     };
-    let later = servers(WinsVersion::W2k3, |it| matches!(it, HostProfile::Later(_)));
+    let later = servers(WinsVersion::W2k3, |profile| matches!(profile, HostProfile::Later(_)));
     let nmbd = servers(WinsVersion::Nmbd, |_| true);
     let proxies = Assumption {
-        hosts: plan.parts.of::<UnsimulatedDnsProxy>().iter().map(|it| it.0).collect(),
+        hosts: plan.parts.of::<UnsimulatedDnsProxy>().iter().map(|proxy| proxy.0).collect(),
         reason: "dns proxy not simulated",
         metrics: vec!["lookup.".into(), "impact.".into()],
         conditions: &[],
@@ -331,8 +334,10 @@ fn wins_profile(profile: HostProfile) -> WinsProfile {
 /// description includes the configuration, the partners and the static mappings to enter at the
 /// first start.
 pub fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr) -> WinsInstall {
-    let files =
-        wins.static_files.iter().map(|it| OperatorAction::ImportLmhosts { text: it.text.clone() });
+    let files = wins
+        .static_files
+        .iter()
+        .map(|file| OperatorAction::ImportLmhosts { text: file.text.clone() });
     let statics = wins.statics.iter().cloned().map(OperatorAction::AddStatic);
     WinsInstall {
         code_page: plan.code_page,

@@ -50,7 +50,8 @@ impl QueueHistory {
     fn draw(&mut self, waiting: f64, at: f64) {
         // The overview of a storm zooms in on a backlog, so its rise must not be drawn early.
         let grain = if waiting >= BACKLOG { self.close_up_grain } else { self.grain };
-        let (grain, queue) = (grain.as_secs_f64(), &mut self.points);
+        let grain = grain.as_secs_f64();
+        let queue = &mut self.points;
         match queue[..] {
             [.., (_, last)] if last == waiting || last.is_nan() && waiting.is_nan() => {}
             // Merge peaks that are less than a pixel apart, dropping the zero between them.

@@ -5,6 +5,7 @@
 
 use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
 use crate::nameserver::wins_keys::apply_registry;
+use crate::wins::profile::ProfileError;
 use crate::wins::{Partner, WinsConfig, WinsProfile};
 use std::net::Ipv4Addr;
 use winstorm_language::diagnose::Diagnostic;
@@ -73,7 +74,8 @@ pub(super) fn wins_from_registry(
     table: &Table,
 ) {
     let text = builder.service_values(host, wins::SERVICE);
-    let (origin, registry) = (RegistryOrigin::Host(host), &text.registry);
+    let origin = RegistryOrigin::Host(host);
+    let registry = &text.registry;
     if !registry.exists(&service_key(wins::SERVICE)) {
         return;
     }
@@ -82,6 +84,7 @@ pub(super) fn wins_from_registry(
         let error = builder.registry_diagnostic(origin, &service_key(wins::SERVICE), "", message);
         return builder.out.add(error.hint("use the keys of `wins`"));
     }
+
     let reading = WinsSettings::read(registry);
     builder.warn_unusable_values(origin, &reading.diagnostics);
     warn_ignored_wins_values(builder, &text);
@@ -91,6 +94,7 @@ pub(super) fn wins_from_registry(
         let warning = builder.registry_diagnostic(origin, &known_key(DATAFILES), "", message);
         builder.out.warn(warning.hint("list the files in `lmhosts`"));
     }
+
     let address = builder.plan.server_address(own);
     let mut config = WinsConfig { address, profile: plan.profile.clone(), partners: Vec::new() };
     apply_registry(&mut config, &reading.settings);
@@ -109,14 +113,15 @@ pub(super) fn wins_from_registry(
 
 /// Warns about registry values that the simulated WINS server ignores.
 fn warn_ignored_wins_values(builder: &mut PlanBuilder<'_>, text: &RegistryValues<'_>) {
-    let (origin, registry, parameters) = (text.origin, &text.registry, known_key(wins::PARAMETERS));
+    let parameters = known_key(wins::PARAMETERS);
     builder.warn_unread_values(text, &wins::READS);
     for (name, why) in IGNORED_PARAMETERS {
-        let value = registry.get(&parameters, name);
+        let value = text.registry.get(&parameters, name);
         let usual = name == WinsParameters::PORT && value == Some(&Value::Dword(42));
         if value.is_some() && !usual {
             let message = format!("`{name}` is not simulated: it is stored but has no effect");
-            let warning = builder.registry_diagnostic(origin, &parameters, name, message).hint(why);
+            let warning =
+                builder.registry_diagnostic(text.origin, &parameters, name, message).hint(why);
             builder.out.warn(warning.not_simulated());
         }
     }
@@ -134,7 +139,8 @@ fn registry_partners(
     for partner in partners {
         let name = partner.address.to_string();
         let below = |way| known_key(&format!("{}\\{way}\\{name}", wins::PARTNERS));
-        let (pull_key, push_key) = (below(wins::PULL), below(wins::PUSH));
+        let pull_key = below(wins::PULL);
+        let push_key = below(wins::PUSH);
         let key = if partner.pull.is_some() { &pull_key } else { &push_key };
         let Some(other) = builder.plan.server_at(partner.address).filter(|&other| other != own)
         else {
@@ -151,31 +157,33 @@ fn registry_partners(
             let diagnostic = builder.registry_diagnostic(origin, &push_key, "UpdateCount", message);
             builder.out.add(diagnostic.hint("Q135922, Q147356"));
         }
-        if let Some(settings) = partner.pull.clone().filter(|_| !plan.pulls_from(other)) {
-            plan.pull_from.push(PullPlan { host: other, settings });
+        if let Some(pull) = &partner.pull
+            && !plan.pulls_from(other)
+        {
+            plan.pull_from.push(PullPlan { host: other, settings: pull.clone() });
         }
-        if let Some(settings) = partner.push.clone().filter(|_| !plan.pushes_to(other)) {
-            plan.push_to.push(PushPlan { host: other, settings });
+        if let Some(push) = &partner.push
+            && !plan.pushes_to(other)
+        {
+            plan.push_to.push(PushPlan { host: other, settings: push.clone() });
         }
     }
 }
 
-/// Converts `text`, the message of a profile validation error, into a diagnostic that points at the
-/// registry value that caused the error. Returns `None` if the error does not come from a registry
-/// value.
+/// Converts `error` into a diagnostic that points at the registry value that caused it. Returns
+/// `None` if the error does not come from a registry value.
 pub(super) fn registry_limit(
     builder: &PlanBuilder<'_>,
     values: &RegistryValues<'_>,
-    text: &str,
+    error: &ProfileError,
 ) -> Option<Diagnostic> {
-    let field = text.split(' ').next()?;
-    let &ProfileValue { path, name, .. } = value_for_field(field)?;
+    let &ProfileValue { path, name, .. } = value_for_field(error.field())?;
     let key = known_key(path);
     // A step can also push a value out of range without writing it, by changing another one.
     if let RegistryOrigin::Host(_) = values.origin {
         values.registry.get(&key, name)?;
     }
-    let message = text.replacen(field, &format!("`{name}`"), 1);
+    let message = format!("`{name}` {}", error.problem());
     Some(builder.registry_diagnostic(values.origin, &key, name, message))
 }
 
@@ -185,11 +193,10 @@ pub(crate) fn check_server_edit(
     hosts: &[HostId],
     text: &RegistryValues<'_>,
 ) {
-    let (origin, written) = (text.origin, &text.registry);
     let server = hosts.iter().find_map(|&host| builder.plan.wins_of(builder.plan.server_on(host)?));
     if let Some(profile) = server.map(|server| server.profile.clone()) {
-        let reading = WinsSettings::read(written);
-        builder.warn_unusable_values(origin, &reading.diagnostics);
+        let reading = WinsSettings::read(&text.registry);
+        builder.warn_unusable_values(text.origin, &reading.diagnostics);
         warn_ignored_wins_values(builder, text);
         let known = profile.validate().err().unwrap_or_default();
         let address = Ipv4Addr::UNSPECIFIED;
@@ -197,7 +204,7 @@ pub(crate) fn check_server_edit(
         apply_registry(&mut config, &reading.settings);
         let errors = config.profile.validate().err().unwrap_or_default();
         for error in errors.iter().filter(|error| !known.contains(error)) {
-            let Some(warning) = registry_limit(builder, text, &error.to_string()) else { continue };
+            let Some(warning) = registry_limit(builder, text, error) else { continue };
             builder.out.warn(warning.hint(KEEPS_OLD_VALUE));
         }
     }

@@ -75,11 +75,11 @@ pub(super) fn without_windows_keys(
     Some(supported)
 }
 
-/// Warns about the harmful and the unsimulated behavior of the server `host`.
-pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsPlan) {
-    let (name, profile) = (builder.plan.server_name(host), &wins.profile);
+/// Warns about each partner whose static records would abort the pulls of the server `host`.
+fn warn_about_static_records(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsPlan) {
+    let name = builder.plan.server_name(host);
     let span = builder.span_of(host);
-    for pull in wins.pull_from.iter().filter(|_| profile.static_stops_pull) {
+    for pull in &wins.pull_from {
         let Some(source) = builder.plan.wins_of(pull.host) else { continue };
         let mut pushes = source.push_to.iter();
         let withholds = !source.profile.sends_statics
@@ -99,6 +99,17 @@ pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins
         );
         builder.out.warn(Diagnostic::new(span, message).hint(hint));
     }
+}
+
+/// Warns about the harmful and the unsimulated behavior of the server `host`.
+pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsPlan) {
+    let profile = &wins.profile;
+    if profile.static_stops_pull {
+        warn_about_static_records(builder, host, wins);
+    }
+
+    let name = builder.plan.server_name(host);
+    let span = builder.span_of(host);
     let lifetime = profile.lifetime(WINDOWS_TTL);
     if profile.echoes_ttl && lifetime <= SimDuration::from_secs(WINDOWS_TTL.into()) / 2 {
         let message = format!("{name} keeps a name for {lifetime}, but does not tell its clients");

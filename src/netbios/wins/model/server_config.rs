@@ -91,7 +91,7 @@ pub(crate) fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<Host
     }
     if !node.items().iter().any(|item| clustered_named(builder, item).is_some()) {
         let hosts = builder.host_set(node);
-        return hosts.into_iter().filter(|&h| require_wins(builder, h, node.span)).collect();
+        return hosts.into_iter().filter(|&host| require_wins(builder, host, node.span)).collect();
     }
     let mut servers = SortedSet::new();
     for item in node.items() {
@@ -169,23 +169,24 @@ pub(crate) fn check_server(
     check_wins_route(builder, client, server, there, span);
 }
 
-/// Checks that at least one adapter of `from` has a route to subnet `b`, on which `to` is located.
+/// Checks that an adapter of `from` has a route to `destination`, the subnet of `to`.
 fn check_wins_route(
     builder: &mut PlanBuilder<'_>,
     from: HostId,
     to: HostId,
-    b: SubnetId,
+    destination: SubnetId,
     span: Span,
 ) {
-    let a = subnet_of(builder, from);
+    let source = subnet_of(builder, from);
     let more = builder.plan.hosts[from.index()].interfaces.iter().map(|adapter| adapter.subnet);
-    if std::iter::once(a).chain(more).any(|here| builder.reachable(here, b)) {
+    if std::iter::once(source).chain(more).any(|here| builder.reachable(here, destination)) {
         return;
     }
     let subnet = |s: SubnetId| builder.plan.subnets[s.index()].name.as_str();
     let [own, other] = [from, to].map(|host| builder.plan.server_name(host));
     let message = format!("`{own}` cannot reach `{other}`");
-    let hint = format!("no router or link connects `{}` and `{}`", subnet(a), subnet(b));
+    let hint =
+        format!("no router or link connects `{}` and `{}`", subnet(source), subnet(destination));
     builder.out.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Network));
 }
 
@@ -220,6 +221,7 @@ pub fn read_wins_server(
     wins.pull_from = partners.pull_from;
     wins.push_to = partners.push_to;
     wins_from_registry(builder, own, host, wins, table);
+
     // Only `add_wins_server` selects a Samba profile, and it is not called for a cluster resource.
     let wants_samba = keys.software.value.is_some_and(|software| software != Software::Windows);
     if wants_samba && !wins.profile.version.is_samba() {
@@ -232,6 +234,7 @@ pub fn read_wins_server(
         let message = "a clustered WINS server needs a database file that its nodes can share";
         builder.out.refuse(keys.store.span(), message, "remove `store`");
     }
+
     check_group_masks(builder, &keys);
     keys.parameters.apply(&mut wins.plain_profile);
     wins.changed.extend(keys.parameters.apply(&mut wins.profile));
@@ -239,21 +242,8 @@ pub fn read_wins_server(
         wins.profile.persona_non_grata = builder.addresses_of(keys.persona_non_grata.value);
         wins.plain_profile.persona_non_grata.clone_from(&wins.profile.persona_non_grata);
     }
-    for error in wins.profile.validate().err().unwrap_or_default() {
-        let text = error.to_string();
-        // The message starts with the key whose value is out of range.
-        let written = table.get(text.split(' ').next().unwrap_or_default());
-        let description = builder.service_values(host, winstorm_registry::services::wins::SERVICE);
-        let span = written.map_or(table.span(WinsProfile::RENEWAL_INTERVAL), |node| node.span);
-        let in_registry =
-            registry_limit(builder, &description, &text).filter(|_| written.is_none());
-        let mut diagnostic = in_registry.unwrap_or(Diagnostic::new(span, text));
-        if !wins.profile.version.is_samba() {
-            diagnostic =
-                diagnostic.note("the limits are documented in Q135922, Q142305 and Q176505");
-        }
-        builder.out.add(diagnostic);
-    }
+    check_limits(builder, host, &wins.profile, table);
+
     for node in keys.statics {
         if let Some(mapping) = static_mapping(builder, &StaticKeys::read(node.keys()), node.span) {
             wins.statics.push(mapping);
@@ -263,6 +253,27 @@ pub fn read_wins_server(
         if let Some(file) = read_lmhosts(builder, node) {
             wins.static_files.push(file);
         }
+    }
+}
+
+/// Reports each value of `profile` that is out of range, at its key in `table` or else in the
+/// registry of `host`.
+fn check_limits(builder: &mut PlanBuilder<'_>, host: HostId, profile: &WinsProfile, table: &Table) {
+    let Err(errors) = profile.validate() else { return };
+    for error in errors {
+        let values = builder.service_values(host, winstorm_registry::services::wins::SERVICE);
+        let mut diagnostic = if let Some(written) = table.get(error.field()) {
+            Diagnostic::new(written.span, error.to_string())
+        } else if let Some(in_registry) = registry_limit(builder, &values, &error) {
+            in_registry
+        } else {
+            Diagnostic::new(table.span(WinsProfile::RENEWAL_INTERVAL), error.to_string())
+        };
+        if !profile.version.is_samba() {
+            diagnostic =
+                diagnostic.note("the limits are documented in Q135922, Q142305 and Q176505");
+        }
+        builder.out.add(diagnostic);
     }
 }
 
@@ -414,7 +425,8 @@ pub(crate) fn static_mapping(
         _ => Suffix::SERVER,
     };
     let written = ParsedName::parse_in(text, builder.plan.code_page).ok()?;
-    let (name, exact) = (written.with_default_suffix(fallback), written.suffix().is_some());
+    let name = written.with_default_suffix(fallback);
+    let exact = written.suffix().is_some();
     let addresses = builder.addresses_of(keys.addresses.value);
     let span = keys.addresses.span_or(span);
     let most = if kind == StaticType::Unique { 1 } else { MEMBERS_MAX };
@@ -450,14 +462,12 @@ pub(crate) fn read_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option
             let more = skips.len().saturating_sub(SKIPS_SHOWN);
             for (place, skip) in (1..=SKIPS_SHOWN).zip(&skips) {
                 let message = format!("the import would skip a line of `{path}`");
-                let diagnostic = Diagnostic::new(node.span, message).hint(skip.to_string());
-                builder.out.add(match more {
-                    1.. if place == SKIPS_SHOWN => diagnostic.note(format!(
-                        "the import would also skip {}",
-                        pluralize(more as u64, "more line")
-                    )),
-                    _ => diagnostic,
-                });
+                let mut diagnostic = Diagnostic::new(node.span, message).hint(skip.to_string());
+                if place == SKIPS_SHOWN && more > 0 {
+                    let lines = pluralize(more as u64, "more line");
+                    diagnostic = diagnostic.note(format!("the import would also skip {lines}"));
+                }
+                builder.out.add(diagnostic);
             }
         }
     }

@@ -40,8 +40,9 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
         out.row(VERSIONS, &[&describe_server_at(view, owner.0), &version]);
     }
     for record in core.names.iter() {
-        let [name, kind, addresses] = describe_record(&record);
-        let (state, owner) = (keyword_of(record.state), describe_server_at(view, record.owner.0));
+        let RecordText { name, kind, addresses } = describe_record(&record);
+        let state = keyword_of(record.state);
+        let owner = describe_server_at(view, record.owner.0);
         let expires = view.describe_wall_time(record.stamp);
         out.row(RECORDS, &[&name, &kind, &state, &owner, &record.version, &expires, &addresses]);
     }
@@ -56,8 +57,12 @@ fn partner_row(
     out: &mut StateTables,
 ) {
     let PartnerStatus { partner, last_success, last_failure, next_pull, .. } = *status;
-    let directions = [("pull", partner.pull.is_some()), ("notify", partner.push.is_some())];
-    let direction = Vec::from_iter(directions.iter().filter(|it| it.1).map(|it| it.0)).join(", ");
+    let direction = match (&partner.pull, &partner.push) {
+        (Some(_), Some(_)) => "pull, notify",
+        (Some(_), None) => "pull",
+        (None, Some(_)) => "notify",
+        (None, None) => "",
+    };
     let time = |at: Option<_>, otherwise: &str| match at {
         Some(at) => view.describe_time(at),
         None if partner.pull.is_some() => otherwise.to_string(),
@@ -78,36 +83,48 @@ fn partner_row(
         _ if last_success.is_some() => "ok".to_string(),
         _ => "-".to_string(),
     };
-    let (last, next) = (time(last_success, "none since start"), time(next_pull, "not scheduled"));
+    let last = time(last_success, "none since start");
+    let next = time(next_pull, "not scheduled");
     let name = describe_server_at(view, partner.address);
     out.row(PARTNERS, &[&name, &direction, &last, &next, &summary]);
 }
 
-/// Returns the name with its scope, the kind and the addresses of `record`.
-fn describe_record(record: &NameRecord) -> [String; 3] {
+/// The parts of a record as they are shown to the user.
+struct RecordText {
+    /// The name with its scope.
+    name: String,
+    kind: String,
+    /// The addresses, separated by spaces.
+    addresses: String,
+}
+
+fn describe_record(record: &NameRecord) -> RecordText {
     let scope = String::from_utf8_lossy(record.scope.as_bytes());
     let origin = if record.is_static() { "static " } else { "" };
-    [
-        format!("{}{}{scope}", record.name, if scope.is_empty() { "" } else { "." }),
-        format!("{origin}{}", keyword_of(record.kind)),
-        Vec::from_iter(record.addresses().map(|it| it.to_string())).join(" "),
-    ]
+    RecordText {
+        name: format!("{}{}{scope}", record.name, if scope.is_empty() { "" } else { "." }),
+        kind: format!("{origin}{}", keyword_of(record.kind)),
+        addresses: Vec::from_iter(record.addresses().map(|address| address.to_string())).join(" "),
+    }
 }
 
 /// Returns a reader of the records for the NetBIOS name `text` in all scopes. A name without a
 /// suffix selects all suffixes.
 pub(super) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
     let wanted = ParsedName::parse_in(text, plan.code_page).ok()?;
-    let mut names = Vec::from_iter((0..=u8::MAX).map(|it| wanted.with_default_suffix(Suffix(it))));
+    let mut names =
+        Vec::from_iter((0..=u8::MAX).map(|suffix| wanted.with_default_suffix(Suffix(suffix))));
     names.dedup();
     Some(Box::new(move |view, out| {
         let Some(wins) = view.host().wins() else { return out.stopped.push(DATABASE) };
-        let (table, no_scope) = (&wins.core().names, ScopeId::none());
+        let table = &wins.core().names;
+        let no_scope = ScopeId::none();
         let mut answers = SortedMap::new();
         for &name in &names {
             for record in table.get(&name, &no_scope).into_iter().chain(table.in_scopes(name)) {
-                let [name, kind, addresses] = describe_record(&record);
-                let (state, version) = (keyword_of(record.state), record.version);
+                let RecordText { name, kind, addresses } = describe_record(&record);
+                let state = keyword_of(record.state);
+                let version = record.version;
                 let owner = describe_server_at(view, record.owner.0);
                 let content = format!("{state} {kind} {addresses}");
                 let text = format!("{}, owner {owner}, version {version}", content.trim_end());
@@ -144,14 +161,12 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
         }
         Some(WinsProtocolEvent::Down) => {
             // A clustered server stops on one node whenever it moves to another.
-            let is_alone = view
-                .plan
-                .server_on(view.me)
-                .is_some_and(|it| view.plan.server_hosts(&it).len() == 1);
-            out.set_host_state(
-                "wins",
-                is_alone.then(|| (LaneTone::Troubled, "WINS stopped".into())),
-            );
+            let server = view.plan.server_on(view.me);
+            if server.is_some_and(|server| view.plan.server_hosts(&server).len() == 1) {
+                out.set_host_state("wins", Some((LaneTone::Troubled, "WINS stopped".into())));
+            } else {
+                out.set_host_state("wins", None);
+            }
         }
         Some(WinsProtocolEvent::Observed(Observation::Answered { .. })) => out.count_answer("WINS"),
         _ => {}

@@ -199,7 +199,8 @@ fn add_static(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let keys = AddStaticKeys::read(entry.node.table()?);
     let server = keys.on.and_then(|node| wins_host(builder, node));
     let mapping = static_mapping(builder, &keys.mapping, entry.node.span);
-    let (server, mapping) = (server?, mapping?);
+    let server = server?;
+    let mapping = mapping?;
     let what =
         format!("static mapping added: {}", describe_mapping(&builder.describer(), &mapping));
     let names = builder.plan.mapped_names(server, &mapping);
@@ -221,7 +222,8 @@ fn import_lmhosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> 
     let keys = ImportKeys::read(table);
     let server = keys.server.resolve(builder);
     let file = keys.file.and_then(|node| read_lmhosts(builder, node));
-    let (server, file) = (server?, file?);
+    let server = server?;
+    let file = file?;
     let names = builder.plan.names_in(server, &file);
     let what = format!("{} imported", file.path);
     let action = OperatorAction::ImportLmhosts { text: file.text };
@@ -374,39 +376,39 @@ fn at_server(
 /// Returns the reason why `action` will have no effect on the server, if that is known in advance.
 fn no_effect_reason(server: HostId, action: &OperatorAction, world: &World) -> Option<String> {
     let host = world.host(server);
-    let Some(wins) = host.wins().filter(|_| host.state() == HostState::On) else {
+    let wins = if host.state() == HostState::On { host.wins() } else { None };
+    let Some(wins) = wins else {
         // The partner list is configuration, which the service reads when it starts.
-        let kept = matches!(action, OperatorAction::SetPartners(_));
-        return Some(match kept {
-            true => "WINS is not running on that host; the change takes effect when it starts"
-                .to_string(),
-            false => "no effect: WINS is not running on that host".to_string(),
-        });
+        let why = if matches!(action, OperatorAction::SetPartners(_)) {
+            "WINS is not running on that host; the change takes effect when it starts"
+        } else {
+            "no effect: WINS is not running on that host"
+        };
+        return Some(why.to_string());
     };
     let names = &wins.core().names;
     let partners = wins.replication().partners();
-    let none = |partner: &Option<Ipv4Addr>, is_one: fn(&Partner) -> bool| {
-        let meant = |p: &&Partner| partner.is_none_or(|one| one == p.address);
-        !partners.iter().filter(meant).any(is_one)
+    let has_partner = |address: &Option<Ipv4Addr>, has_role: fn(&Partner) -> bool| {
+        let is_meant = |partner: &&Partner| address.is_none_or(|only| only == partner.address);
+        partners.iter().filter(is_meant).any(has_role)
     };
-    let why = match action {
+    let (object, exists) = match action {
         OperatorAction::DeleteRecord { name, scope }
         | OperatorAction::TombstoneRecord { name, scope } => {
-            names.get(name, scope).is_none().then_some("the server has no such record")
+            ("record", names.get(name, scope).is_some())
         }
         OperatorAction::DeleteOwner { owner } => {
-            let known = names.owners().any(|(known, _)| known == Owner(*owner));
-            (!known).then_some("the server has no such owner")
+            ("owner", names.owners().any(|(known, _)| known == Owner(*owner)))
         }
         OperatorAction::PullNow { partner } => {
-            none(partner, |p| p.pull.is_some()).then_some("the server has no such pull partner")
+            ("pull partner", has_partner(partner, |partner| partner.pull.is_some()))
         }
         OperatorAction::PushNow { partner, .. } => {
-            none(partner, |p| p.push.is_some()).then_some("the server has no such push partner")
+            ("push partner", has_partner(partner, |partner| partner.push.is_some()))
         }
-        _ => None,
+        _ => return None,
     };
-    why.map(|why| format!("no effect: {why}"))
+    if exists { None } else { Some(format!("no effect: the server has no such {object}")) }
 }
 
 #[derive(Copy, Clone, PartialEq)]

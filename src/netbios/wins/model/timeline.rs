@@ -86,7 +86,8 @@ impl ReplicationTimeline {
             Observation::PullBlocked { partner, name, owner } => {
                 let is_new = self.blockers.insert((server, partner), name) != Some(name);
                 return is_new.then(|| {
-                    let (partner, owner) = (name_of(partner), name_of(owner.0));
+                    let partner = name_of(partner);
+                    let owner = name_of(owner.0);
                     format!(
                         "stops replicating from {partner}: every pull fails at the static record \
                          {name} of {owner}"

@@ -102,7 +102,7 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
             })
     };
     for host in builder.plan.host_refs().filter(may_join) {
-        let names = registers(host).then(|| builder.plan.identity(host).ok()).flatten();
+        let names = if registers(host) { builder.plan.identity(host).ok() } else { None };
         for own in names.iter().flat_map(|identity| identity.startup_names()) {
             add(own.name, own.kind == NameUse::Group, host);
         }
@@ -117,7 +117,8 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
         let controls =
             |host| matches!(role(host), Some(Role::BackupController | Role::PrimaryController));
         let what = if members.iter().all(controls) { "controllers" } else { "members" };
-        let (name, count) = (name.text(), members.len());
+        let name = name.text();
+        let count = members.len();
         let text = format!(
             "{name} has {count} {what}, but WINS stores at most {MEMBERS_MAX} addresses for a name"
         );
@@ -151,7 +152,7 @@ fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsP
             ));
         }
         let mut pushes = partner.push_to.iter();
-        let notified = pushes.any(|it| it.host == host && it.settings.update_count.is_some());
+        let notified = pushes.any(|push| push.host == host && push.settings.update_count.is_some());
         if pull.settings.interval.is_none() && pull.settings.first_at.is_none() && !notified {
             let text = format!("{own} pulls from {other} without an interval");
             found.push((
@@ -211,7 +212,8 @@ fn warn_multihomed_wins_server(builder: &mut PlanBuilder<'_>, host: HostId, wins
     let own = &builder.plan.hosts[host.index()];
     let mut bound = own.interfaces.iter().filter(|i| i.bound);
     let Some(other) = bound.next().map(|adapter| adapter.address) else { return };
-    let (name, first) = (&own.name, own.address);
+    let name = &own.name;
+    let first = own.address;
     let profile = &wins.profile;
     let (text, hint, article) = if profile.serves_first_adapter {
         let text = format!("{name} serves WINS only at {first}, not at {other}");

@@ -32,13 +32,14 @@ impl Default for RecordSlots {
 impl RecordSlots {
     /// Returns `true` if `slot` exists and holds a record.
     pub(super) fn is_occupied(&self, slot: usize) -> bool {
-        let (chunk, index) = (slot / SLOTS_PER_CHUNK, slot % SLOTS_PER_CHUNK);
+        let chunk = slot / SLOTS_PER_CHUNK;
+        let index = slot % SLOTS_PER_CHUNK;
         match self {
             RecordSlots::Plain(all) => {
-                all.get(chunk).and_then(|it| it.get(index)).is_some_and(Option::is_some)
+                all.get(chunk).and_then(|slots| slots.get(index)).is_some_and(Option::is_some)
             }
             RecordSlots::Shared(all, _) => {
-                all.get(chunk).and_then(|it| it.get(index)).is_some_and(Option::is_some)
+                all.get(chunk).and_then(|slots| slots.get(index)).is_some_and(Option::is_some)
             }
         }
     }
@@ -96,7 +97,8 @@ fn filled<T>(all: &[Vec<Option<T>>], slot: u32) -> &T {
 
 #[inline]
 fn slot_mut<T>(all: &mut Vec<Vec<Option<T>>>, slot: u32) -> &mut Option<T> {
-    let (chunk, at) = (slot as usize / SLOTS_PER_CHUNK, slot as usize % SLOTS_PER_CHUNK);
+    let chunk = slot as usize / SLOTS_PER_CHUNK;
+    let at = slot as usize % SLOTS_PER_CHUNK;
     if chunk == all.len() {
         // The first chunk grows on demand, because most servers in a simulation hold few names.
         all.push(Vec::with_capacity(if chunk == 0 { 0 } else { SLOTS_PER_CHUNK }));

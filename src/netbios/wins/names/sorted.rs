@@ -48,8 +48,12 @@ impl<K: Copy + Ord> SortedIndex<K> {
     #[inline]
     pub(super) fn replace(&mut self, old: Option<K>, new: Option<K>) {
         if old != new {
-            old.into_iter().for_each(|key| self.remove(&key));
-            new.into_iter().for_each(|key| self.insert(key));
+            if let Some(key) = old {
+                self.remove(&key);
+            }
+            if let Some(key) = new {
+                self.insert(key);
+            }
         }
     }
 
@@ -88,7 +92,9 @@ impl<K: Copy + Ord> SortedIndex<K> {
         let upper = (chunk.len() == CHUNK_KEYS).then(|| chunk.split_off(at.max(CHUNK_KEYS / 2)));
         chunk.insert(at, key);
         self.firsts[index] = chunk[0];
-        upper.into_iter().for_each(|upper| self.add_chunk(index + 1, upper));
+        if let Some(upper) = upper {
+            self.add_chunk(index + 1, upper);
+        }
     }
 
     fn add_chunk(&mut self, index: usize, keys: Vec<K>) {
@@ -110,7 +116,8 @@ impl<K: Copy + Ord> SortedIndex<K> {
                 return;
             }
         }
-        let (len, next) = (chunk.len(), self.chunks.get(index + 1).map_or(CHUNK_KEYS, Vec::len));
+        let len = chunk.len();
+        let next = self.chunks.get(index + 1).map_or(CHUNK_KEYS, Vec::len);
         if len < CHUNK_KEYS_MIN && len + next <= CHUNK_KEYS / 2 {
             let next = self.chunks.remove(index + 1);
             self.firsts.remove(index + 1);

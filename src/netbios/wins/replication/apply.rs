@@ -142,7 +142,11 @@ pub(in crate::wins) fn admit_replica(
     // The tombstone of a deleted static mapping is dynamic, but must reach the mapping's replicas.
     let deletes_mapping = || {
         record.state == RecordState::Tombstone
-            && ctx.core.names.get(&record.name, &record.scope).is_some_and(|it| it.owner == owner)
+            && ctx
+                .core
+                .names
+                .get(&record.name, &record.scope)
+                .is_some_and(|stored| stored.owner == owner)
     };
     if !record.is_static()
         && !deletes_mapping()
@@ -297,7 +301,8 @@ pub(super) fn apply_challenge_outcome(
         ChallengeVerdict::Replace { demand } => {
             if demand && incoming.kind == NameKind::Multihomed {
                 // MS-WINSRA C5: only members registered at this server get a release demand.
-                let (mut ours, own) = (stored.clone(), ctx.core.own);
+                let mut ours = stored.clone();
+                let own = ctx.core.own;
                 ours.members.retain(|member| member.owner == own);
                 demand_release(ctx.core, &ours, Some(&incoming));
             } else if demand {
@@ -309,7 +314,8 @@ pub(super) fn apply_challenge_outcome(
             let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
                 return ApplyOutcome::Deferred;
             };
-            let (mut kept, own) = (stored, ctx.core.own);
+            let mut kept = stored;
+            let own = ctx.core.own;
             let covered = |member: &Member| {
                 incoming.has_address(member.address) || member.owner == incoming.owner
             };
@@ -344,7 +350,9 @@ pub(super) fn apply_challenge_outcome(
 
 /// Replaces `stored`, if there is such a record, with the replica `incoming`.
 fn store(stored: Option<&NameRecord>, incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
-    let (name, owner, version) = (incoming.name, incoming.owner, incoming.version);
+    let name = incoming.name;
+    let owner = incoming.owner;
+    let version = incoming.version;
     if stored.is_some_and(|stored| stored.owner != owner && stored.is_active()) {
         ctx.observe(Observation::Conflict { name, incoming: owner, kept: false });
     }
@@ -355,7 +363,8 @@ fn store(stored: Option<&NameRecord>, incoming: NameRecord, ctx: &mut Ctx<'_>) -
 
 /// Reports that the stored record has won its conflict with `incoming`.
 fn keep(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
-    let (name, owner) = (incoming.name, incoming.owner);
+    let name = incoming.name;
+    let owner = incoming.owner;
     ctx.observe(Observation::Conflict { name, incoming: owner, kept: true });
     ApplyOutcome::Unchanged
 }
@@ -457,7 +466,8 @@ fn merge_groups(
     }
     let name = stored.name;
     stored.members = members;
-    (stored.owner, stored.version) = (owner, version);
+    stored.owner = owner;
+    stored.version = version;
     ctx.core.put(stored, ctx.out);
     if merged_owner == MergedOwner::Incoming {
         ctx.observe(Observation::ReplicaApplied { name, owner, version });

@@ -55,7 +55,9 @@ impl Replication {
                 (false, Some(index)) if self.discovered_partners.remove(&address) => {
                     self.partners.remove(index);
                     self.states.remove(index);
-                    self.jobs.iter_mut().for_each(|job| job.drop_partner(address));
+                    for job in &mut self.jobs {
+                        job.drop_partner(address);
+                    }
                 }
                 _ => {}
             }

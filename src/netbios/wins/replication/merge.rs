@@ -45,9 +45,11 @@ pub(super) fn merge(
     stored: &NameRecord,
     incoming: &NameRecord,
 ) -> Merge {
-    let (ours, theirs) = (stored.members.as_slice(), incoming.members.as_slice());
+    let ours = stored.members.as_slice();
+    let theirs = incoming.members.as_slice();
     let is_own = stored.owner == own;
-    let leaves = |it: &Member| it.owner == incoming.owner && !incoming.has_address(it.address);
+    let leaves =
+        |member: &Member| member.owner == incoming.owner && !incoming.has_address(member.address);
     let nobody_leaves = !ours.iter().any(leaves);
     let known =
         |new: &Member| stored.members.find(new.address).is_some_and(|old| old.owner == new.owner);
@@ -60,7 +62,8 @@ pub(super) fn merge(
         return Merge::Replace;
     }
     let mut members = Members::none();
-    let (mut changed, mut added) = (!nobody_leaves, false);
+    let mut changed = !nobody_leaves;
+    let mut added = false;
     for member in ours.iter().filter(|member| !leaves(member)) {
         match incoming.members.find(member.address) {
             Some(new) if new.owner != member.owner => {

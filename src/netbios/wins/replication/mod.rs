@@ -150,9 +150,10 @@ impl Ctx<'_> {
 
     /// Returns the minor protocol version of this server.
     fn minor_version(&self) -> u16 {
-        match self.core.profile.persistent_associations {
-            true => VERSION_MINOR_W2K,
-            false => VERSION_MINOR_NT4,
+        if self.core.profile.persistent_associations {
+            VERSION_MINOR_W2K
+        } else {
+            VERSION_MINOR_NT4
         }
     }
 }
@@ -201,7 +202,8 @@ impl Replication {
         }
         let mut partners = std::mem::take(&mut self.partners);
         partners.retain(|partner| !self.discovered_partners.contains(&partner.address));
-        let (streams_opened, handles_given) = (self.streams_opened, self.handles_given);
+        let streams_opened = self.streams_opened;
+        let handles_given = self.handles_given;
         *self = Replication { streams_opened, handles_given, ..Replication::new(partners) };
     }
 
@@ -211,7 +213,8 @@ impl Replication {
             ctx.log_about(WinsEvent::ConnectionAborted, EventSubject::peer(peer));
             return ctx.out.push(WinsOutput::StreamClose { stream });
         }
-        let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
+        let handle = self.new_handle();
+        let deadline = ctx.now.time + REQUEST_TIMEOUT;
         let served = Association::new(stream, peer, Purpose::Serve, handle, deadline);
         self.associations.insert(stream, served);
     }
@@ -416,7 +419,9 @@ impl Replication {
     /// This is the `MemberPrec` setting of the partner that supplied the owner's records (Q135922).
     pub fn members_first(&self, owner: Ipv4Addr) -> bool {
         let from = self.sources.get(&Owner(owner)).copied().unwrap_or(owner);
-        self.partner(from).and_then(|it| it.pull.as_ref()).is_some_and(|pull| pull.members_first)
+        self.partner(from)
+            .and_then(|partner| partner.pull.as_ref())
+            .is_some_and(|pull| pull.members_first)
     }
 
     fn partner(&self, address: Ipv4Addr) -> Option<&Partner> {
@@ -436,7 +441,8 @@ impl Replication {
     fn connect(&mut self, peer: Ipv4Addr, purpose: Purpose, ctx: &mut Ctx<'_>) -> StreamId {
         let stream = StreamId(StreamId::OUTGOING.0 | (self.streams_opened & 0x7FFF_FFFF));
         self.streams_opened = self.streams_opened.wrapping_add(1);
-        let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
+        let handle = self.new_handle();
+        let deadline = ctx.now.time + REQUEST_TIMEOUT;
         let association = Association::new(stream, peer, purpose, handle, deadline);
         self.associations.insert(stream, association);
         ctx.out.push(WinsOutput::Connect { stream, to: SocketAddrV4::new(peer, PORT) });
@@ -449,9 +455,10 @@ impl Replication {
         let about = EventSubject::peer(association.peer);
         if !message.is_wins() {
             // Windows 2000 treats such a message as a query for an empty name.
-            return match ctx.core.profile.answers_strange_messages {
-                true => ctx.send(stream, &non_wins_response()),
-                false => ctx.log_about(WinsEvent::NotWinsMessage, about),
+            return if ctx.core.profile.answers_strange_messages {
+                ctx.send(stream, &non_wins_response())
+            } else {
+                ctx.log_about(WinsEvent::NotWinsMessage, about)
             };
         }
         match association.start(&message, ctx.minor_version()) {

@@ -36,7 +36,8 @@ impl Replication {
     /// Returns each pull partner with the time at which the last pull from it finished, whether or
     /// not it brought records. The time is zero if no pull has finished.
     pub fn last_pulls(&self) -> impl Iterator<Item = (Ipv4Addr, SimTime)> + '_ {
-        let pulled = self.partners.iter().zip(&self.states).filter(|(it, _)| it.pull.is_some());
+        let pulled =
+            self.partners.iter().zip(&self.states).filter(|(partner, _)| partner.pull.is_some());
         pulled.map(|(partner, state)| (partner.address, state.last_pull))
     }
 
@@ -232,7 +233,8 @@ impl Replication {
         if partner.is_some() {
             self.sources.insert(fetch.owner, fetch.from);
         }
-        let (from, count) = (fetch.from, records.len() as u32);
+        let from = fetch.from;
+        let count = records.len() as u32;
         ctx.observe(Observation::Pulled { from, owner: fetch.owner, records: count });
         if fetch.refill {
             let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
@@ -281,7 +283,8 @@ impl Replication {
             return;
         }
         ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
-        let (owner, version) = (fetch.owner, fetch.max);
+        let owner = fetch.owner;
+        let version = fetch.max;
         ctx.observe(Observation::CaughtUp { from: fetch.from, owner, version });
     }
 
@@ -327,8 +330,10 @@ impl Replication {
         if matches!(job.kind, JobKind::Notified { .. }) {
             ctx.core.counters.last.replication_network = Some(ctx.now.wall);
         }
-        for &partner in job.responded.iter().filter(|_| !job.is_verification()) {
-            if let Some(index) = self.partner_index(partner) {
+        for &partner in &job.responded {
+            if !job.is_verification()
+                && let Some(index) = self.partner_index(partner)
+            {
                 self.states[index].last_success = Some(ctx.now.time);
                 if ctx.core.profile.pull_retry_step.is_some() {
                     self.states[index].failures = 0;
@@ -426,7 +431,8 @@ impl Replication {
         let Some(index) = self.partner_index(partner) else { return };
         let period = self.period(index);
         let state = &mut self.states[index];
-        let (retries, mut suspended_until) = (state.failures, None);
+        let retries = state.failures;
+        let mut suspended_until = None;
         state.failures += 1;
         if let Some(step) = ctx.core.profile.pull_retry_step {
             let steps = if retries == 0 { 0 } else { u64::from(state.failures) };

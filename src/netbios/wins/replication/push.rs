@@ -50,9 +50,10 @@ impl Replication {
         for index in 0..self.usable_partner_count(ctx) {
             let Some(push) = &self.partners[index].push else { continue };
             let at_least = ctx.core.profile.update_count_min;
-            let count = match ctx.core.profile.update_count_ignored {
-                true => Some(1),
-                false => push.update_count.map(|count| count.max(at_least).max(1)),
+            let count = if ctx.core.profile.update_count_ignored {
+                Some(1)
+            } else {
+                push.update_count.map(|count| count.max(at_least).max(1))
             };
             let moved = push.on_address_change && changes.address_changes > 0;
             let increments = &mut self.states[index].increments;
@@ -72,7 +73,9 @@ impl Replication {
     /// for its end if a partner has an update count.
     fn count_in_period(&mut self, increments: u32, period: SimDuration, ctx: &Ctx<'_>) {
         for (partner, state) in self.partners.iter().zip(&mut self.states) {
-            if increments > 0 && partner.push.as_ref().is_some_and(|it| it.update_count.is_some()) {
+            if increments > 0
+                && partner.push.as_ref().is_some_and(|push| push.update_count.is_some())
+            {
                 state.increments = state.increments.saturating_add(increments);
                 self.period_ends.get_or_insert(next_due(ctx.core.started, period, ctx.now.time));
             }
@@ -101,9 +104,10 @@ impl Replication {
         sender: Ipv4Addr,
         ctx: &mut Ctx<'_>,
     ) {
-        let initiator = match ctx.core.profile.propagation_circulates {
-            true => ctx.core.own.address(),
-            false => initiator,
+        let initiator = if ctx.core.profile.propagation_circulates {
+            ctx.core.own.address()
+        } else {
+            initiator
         };
         for index in 0..self.usable_partner_count(ctx) {
             let partner = &self.partners[index];
@@ -140,7 +144,8 @@ impl Replication {
             |purpose| self.associations.values().find(|a| a.peer == peer && a.purpose == purpose);
         let keeps_open =
             self.partners[index].persistent && ctx.core.profile.persistent_associations;
-        let (pull, notify) = (find(Purpose::Pull), find(Purpose::Notify));
+        let pull = find(Purpose::Pull);
+        let notify = find(Purpose::Notify);
         let usable = match (pull, notify) {
             (Some(pull), _) if keeps_open && !pull.is_open() => return,
             (Some(pull), _) if keeps_open && pull.is_persistent() => Some(pull),
@@ -151,15 +156,14 @@ impl Replication {
             (_, None) => None,
         };
         let Some(usable) = usable else {
-            let purpose = match keeps_open && pull.is_none() {
-                true => Purpose::Pull,
-                false => Purpose::Notify,
-            };
+            let purpose =
+                if keeps_open && pull.is_none() { Purpose::Pull } else { Purpose::Notify };
             self.connect(peer, purpose, ctx);
             return;
         };
         let persistent = usable.purpose == Purpose::Pull;
-        let (stream, handle) = (usable.stream, usable.peer_handle);
+        let stream = usable.stream;
+        let handle = usable.peer_handle;
         let PendingPush { propagate, initiator } = pending;
         ctx.observe(Observation::Notified { partner: peer, propagate });
         let mut owners = Self::announced_map(ctx);

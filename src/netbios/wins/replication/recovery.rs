@@ -69,8 +69,10 @@ impl Recovery {
     /// Returns `None` if no partner has reported holding such records, or if `job` is not a
     /// standard pull.
     pub(super) fn source(&self, job: &Job) -> Option<Offer> {
-        let best = self.offers.iter().max_by_key(|&(_, &version)| version);
-        let (&from, &version) = best.filter(|_| job.kind == JobKind::Standard)?;
+        if job.kind != JobKind::Standard {
+            return None;
+        }
+        let (&from, &version) = self.offers.iter().max_by_key(|&(_, &version)| version)?;
         Some(Offer { version, from })
     }
 
@@ -144,11 +146,11 @@ impl Replication {
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
             let key = (record.name, record.scope.clone());
             let record = restamp_as_owned(record, &ctx.core.profile, ctx.now.wall);
-            let is_new = ctx.core.names.slot(&key.0, &key.1).is_none();
+            let is_new = ctx.core.names.slot(&record.name, &record.scope).is_none();
             if is_new && ctx.core.lacks_room_for(&record, ctx.out) {
                 continue;
             }
-            match ctx.core.names.get(&key.0, &key.1) {
+            match ctx.core.names.get(&record.name, &record.scope) {
                 None => {
                     ctx.core.put(record, ctx.out);
                     stored += 1;
@@ -189,7 +191,8 @@ impl Replication {
             && let Some((name, scope)) = self.recovery.to_renumber.pop_first()
         {
             // The record may have been deleted or replaced since it was queued.
-            let stored = ctx.core.names.get(&name, &scope).filter(|it| it.owner == ctx.core.own);
+            let stored =
+                ctx.core.names.get(&name, &scope).filter(|record| record.owner == ctx.core.own);
             let Some(record) = stored.map(Cow::into_owned) else { continue };
             let version = ctx.core.assign_version(name, ctx.out).expect("a version is available");
             ctx.core.put(NameRecord { version, ..record }, ctx.out);

@@ -71,8 +71,10 @@ impl Replication {
             let every = partner.pull.as_ref().and_then(PullPartner::period);
             let skips = state.intervals_to_skip > 0;
             state.drifts = ctx.core.profile.pulls_drift && !skips;
-            state.next_pull =
-                every.filter(|_| !state.drifts).map(|every| next_due(at, every, ctx.now.time));
+            state.next_pull = match every {
+                Some(every) if !state.drifts => Some(next_due(at, every, ctx.now.time)),
+                _ => None,
+            };
             if skips {
                 state.intervals_to_skip -= 1;
             } else {

@@ -71,7 +71,8 @@ impl Replication {
         let Some(at) = due else { return };
         let profile = &ctx.core.profile;
         // With `checks_drift`, the next check is scheduled when this one ends.
-        let every = profile.consistency_check.filter(|it| !it.is_zero() && !profile.checks_drift);
+        let every =
+            profile.consistency_check.filter(|every| !every.is_zero() && !profile.checks_drift);
         self.verification.next_check = every.map(|every| next_due(at, every, ctx.now.time));
         self.begin_check(Some(ctx.core.profile.verify_records_max as usize), ctx);
     }

@@ -75,7 +75,8 @@ impl WinsServer {
         }
         for demand in std::mem::take(&mut self.core.demands_wanted) {
             if self.challenges.demands < DEMANDS_MAX {
-                let (name, address) = (demand.name, demand.address);
+                let name = demand.name;
+                let address = demand.address;
                 self.core.observe(Observation::ReleaseDemanded { name, address }, out);
                 self.begin(Cause::Demand(demand), vec![address], now, out);
             }
@@ -96,7 +97,8 @@ impl WinsServer {
         out: &mut Outbox<WinsOutput>,
     ) {
         let (&name, scope) = cause.name();
-        let initial_version = self.core.names.get(&name, scope).map(|it| (it.owner, it.version));
+        let initial_version =
+            self.core.names.get(&name, scope).map(|record| (record.owner, record.version));
         if !matches!(cause, Cause::Demand(_)) {
             out.cover(|_| self.core.challenged.push((name, scope.clone())));
             self.core.observe(Observation::ChallengeBegan { name }, out);
@@ -105,7 +107,8 @@ impl WinsServer {
         // back to the sender, which would then defend the name forever.
         addresses.retain(|&address| is_host_address(address));
         addresses.reverse();
-        let (tried, deadline) = (Vec::new(), now.time);
+        let tried = Vec::new();
+        let deadline = now.time;
         let exchange = Exchange { cause, initial_version, addresses, tried, tries: 0, deadline };
         let id = self.challenges.insert(exchange);
         self.ask(id, now, out);
@@ -222,7 +225,7 @@ impl WinsServer {
         ctx.out.cover(|_| ctx.core.cover_challenge_end(&name, scope));
         let held = matches!(outcome, ChallengeOutcome::Held { .. });
         ctx.observe(Observation::ChallengeEnded { name, held });
-        let current = ctx.core.names.get(&name, scope).map(|it| (it.owner, it.version));
+        let current = ctx.core.names.get(&name, scope).map(|record| (record.owner, record.version));
         let outcome = if current == initial_version { outcome } else { ChallengeOutcome::Changed };
         match cause {
             Cause::Request(request) if current != initial_version && ctx.core.guard.is_some() => {

@@ -79,7 +79,8 @@ impl Challenges {
 
     /// Discards all exchanges when the service stops.
     pub(crate) fn clear(&mut self) {
-        let (last_id, random_ids) = (self.last_id, self.random_ids.take());
+        let last_id = self.last_id;
+        let random_ids = self.random_ids.take();
         *self = Challenges { last_id, random_ids, ..Challenges::default() };
     }
 

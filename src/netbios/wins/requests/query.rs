@@ -68,7 +68,8 @@ impl WinsServer {
             return;
         }
         let Question { name, scope, .. } = question;
-        let (mut masters, mut answer) = (None, AnswerAddresses::new());
+        let mut masters = None;
+        let mut answer = AnswerAddresses::new();
         let code = if self.core.may_query(from) {
             if *name == NetbiosName::ALL_DOMAIN_MASTERS {
                 masters = Some(self.master_entries(scope, now));
@@ -76,25 +77,31 @@ impl WinsServer {
             self.resolve(question, now, &mut answer);
             Rcode::NameError
         } else {
-            let (name, from, reason) = (Some(*name), *from.ip(), Refusal::Query);
+            let name = Some(*name);
+            let from = *from.ip();
+            let reason = Refusal::Query;
             self.core.observe(Observation::Refused { name, from, reason }, out);
             Rcode::Refused
         };
-        let entries = masters.as_deref().filter(|_| answer.len == 0).unwrap_or(answer.as_slice());
-        let (id, responder) = (packet.id, Responder::Server);
-        let bytes = out.write(|buf| match entries {
-            [_, ..] => {
-                let ttl = self.core.profile.query_ttl;
-                let asked = (id, packet.flags);
-                compose::query_answer(question, asked, responder, ttl, entries, buf);
-            }
-            [] => {
-                let flags = packet.flags;
+        let entries = match &masters {
+            Some(masters) if answer.len == 0 => masters.as_slice(),
+            _ => answer.as_slice(),
+        };
+
+        let &NamePacket { id, flags, .. } = packet;
+        let responder = Responder::Server;
+        let bytes = out.write(|buf| {
+            if entries.is_empty() {
                 compose::negative_query_response(id, responder, code, name, scope, flags, buf);
+            } else {
+                let ttl = self.core.profile.query_ttl;
+                compose::query_answer(question, (id, flags), responder, ttl, entries, buf);
             }
         });
         out.push(WinsOutput::Send { to: from, bytes, after_commit: false });
-        let (request, positive) = (RequestKind::Query, !entries.is_empty());
+
+        let request = RequestKind::Query;
+        let positive = !entries.is_empty();
         self.core.counters.answered(request, answer.flags.is_group(), positive);
         self.core.observe(Observation::Answered { request, name: *name, positive }, out);
     }
@@ -125,16 +132,24 @@ impl WinsServer {
         match stored.kind {
             NameKind::InternetGroup => {
                 let is_1c = question.name.suffix() == Suffix::DOMAIN_CONTROLLERS;
-                let primary = is_1c.then(|| self.domain_master(question, now)).flatten();
-                if let Some(primary) = primary.filter(|_| self.core.profile.prepend_1b) {
+                let primary = if is_1c { self.domain_master(question, now) } else { None };
+                if let Some(primary) = primary
+                    && self.core.profile.prepend_1b
+                {
                     answer.add(primary);
                 }
                 let list = self.ordered_members(stored, primary, now);
                 let rotates = is_1c && self.core.profile.randomize_1c;
                 let start = if rotates { self.rng.below(list.len() as u64) as usize } else { 0 };
-                list.iter().cycle().skip(start).take(list.len()).for_each(|&a| answer.add(a));
+                for &address in list.iter().cycle().skip(start).take(list.len()) {
+                    answer.add(address);
+                }
             }
-            _ => stored.live_members(own, now.wall).for_each(|member| answer.add(member.address)),
+            _ => {
+                for member in stored.live_members(own, now.wall) {
+                    answer.add(member.address);
+                }
+            }
         }
     }
 
@@ -142,7 +157,10 @@ impl WinsServer {
     fn domain_master(&self, question: &Question, now: Now) -> Option<Ipv4Addr> {
         let name = question.name.with_suffix(Suffix::DOMAIN_MASTER);
         let record = self.core.names.get(&name, &question.scope)?;
-        record.holder(self.core.own, now.wall).filter(|_| !self.core.has_expired(&record, now.wall))
+        if self.core.has_expired(&record, now.wall) {
+            return None;
+        }
+        record.holder(self.core.own, now.wall)
     }
 
     /// Returns the addresses of a group's unexpired members, in the order used in query responses.

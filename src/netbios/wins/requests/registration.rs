@@ -224,7 +224,8 @@ impl Ctx<'_> {
             (Decision::Insert, _) | (_, None) => self.new_record(request),
             (Decision::Restamp | Decision::TakeOver, Some(stored)) => self.renewed(stored, request),
             (Decision::OverwriteStatic, Some(mut stored)) => {
-                let (address, owner) = (request.address, self.core.own);
+                let address = request.address;
+                let owner = self.core.own;
                 let stamp = WallTime::NEVER;
                 stored.members = Members::one(Member { address, owner, stamp });
                 stored
@@ -250,7 +251,7 @@ impl Ctx<'_> {
     fn arrange_members(&self, record: &mut NameRecord, address: Ipv4Addr, decision: Decision) {
         let profile = &self.core.profile;
         if profile.newest_member_first
-            && let Some(place) = record.members.iter().position(|it| it.address == address)
+            && let Some(place) = record.members.iter().position(|member| member.address == address)
         {
             match decision {
                 Decision::Restamp | Decision::TakeOver => record.members[place..].rotate_left(1),
@@ -258,8 +259,9 @@ impl Ctx<'_> {
             }
         }
         if profile.members_expire_together && !record.is_static() {
-            let stamp = record.stamp;
-            record.members.iter_mut().for_each(|member| member.stamp = stamp);
+            for member in record.members.iter_mut() {
+                member.stamp = record.stamp;
+            }
         }
     }
 
@@ -291,7 +293,9 @@ impl Ctx<'_> {
         if stored.is_static() && stored.kind.has_single_holder() {
             // MigrateOn: the static record becomes a dynamic one.
             stored.origin = Origin::Dynamic;
-            stored.members.iter_mut().for_each(|member| member.stamp = stamp);
+            for member in stored.members.iter_mut() {
+                member.stamp = stamp;
+            }
         }
         if !stored.is_static() {
             stored.stamp = stamp;

@@ -130,7 +130,8 @@ impl Ctx<'_> {
         self.out.push(WinsOutput::Send { to: request.from, bytes, after_commit });
         let group = request.nb_flags.is_group();
         self.core.counters.answered(request.request_kind, group, positive);
-        let (request, name) = (request.request_kind, request.name);
+        let name = request.name;
+        let request = request.request_kind;
         self.observe(Observation::Answered { request, name, positive });
     }
 
@@ -148,16 +149,18 @@ impl Ctx<'_> {
 
     /// Queues a request until version IDs are available, or drops it if the queue is full.
     pub(crate) fn postpone_request(&mut self, request: &NameRequest) {
-        match self.core.postponed.len() < POSTPONED_MAX {
-            true => self.core.postponed.push_back(request.clone()),
-            false => self.drop_request(request),
+        if self.core.postponed.len() < POSTPONED_MAX {
+            self.core.postponed.push_back(request.clone())
+        } else {
+            self.drop_request(request)
         }
     }
 
     /// Drops a request without responding. The client will retransmit it.
     pub(crate) fn drop_request(&mut self, request: &NameRequest) {
         self.core.counters.dropped += 1;
-        let (request, name) = (request.request_kind, request.name);
+        let name = request.name;
+        let request = request.request_kind;
         self.observe(Observation::Dropped { request, name });
     }
 }

@@ -71,7 +71,8 @@ impl Core {
     #[inline]
     fn policy_for(&self, from: SocketAddrV4) -> Option<&Policy> {
         let guard = self.guard.as_ref()?;
-        (from != SocketAddrV4::new(self.own.address(), LOOPBACK_PORT)).then_some(&guard.policy)
+        let own_client = SocketAddrV4::new(self.own.address(), LOOPBACK_PORT);
+        if from == own_client { None } else { Some(&guard.policy) }
     }
 
     /// Returns `true` if the server enforces a [`Policy`].
@@ -111,16 +112,18 @@ impl Core {
         {
             return Some(Refusal::NotReplicable);
         }
-        let (policy, from) = (self.policy_for(request.from)?, *request.from.ip());
+        let policy = self.policy_for(request.from)?;
+        let from = *request.from.ip();
+        // A release acts on its source address, whatever address it carries.
+        let claims = request.request_kind != RequestKind::Release;
         if !policy.register.contains(from) {
             Some(Refusal::Register)
         } else if is_domain_name(request.name) && !policy.domain_register.contains(from) {
             Some(Refusal::DomainRegister)
+        } else if policy.own_address_only && claims && request.address != from {
+            Some(Refusal::OtherAddress)
         } else {
-            // A release acts on its source address, whatever address it carries.
-            let claims = request.request_kind != RequestKind::Release;
-            (policy.own_address_only && claims && request.address != from)
-                .then_some(Refusal::OtherAddress)
+            None
         }
     }
 }
@@ -128,7 +131,8 @@ impl Core {
 impl Ctx<'_> {
     /// Responds to `request` with RFS_ERR and reports the reason.
     pub(crate) fn refuse_request(&mut self, request: &NameRequest, reason: Refusal) {
-        let (name, from) = (Some(request.name), *request.from.ip());
+        let name = Some(request.name);
+        let from = *request.from.ip();
         self.observe(Observation::Refused { name, from, reason });
         self.answer(request, Rcode::Refused);
     }
@@ -144,18 +148,20 @@ impl Core {
 
     /// Returns the limit that `request` would exceed, if any. Only a new name can exceed a limit.
     pub(crate) fn limit_refusal(&self, request: &NameRequest) -> Option<Refusal> {
-        let (policy, from) = (self.policy_for(request.from)?, *request.from.ip());
+        let policy = self.policy_for(request.from)?;
+        let from = *request.from.ip();
         let creators = &self.guard.as_ref()?.creators;
         let limit = policy.max_records_per_client;
-        let limit = limit.filter(|_| policy.limits_loopback || !from.is_loopback());
+        let is_limited = policy.limits_loopback || !from.is_loopback();
         let reason = if self.is_full() {
             Refusal::RecordLimit
-        } else if limit.is_some_and(|limit| creators.count(from) >= limit) {
+        } else if is_limited && limit.is_some_and(|limit| creators.count(from) >= limit) {
             Refusal::ClientLimit
         } else {
             return None;
         };
-        self.names.slot(&request.name, &request.scope).is_none().then_some(reason)
+        let is_new = self.names.slot(&request.name, &request.scope).is_none();
+        is_new.then_some(reason)
     }
 
     /// Returns `true` if there is no room for `replica`, whose name is new. In that case, also
@@ -173,7 +179,8 @@ impl Core {
             ChangeSource::Peer(peer) => peer,
             _ => replica.owner.address(),
         };
-        let (name, reason) = (Some(replica.name), Refusal::RecordLimit);
+        let name = Some(replica.name);
+        let reason = Refusal::RecordLimit;
         self.observe(Observation::Refused { name, from, reason }, out);
         self.mark_missed(replica.owner, replica.version);
         true
@@ -181,7 +188,9 @@ impl Core {
 
     /// Records that the versions of `owner` from `version` on must be pulled again.
     pub(crate) fn mark_missed(&mut self, owner: Owner, version: VersionId) {
-        if let Some(guard) = self.guard.as_mut().filter(|_| owner != self.own) {
+        if owner != self.own
+            && let Some(guard) = &mut self.guard
+        {
             let first = guard.missed.entry(owner).or_insert(VersionId(u64::MAX));
             *first = version.max(VersionId::FIRST).min(*first);
         }
@@ -249,7 +258,8 @@ impl Core {
         out: &mut Outbox<WinsOutput>,
     ) {
         let (Some(guard), Some(record)) = (&mut self.guard, new.or(old)) else { return };
-        let (name, source) = (record.name, self.source);
+        let name = record.name;
+        let source = self.source;
         if let (None, ChangeSource::Client(sender)) = (old, source)
             && let Some(slot) = self.names.slot(&name, &record.scope)
         {
@@ -261,12 +271,26 @@ impl Core {
         {
             return;
         }
+
+        // Report an added address, or else a removed one, or else the first.
         let changed = only_in(new, old).chain(only_in(old, new)).chain(record.addresses()).next();
-        let (address, version) = (changed.unwrap_or(Ipv4Addr::UNSPECIFIED), record.version);
+        let address = changed.unwrap_or(Ipv4Addr::UNSPECIFIED);
+        let version = record.version;
         let [before, after] = [old, new].map(|record| record.map(|record| record.state));
         let change = Observation::RecordChanged { name, before, after, address, version, source };
         self.observe(change, out);
+        self.audit_holders(name, old, new, out);
+    }
 
+    /// Reports each address that has gained or lost `name` in the change from `old` to `new`, if
+    /// the name has a single holder or is a domain name.
+    fn audit_holders(
+        &self,
+        name: NetbiosName,
+        old: Option<&NameRecord>,
+        new: Option<&NameRecord>,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         let new = new.filter(|new| new.is_active());
         // A host that has released a name is still its previous holder if another host takes it.
         let is_taken = |old: &NameRecord| {
@@ -278,13 +302,18 @@ impl Core {
             .zip(new)
             .is_some_and(|(old, new)| old.kind.has_single_holder() || new.kind.has_single_holder());
         if is_exclusive || is_domain_name(name) {
-            let (mut removed, mut added) = (only_in(old, new), only_in(new, old));
+            let mut removed = only_in(old, new);
+            let mut added = only_in(new, old);
             loop {
-                let (old, new) = (removed.next(), added.next());
+                let old = removed.next();
+                let new = added.next();
                 if old.or(new).is_none() {
                     break;
                 }
-                self.observe(Observation::HolderChanged { name, old, new, source }, out);
+                self.observe(
+                    Observation::HolderChanged { name, old, new, source: self.source },
+                    out,
+                );
             }
         }
     }
@@ -328,7 +357,8 @@ impl Core {
         found.sort_by(|a, b| (a.name, &a.scope).cmp(&(b.name, &b.scope)));
         for record in found {
             self.delete(&record.name, &record.scope, out);
-            let (name, from) = (Some(record.name), record.owner.address());
+            let name = Some(record.name);
+            let from = record.owner.address();
             self.observe(Observation::Refused { name, from, reason: Refusal::NotReplicable }, out);
         }
     }
@@ -370,7 +400,10 @@ impl Core {
     /// names has gained a name.
     #[inline]
     pub(crate) fn purge_forbidden(&mut self, out: &mut Outbox<WinsOutput>) {
-        if self.guard.as_mut().is_some_and(|guard| std::mem::take(&mut guard.purge_due)) {
+        if let Some(guard) = &mut self.guard
+            && guard.purge_due
+        {
+            guard.purge_due = false;
             self.source = ChangeSource::Maintenance;
             self.purge_unreplicable(out);
             self.purge_static_only(out);
@@ -388,7 +421,8 @@ impl Core {
         let mut listed: Vec<NameRecord> = listed.map(|record| record.into_owned()).collect();
         listed.sort_by(|a, b| (a.name, &a.scope).cmp(&(b.name, &b.scope)));
         for mut record in listed {
-            let (name, count) = (record.name, record.members.len());
+            let name = record.name;
+            let count = record.members.len();
             let from = record.addresses().last().unwrap_or(record.owner.address());
             record.members.retain(|member| member.stamp == WallTime::NEVER);
             if !record.is_static() {

@@ -91,7 +91,8 @@ pub(super) fn write_database(
     let database = database.map_err(from_redb)?;
     let transaction = database.begin_write().map_err(from_redb)?;
     let mut table = transaction.open_table(RECORDS).map_err(from_redb)?;
-    let (mut sealed, mut count) = (Vec::new(), 0);
+    let mut sealed = Vec::new();
+    let mut count = 0;
     fill(&mut |key, sequence, body| {
         tables::seal(key, sequence, body, &mut sealed);
         count += 1;

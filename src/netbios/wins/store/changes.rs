@@ -85,7 +85,9 @@ fn push_record(tag: Tag, parts: &[&[u8]], buf: &mut Vec<u8>) {
     let len: usize = parts.iter().map(|part| part.len()).sum();
     buf.push(tag as u8);
     buf.extend_from_slice(&(len as u16).to_be_bytes());
-    parts.iter().for_each(|part| buf.extend_from_slice(part));
+    for part in parts {
+        buf.extend_from_slice(part);
+    }
 }
 
 fn push_owner(owner: Owner, maximum: Option<VersionId>, buf: &mut Vec<u8>) {

@@ -121,10 +121,12 @@ impl JournalContents {
     ///
     /// Returns an error if a frame is missing or cannot be decoded.
     pub(super) fn after(&self, base: u64) -> Result<(Changes, u64), StoreError> {
-        let (mut changes, mut last) = (Changes::default(), base);
+        let mut changes = Changes::default();
+        let mut last = base;
         for (&sequence, frame) in self.frames.range(base.saturating_add(1)..) {
             if sequence != last + 1 {
-                let (from, to) = (last + 1, sequence - 1);
+                let from = last + 1;
+                let to = sequence - 1;
                 return Err(damaged(format!(
                     "commits {from} to {to} are missing from its journal"
                 )));
@@ -137,7 +139,9 @@ impl JournalContents {
 
     /// Returns every readable commit after `base`, oldest first, and the number of missing commits.
     pub(super) fn salvage(&self, base: u64) -> (Vec<(u64, Changes)>, u64) {
-        let (mut commits, mut last, mut missing) = (Vec::new(), base, 0);
+        let mut commits = Vec::new();
+        let mut last = base;
+        let mut missing = 0;
         for (&sequence, frame) in self.frames.range(base.saturating_add(1)..) {
             missing += sequence - last - 1;
             last = sequence;
@@ -249,7 +253,8 @@ impl StoreJournal {
         buf.clear();
         buf.resize(HEADER, 0);
         changes.encode(&mut buf);
-        let (len, sequence) = (buf.len(), self.last + 1);
+        let len = buf.len();
+        let sequence = self.last + 1;
         buf[..4].copy_from_slice(&MAGIC);
         let payload = u32::try_from(len - HEADER);
         let payload =
@@ -305,9 +310,10 @@ impl StoreJournal {
         let free = |at: u64| in_use.iter().all(|used| at + size <= used.start || at >= used.end);
         // Prefer the start of the file only if no segment is in use or the file would otherwise
         // have to grow.
-        let candidates = match self.segments.is_empty() || behind + size > self.len {
-            true => [0, behind],
-            false => [behind, 0],
+        let candidates = if self.segments.is_empty() || behind + size > self.len {
+            [0, behind]
+        } else {
+            [behind, 0]
         };
         let end = in_use.iter().map(|used| used.end).max().unwrap_or(0);
         candidates.into_iter().find(|&at| free(at)).unwrap_or(end)
@@ -329,7 +335,8 @@ impl StoreJournal {
     /// Truncates the file. The database must already hold every commit.
     pub(super) fn clear(&mut self) -> Result<(), StoreError> {
         self.backend.set_len(0).and_then(|()| self.backend.sync_data())?;
-        (self.len, self.last_frame) = (0, 0..0);
+        self.len = 0;
+        self.last_frame = 0..0;
         self.segments.clear();
         Ok(())
     }

@@ -142,7 +142,8 @@ impl WinsStore {
 
     fn new(database: Database, meta: Meta, journaled: Option<JournalState>) -> WinsStore {
         let database = Arc::new(database);
-        let (incoming, gathered) = (ChangeBuffer::default(), Changes::default());
+        let incoming = ChangeBuffer::default();
+        let gathered = Changes::default();
         WinsStore { database, incoming, gathered, applied: 0, meta, journaled }
     }
 

@@ -26,7 +26,20 @@ const DEPTH_MAX: u32 = 24;
 
 /// The offsets of the two commit slots in the file header.
 const SLOTS: [usize; 2] = [64, 192];
+/// The size of the file header in bytes.
 const HEADER: usize = 320;
+/// The offset of the header byte whose lowest bit selects the current commit slot.
+const CURRENT_SLOT_AT: usize = 9;
+/// The offset in the file header of the number of header pages in a region.
+const HEADER_PAGES_AT: usize = 16;
+/// The offset in the file header of the number of data pages in a region.
+const DATA_PAGES_AT: usize = 20;
+/// The size in bytes of a leaf page's header, which holds the page type and the entry count.
+const LEAF_HEADER: usize = 4;
+/// The size in bytes of a branch page's header.
+const BRANCH_HEADER: usize = 8;
+/// The size in bytes of the end offset of a key or value of variable width.
+const OFFSET: usize = 4;
 
 /// A range of keys that excludes `above` and includes `upto`. `None` means unbounded.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -99,14 +112,16 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
     /// A `redb` file records two committed states in its header. The current state comes first, and
     /// an unreadable state is omitted.
     pub(super) fn tables(&self) -> Vec<SortedMap<String, Root>> {
-        let current = usize::from(self.header[9] & 1);
+        let current = usize::from(self.header[CURRENT_SLOT_AT] & 1);
         let slots = [SLOTS[current], SLOTS[1 - current]];
         slots.iter().filter_map(|&slot| self.tables_of(slot)).collect()
     }
 
     fn tables_of(&self, slot: usize) -> Option<SortedMap<String, Root>> {
         let slot = &self.header[slot..];
-        let root = Root { page: (slot[1] != 0).then_some(read_u64_le(slot, 8)?), entries: 0 };
+        let has_root = slot[1] != 0;
+        let page = read_u64_le(slot, 8)?;
+        let root = Root { page: has_root.then_some(page), entries: 0 };
         self.read_named(root, Widths::VARIABLE, root_of).ok().filter(|tables| !tables.is_empty())
     }
 
@@ -118,19 +133,27 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         widths: Widths,
         parse: fn(&[u8]) -> Option<T>,
     ) -> Result<SortedMap<String, T>, StoreError> {
-        struct Named<T>(SortedMap<String, T>, fn(&[u8]) -> Option<T>);
+        struct Named<T> {
+            values: SortedMap<String, T>,
+            parse: fn(&[u8]) -> Option<T>,
+        }
         impl<T> Visitor for Named<T> {
             fn leaf(&mut self, entries: &[(&[u8], &[u8])], whole: bool) -> bool {
                 for (key, value) in entries {
-                    self.0.extend(String::from_utf8(key.to_vec()).ok().zip(self.1(value)));
+                    if let Ok(name) = String::from_utf8(key.to_vec())
+                        && let Some(value) = (self.parse)(value)
+                    {
+                        self.values.insert(name, value);
+                    }
                 }
                 whole
             }
             fn missing(&mut self, _: KeyRange) {}
         }
-        let mut named = Named(SortedMap::new(), parse);
+
+        let mut named = Named { values: SortedMap::new(), parse };
         self.walk(root, widths, &mut named)?;
-        Ok(named.0)
+        Ok(named.values)
     }
 
     /// Visits a tree in key order.
@@ -145,8 +168,8 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         widths: Widths,
         visitor: &mut dyn Visitor,
     ) -> Result<(), StoreError> {
-        root.page
-            .map_or(Ok(()), |page| self.walk_page(page, KeyRange::default(), widths, 0, visitor))
+        let Some(page) = root.page else { return Ok(()) };
+        self.walk_page(page, KeyRange::default(), widths, 0, visitor)
     }
 
     fn walk_page(
@@ -157,7 +180,8 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         depth: u32,
         visitor: &mut dyn Visitor,
     ) -> Result<(), StoreError> {
-        let Some(place) = self.byte_range(number).filter(|_| depth < DEPTH_MAX) else {
+        let place = if depth < DEPTH_MAX { self.byte_range(number) } else { None };
+        let Some(place) = place else {
             visitor.missing(range);
             return Ok(());
         };
@@ -184,8 +208,8 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
     /// A page number holds a 20-bit index, a 20-bit region and, in its top 5 bits, the size
     /// exponent.
     fn byte_range(&self, number: u64) -> Option<Range<u64>> {
-        let field = |at: usize| self.header[at..].first_chunk().map(|b| u32::from_le_bytes(*b));
-        let (header_pages, data_pages) = (u64::from(field(16)?), u64::from(field(20)?));
+        let header_pages = read_u32_le(&self.header, HEADER_PAGES_AT)? as u64;
+        let data_pages = read_u32_le(&self.header, DATA_PAGES_AT)? as u64;
         let order = (number >> 59) as u32;
         let index = number & (0xF_FFFF_u64 >> order.min(20));
         let region = (number >> 20) & 0xF_FFFF;
@@ -225,8 +249,10 @@ pub(super) fn holds_records(file: &impl StorageBackend) -> Result<bool, StoreErr
 /// Extracts the root from a table definition, whose fields are the kind, the entry count, a
 /// has-root flag and the root page.
 fn root_of(definition: &[u8]) -> Option<Root> {
-    let (entries, page) = (read_u64_le(definition, 1)?, read_u64_le(definition, 10)?);
-    Some(Root { page: (*definition.get(9)? != 0).then_some(page), entries })
+    let entries = read_u64_le(definition, 1)?;
+    let page = read_u64_le(definition, 10)?;
+    let has_root = *definition.get(9)? != 0;
+    Some(Root { page: has_root.then_some(page), entries })
 }
 
 /// A key and its value.
@@ -236,24 +262,28 @@ pub(super) type PageEntry<'a> = (&'a [u8], &'a [u8]);
 /// entry was out of bounds and the keys are in ascending order.
 pub(super) fn leaf(bytes: &[u8], widths: Widths) -> (Vec<PageEntry<'_>>, bool) {
     let mut entries = Vec::new();
-    if bytes.len() < 4 || bytes[0] != LEAF {
+    if bytes.len() < LEAF_HEADER || bytes[0] != LEAF {
         return (entries, false);
     }
     let count = usize::from(u16::from_le_bytes([bytes[2], bytes[3]]));
-    let key_ends = if widths.key.is_none() { 4 * count } else { 0 };
-    let value_ends = if widths.value.is_none() { 4 * count } else { 0 };
-    let keys = 4 + key_ends + value_ends;
+
+    // After the header come the end offsets of the keys, those of the values, the keys, and the
+    // values. Items of a fixed width have no offsets.
+    let key_ends = if widths.key.is_none() { OFFSET * count } else { 0 };
+    let value_ends = if widths.value.is_none() { OFFSET * count } else { 0 };
+    let keys = LEAF_HEADER + key_ends + value_ends;
     let end = |from: usize, fixed: Option<usize>, table: usize, n: usize| match fixed {
         Some(width) => Some(from + width * (n + 1)),
-        None => read_u32_le(bytes, table + 4 * n),
+        None => read_u32_le(bytes, table + OFFSET * n),
     };
-    let key_end = |n: usize| end(keys, widths.key, 4, n);
+    let key_end = |n: usize| end(keys, widths.key, LEAF_HEADER, n);
     let Some(values) = count.checked_sub(1).and_then(key_end) else { return (entries, false) };
-    let value_end = |n: usize| end(values, widths.value, 4 + key_ends, n);
+    let value_end = |n: usize| end(values, widths.value, LEAF_HEADER + key_ends, n);
     let start = |first: usize, n: usize, end: &dyn Fn(usize) -> Option<usize>| match n {
         0 => Some(first),
         n => end(n - 1),
     };
+
     for n in 0..count {
         let key = start(keys, n, &key_end).zip(key_end(n));
         let value = start(values, n, &value_end).zip(value_end(n));
@@ -262,7 +292,7 @@ pub(super) fn leaf(bytes: &[u8], widths: Widths) -> (Vec<PageEntry<'_>>, bool) {
             entries.push((key, value));
         }
     }
-    let whole = entries.len() == count && entries.is_sorted_by(|a, b| a.0 < b.0);
+    let whole = entries.len() == count && entries.is_sorted_by(|(key, _), (next, _)| key < next);
     (entries, whole)
 }
 
@@ -274,25 +304,28 @@ fn branch(
     fixed_key: Option<usize>,
 ) -> Option<Vec<(u64, KeyRange)>> {
     let count = usize::from(u16::from_le_bytes(*bytes.get(2..)?.first_chunk()?));
-    let numbers = 8 + CHECKSUM * (count + 1);
+    // `count` keys separate `count + 1` children. After the header come the children's checksums,
+    // their page numbers, the end offsets of the keys, and the keys.
+    let numbers = BRANCH_HEADER + CHECKSUM * (count + 1);
     let ends = numbers + NUMBER * (count + 1);
-    let keys = ends + if fixed_key.is_none() { 4 * count } else { 0 };
+    let keys = ends + if fixed_key.is_none() { OFFSET * count } else { 0 };
     let key_end = |n: usize| match fixed_key {
         Some(width) => Some(keys + width * (n + 1)),
-        None => read_u32_le(bytes, ends + 4 * n),
+        None => read_u32_le(bytes, ends + OFFSET * n),
     };
+
     let mut children = Vec::new();
-    let (mut above, mut start) = (range.above.clone(), keys);
+    let mut above = range.above.clone();
+    let mut start = keys;
     for n in 0..=count {
         let number = read_u64_le(bytes, numbers + NUMBER * n)?;
-        let upto = match n == count {
-            true => range.upto.clone(),
-            false => {
-                let end = key_end(n)?;
-                let key = bytes.get(start..end)?;
-                start = end;
-                Some(key.to_vec())
-            }
+        let upto = if n == count {
+            range.upto.clone()
+        } else {
+            let end = key_end(n)?;
+            let key = bytes.get(start..end)?;
+            start = end;
+            Some(key.to_vec())
         };
         // Separators ascend within the page's own range.
         let ordered = above.is_none() || upto.is_none() || above < upto;

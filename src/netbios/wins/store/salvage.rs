@@ -82,7 +82,7 @@ pub fn salvage(
     let expected = records.map(|root| root.entries);
     let mut salvaged =
         SalvageReport { damaged_pages: walk.missing.len() as u64, ..SalvageReport::default() };
-    let newest = walk.records.values().map(|it| it.sequence).max().unwrap_or(0);
+    let newest = walk.records.values().map(|record| record.sequence).max().unwrap_or(0);
     let base = meta.map_or(newest, |meta| meta.sequence);
     salvaged.from_old_pages = search(&pages, &found, base, &mut walk)?;
     let in_tables = walk.records.len() as u64;
@@ -95,7 +95,7 @@ pub fn salvage(
     if meta.is_none() && in_tables == 0 && found.last().is_none() {
         return Err(StoreError::Foreign);
     }
-    let newest = walk.records.values().map(|it| it.sequence).max().unwrap_or(0);
+    let newest = walk.records.values().map(|record| record.sequence).max().unwrap_or(0);
     let last = found.last().unwrap_or(0).max(meta.map_or(newest, |meta| meta.sequence));
     let journal_lost = meta.is_some_and(|meta| meta.journal)
         && found.last().is_none_or(|last| last < base || lost_commits > 0);
@@ -132,7 +132,7 @@ pub struct StoreIdentity {
 /// Returns an error if the file cannot be read or is in another format.
 pub fn identify(file: &impl StorageBackend) -> Result<Option<StoreIdentity>, StoreError> {
     let identity =
-        |it: Meta| StoreIdentity { address: it.address, is_backup: it.backup, id: it.id };
+        |meta: Meta| StoreIdentity { address: meta.address, is_backup: meta.backup, id: meta.id };
     Ok(meta_of(file)?.map(identity))
 }
 
@@ -369,7 +369,8 @@ fn write(
     records: &Records,
     meta: impl FnOnce(VersionId) -> Meta,
 ) -> Result<u64, StoreError> {
-    let (mut highest, mut owners) = (VersionId::ZERO, SortedMap::new());
+    let mut highest = VersionId::ZERO;
+    let mut owners = SortedMap::new();
     for (key, Revision { body, .. }) in records {
         if let Ok(record) = NameRecord::decode(&[&**key, &**body].concat()) {
             highest = highest.max(record.version);
@@ -380,7 +381,10 @@ fn write(
     let meta = meta(highest);
     owners.remove(&Owner(meta.address.unwrap_or(Ipv4Addr::UNSPECIFIED)));
     let count = write_database(target, &owners, &meta, |put| {
-        records.iter().try_for_each(|(key, it)| put(key, it.sequence.min(meta.sequence), &it.body))
+        for (key, record) in records.iter() {
+            put(key, record.sequence.min(meta.sequence), &record.body)?;
+        }
+        Ok(())
     })?;
     Ok(count as u64)
 }

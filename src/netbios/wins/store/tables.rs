@@ -155,7 +155,8 @@ pub(super) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])
     if u32::from_be_bytes(*crc) != seal_checksum(key, rest) {
         return None;
     }
-    let (mut sequence, mut shift) = (0, 0);
+    let mut sequence = 0;
+    let mut shift = 0;
     for (at, &byte) in rest.iter().enumerate().take(10) {
         sequence |= u64::from(byte & 0x7F) << shift;
         shift += 7;
@@ -270,7 +271,8 @@ pub(super) fn read_meta(database: &Database) -> Result<Option<Meta>, StoreError>
 /// Loads all records and owners from the tables, with the changes in `newer` applied on top.
 pub(super) fn load(database: &Database, newer: &[&Changes]) -> Result<LoadedStore, StoreError> {
     let transaction = database.begin_read().map_err(from_redb)?;
-    let (mut records, mut bytes) = (Vec::new(), Vec::new());
+    let mut records = Vec::new();
+    let mut bytes = Vec::new();
     each_record(&transaction, newer, 0, &mut |key, _, body| {
         bytes.clear();
         bytes.extend_from_slice(key);
@@ -306,7 +308,9 @@ pub(super) fn each_record(
     visit: &mut RecordSink<'_>,
 ) -> Result<(), StoreError> {
     let mut changed = SortedMap::new();
-    changed.extend(newer.iter().flat_map(|it| &it.records).map(|(key, body)| (&**key, body)));
+    changed.extend(
+        newer.iter().flat_map(|changes| &changes.records).map(|(key, body)| (&**key, body)),
+    );
     let table = transaction.open_table(RECORDS).map_err(from_redb)?;
     for entry in table.iter().map_err(from_redb)? {
         let (key, sealed) = entry.map_err(from_redb)?;
@@ -315,8 +319,12 @@ pub(super) fn each_record(
             visit(key.value(), sequence, body)?;
         }
     }
-    let mut stored = changed.into_iter().filter_map(|(key, body)| Some((key, body.as_deref()?)));
-    stored.try_for_each(|(key, body)| visit(key, newer_sequence, body))
+    for (key, body) in changed {
+        if let Some(body) = body {
+            visit(key, newer_sequence, body)?;
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn bad_record() -> StoreError {
