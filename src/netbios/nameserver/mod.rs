@@ -281,7 +281,8 @@ impl NameHost {
         let work = match Addressee::of(bytes, self.netbt.as_ref()) {
             Addressee::Server(work) => work,
             Addressee::Host if !server.wins.core().may_query(from) => {
-                let (from, reason) = (*from.ip(), Refusal::Query);
+                let from = *from.ip();
+                let reason = Refusal::Query;
                 fx.observe(&Observation::Refused { name: None, from, reason });
                 return None;
             }
@@ -585,7 +586,9 @@ impl HostedWins {
             }
             StoreOp::ForgetOwner { owner } => (7, owner.0.into(), &[]),
             StoreOp::ReserveVersions { upto } => (8, 0, &upto.0.to_be_bytes()),
-            StoreOp::Schedule(it) => (9, 0, &it.numbers().map(u64::to_be_bytes).concat()),
+            StoreOp::Schedule(schedule) => {
+                (9, 0, &schedule.numbers().map(u64::to_be_bytes).concat())
+            }
         };
         self.fold(kind, owner.into(), NO_ADDRESS, bytes);
     }

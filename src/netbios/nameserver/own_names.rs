@@ -70,7 +70,8 @@ impl Addressee {
 
 /// Returns the name that the packet is about, if the host has registered it.
 fn held_name(bytes: &[u8], host: Option<&NbtClient>) -> Option<OwnedName> {
-    let (host, name) = (host?, peek_name(bytes)?);
+    let host = host?;
+    let name = peek_name(bytes)?;
     let own = host.owned_names().find(|own| own.name == name)?;
     let is_registered = matches!(own.state, NameState::Registered { .. });
     (is_registered && is_in_scope(&host.config().scope, bytes)).then_some(own)
@@ -87,16 +88,18 @@ fn question(bytes: &[u8]) -> Option<Question> {
 }
 
 fn asks_status(bytes: &[u8]) -> bool {
-    match lacks_scope(bytes) {
-        true => bytes[QUESTION_TYPE_OFFSET..].starts_with(&TYPE_NBSTAT.to_be_bytes()),
-        false => question(bytes).is_some_and(|question| question.rr_type == TYPE_NBSTAT),
+    if lacks_scope(bytes) {
+        bytes[QUESTION_TYPE_OFFSET..].starts_with(&TYPE_NBSTAT.to_be_bytes())
+    } else {
+        question(bytes).is_some_and(|question| question.rr_type == TYPE_NBSTAT)
     }
 }
 
 fn is_in_scope(scope: &ScopeId, bytes: &[u8]) -> bool {
-    match scope.is_none() {
-        true => lacks_scope(bytes),
-        false => question(bytes).is_some_and(|question| question.scope == *scope),
+    if scope.is_none() {
+        lacks_scope(bytes)
+    } else {
+        question(bytes).is_some_and(|question| question.scope == *scope)
     }
 }
 
@@ -124,10 +127,13 @@ pub(super) fn refusal(bytes: &[u8], held: OwnedName, own: Ipv4Addr) -> Option<Ve
         return None;
     }
     let holder = NbEntry { flags: NbFlags::new(is_group, NodeType::P), address: own };
-    let (id, code, mut answer) = (packet.id, Rcode::Active, Vec::new());
-    match is_release {
-        true => compose::release_response(id, code, name, scope, claim, &mut answer),
-        false => compose::registration_response(id, code, name, scope, 0, holder, &mut answer),
+    let id = packet.id;
+    let code = Rcode::Active;
+    let mut answer = Vec::new();
+    if is_release {
+        compose::release_response(id, code, name, scope, claim, &mut answer)
+    } else {
+        compose::registration_response(id, code, name, scope, 0, holder, &mut answer)
     }
     Some(answer)
 }

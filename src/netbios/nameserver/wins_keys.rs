@@ -56,14 +56,16 @@ impl SetupCache {
         // A new registry always has room for these values.
         let write = |registry: &mut Registry| _ = write_setup_values(registry, config);
         let first = self.0.get_or_init(|| {
-            let (before, mut after) = (registry.clone(), registry.clone());
+            let before = registry.clone();
+            let mut after = registry.clone();
             write(&mut after);
             let settings = WinsSettings::read(&after).settings;
             Setup { config: config.clone(), before, after, settings }
         });
-        match first.config == *config && first.before == *registry {
-            true => *registry = first.after.clone(),
-            false => write(registry),
+        if first.config == *config && first.before == *registry {
+            *registry = first.after.clone();
+        } else {
+            write(registry)
         }
     }
 
@@ -176,7 +178,8 @@ fn all_settings_of(config: &WinsConfig) -> WinsSettings {
 ///
 /// Returns an error if the registry has no room for the values.
 fn write_setup_values(registry: &mut Registry, config: &WinsConfig) -> Result<(), RegistryError> {
-    let (written, all) = (settings_of(config), all_settings_of(config));
+    let written = settings_of(config);
+    let all = all_settings_of(config);
     let existing = WinsSettings::read(registry);
     // Preserve invalid values: they are harmless, and they are what the scenario's file contains.
     let value_of = |diagnostic: ParameterDiagnostic| {
@@ -207,7 +210,10 @@ fn write_setup_values(registry: &mut Registry, config: &WinsConfig) -> Result<()
         settings.push_to.insert(address, ours.or(existing));
     }
     settings.write(registry)?;
-    unusable.into_iter().try_for_each(|(path, name, value)| registry.set(&path, &name, value))
+    for (path, name, value) in unusable {
+        registry.set(&path, &name, value)?;
+    }
+    Ok(())
 }
 
 /// Applies the registry settings `now` to `config`. Settings that `config` already reflects are
@@ -234,7 +240,7 @@ pub(crate) fn apply_registry(config: &mut WinsConfig, now: &WinsSettings) {
 /// Returns the current registry value `is` if it differs from `was`, the value at installation.
 /// Returns `None` otherwise.
 fn changed<T: PartialEq + Clone>(was: &Option<T>, is: &Option<T>) -> Option<T> {
-    is.clone().filter(|_| is != was)
+    if is == was { None } else { is.clone() }
 }
 
 fn apply_backup_and_multicast(config: &mut WinsConfig, was: &WinsParameters, is: &WinsParameters) {
@@ -262,7 +268,8 @@ fn apply_rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
     let addresses = |list: &Vec<String>| -> Vec<Ipv4Addr> {
         list.iter().filter_map(|text| text.trim().parse().ok()).collect()
     };
-    let (old, new) = (&was.partners, &is.partners);
+    let old = &was.partners;
+    let new = &is.partners;
     if let Some(list) = changed(&old.persona_non_grata, &new.persona_non_grata) {
         profile.persona_non_grata = addresses(&list);
     }
@@ -290,7 +297,8 @@ fn partners(settings: &WinsSettings, installed: &[Partner]) -> Vec<Partner> {
     let kind = |own: Option<u32>, all: Option<u32>| own.or(all).unwrap_or(0);
     let partner = |&address: &Ipv4Addr| {
         let old = installed.iter().find(|partner| partner.address == address);
-        let (pull, push) = (settings.pull_from.get(&address), settings.push_to.get(&address));
+        let pull = settings.pull_from.get(&address);
+        let push = settings.push_to.get(&address);
         let pulled = pull.map_or(0, |p| kind(p.replication_type, settings.pull.replication_type));
         let pushed = push.map_or(0, |p| kind(p.replication_type, settings.push.replication_type));
         let pulls_at_start = settings.pull.init_time_replication.unwrap_or(true);

@@ -61,16 +61,16 @@ impl Effects for SimulatedEffects<'_, '_> {
     fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
         match *output {
             NbtOutput::Send { to, bytes } => {
-                let way = self.outgoing_adapter(|cx| cx.adapter_toward(*to.ip()));
-                self.send_from(way, to, out.bytes(bytes));
+                let adapter = self.outgoing_adapter(|cx| cx.adapter_toward(*to.ip()));
+                self.send_from(adapter, to, out.bytes(bytes));
             }
             NbtOutput::SendFrom { from, to, bytes } => {
                 self.send_from(self.adapter_with_address(from), to, out.bytes(bytes))
             }
             NbtOutput::Broadcast { from, bytes } => {
-                let way = self.adapter_with_address(from);
-                let to = SocketAddrV4::new(self.cx.broadcast_of(way.1), PORT);
-                self.send_from(way, to, out.bytes(bytes));
+                let adapter @ (_, subnet, _) = self.adapter_with_address(from);
+                let to = SocketAddrV4::new(self.cx.broadcast_of(subnet), PORT);
+                self.send_from(adapter, to, out.bytes(bytes));
             }
             NbtOutput::Resolved { request, resolution, started, source } => {
                 let addresses = self.cx.store_addresses(resolution.addresses(out));
@@ -82,7 +82,7 @@ impl Effects for SimulatedEffects<'_, '_> {
                 let listens = state != NameState::Released;
                 match self.extra_address {
                     Some((number, interface)) => {
-                        let on = self.cx.adapter_of(interface).1;
+                        let (_, on, _) = self.cx.adapter_of(interface);
                         ports::listen(self.cx, on, &name, kind, listens);
                         let state = match state {
                             NameState::Registering => VirtualNameStatus::Registering,
@@ -137,10 +137,10 @@ impl Effects for SimulatedEffects<'_, '_> {
     fn multicast(&mut self, to: SocketAddrV4, ttl: u8, bytes: &[u8]) {
         // Simulated routers do not support multicast, so the packet is broadcast on the local
         // subnet.
-        let way = self.outgoing_adapter(|cx| cx.adapter());
-        let broadcast = SocketAddrV4::new(self.cx.broadcast_of(way.1), to.port());
-        let header = PacketHeader::udp(SocketAddrV4::new(way.2, to.port()), broadcast);
-        self.cx.send(way.0, &PacketHeader { ttl, ..header }, bytes);
+        let (interface, subnet, address) = self.outgoing_adapter(|cx| cx.adapter());
+        let broadcast = SocketAddrV4::new(self.cx.broadcast_of(subnet), to.port());
+        let header = PacketHeader::udp(SocketAddrV4::new(address, to.port()), broadcast);
+        self.cx.send(interface, &PacketHeader { ttl, ..header }, bytes);
     }
 
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
@@ -167,7 +167,10 @@ impl Effects for SimulatedEffects<'_, '_> {
     fn connect(&mut self, stream: StreamId, to: SocketAddrV4) {
         let Some(wins) = &mut self.wins else { return };
         let local = match self.extra_address {
-            Some((_, interface)) => self.cx.adapter_of(interface).2,
+            Some((_, interface)) => {
+                let (_, _, address) = self.cx.adapter_of(interface);
+                address
+            }
             None => wins.pulls_from(*to.ip(), self.cx),
         };
         match self.cx.connect(local, to) {
@@ -195,7 +198,9 @@ impl Effects for SimulatedEffects<'_, '_> {
     }
 
     fn backup(&mut self, reason: BackupReason) {
-        if let Some(wins) = self.wins.as_mut().filter(|_| reason != BackupReason::AtStop) {
+        if reason != BackupReason::AtStop
+            && let Some(wins) = &mut self.wins
+        {
             // Backups take no simulated time.
             wins.follow_ups.push(WinsInput::BackupDone { ok: true });
         }

@@ -32,8 +32,10 @@ impl NetbiosNameService {
     /// Returns the origin of the node type in effect, or `None` if NetBT is not running. `registry`
     /// is the host's registry, if it has one.
     pub(crate) fn node_type_origin(&self, registry: Option<&Registry>) -> Option<NodeTypeOrigin> {
-        let (netbt, plain) = (self.netbt()?, &self.install.as_ref()?.plain_config);
-        let (config, node_type) = (netbt.config(), netbt.node_type());
+        let netbt = self.netbt()?;
+        let plain = &self.install.as_ref()?.plain_config;
+        let config = netbt.config();
+        let node_type = netbt.node_type();
         let offered = self.lease.as_ref().map(|lease| lease.node_type);
         let default = if netbt.server_list().is_empty() { NodeType::B } else { NodeType::H };
         let stored = registry.and_then(|registry| NetBtKeys::read(registry).node_type());

@@ -42,6 +42,11 @@ use winstorm_wire::ScopeId;
 use winstorm_wire::name_notices::{NetworkSettings, VirtualNameRequest};
 use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT, peek_name};
 
+/// The factor by which a host's ID enters its first transaction ID.
+const HOST_ID_FACTOR: u16 = 0x9E37;
+/// The factor by which the number of a boot or of an address enters the first transaction ID.
+const INSTANCE_FACTOR: u16 = 0x3D4D;
+
 /// The service that runs NetBT, and WINS if it is installed, on a simulated host.
 #[derive(Debug, Default)]
 pub(crate) struct NetbiosNameService {
@@ -66,10 +71,17 @@ struct LeaseOptions {
     scope: ScopeId,
 }
 
-/// A cache that lets hosts with the same DHCP options share one NetBT configuration. Each entry
-/// pairs an installed configuration with the result of applying a lease's options to it.
+/// A cache that lets hosts with the same DHCP options share one NetBT configuration.
 #[derive(Default)]
-struct LeaseConfigCache(Vec<(Arc<NbtConfig>, Arc<NbtConfig>)>);
+struct LeaseConfigCache {
+    entries: Vec<LeaseConfig>,
+}
+
+/// An installed configuration, and the result of applying a lease's options to it.
+struct LeaseConfig {
+    installed: Arc<NbtConfig>,
+    derived: Arc<NbtConfig>,
+}
 
 /// A marker that the world shares from the moment that any host has a NetBIOS scope.
 #[derive(Default)]
@@ -126,8 +138,10 @@ impl NetbiosNameService {
     /// Returns the address at which the WINS server runs.
     #[inline]
     fn wins_slot(&self) -> AddressSlot {
-        let place = self.wins.as_ref().and_then(|part| part.place.as_ref());
-        place.map_or(AddressSlot::Own, |it| self.slot_where(|e| e.interface == it.interface))
+        match self.wins.as_ref().and_then(|part| part.place.as_ref()) {
+            Some(place) => self.slot_where(|extra| extra.interface == place.interface),
+            None => AddressSlot::Own,
+        }
     }
 
     /// Returns the first additional address that `matches`, or else the host's own address.
@@ -154,7 +168,7 @@ impl NetbiosNameService {
                 (&mut extra.host, Some((extra.number, extra.interface)))
             }
         };
-        let wins = self.wins.as_deref_mut().filter(|_| has_wins);
+        let wins = if has_wins { self.wins.as_deref_mut() } else { None };
         let mut fx = SimulatedEffects { cx, extra_address, wins, stopped: false };
         input(host, now, &mut fx);
         let stopped = fx.stopped;
@@ -172,7 +186,9 @@ impl NetbiosNameService {
     fn handle_netbt(&mut self, at: AddressSlot, input: NbtInput<'_>, cx: &mut HostContext<'_>) {
         let sets_scope = matches!(input, NbtInput::Boot | NbtInput::Configure { .. });
         self.act(at, cx, |host, now, fx| host.handle_netbt(input, now, fx));
-        if sets_scope && self.netbt().is_some_and(|it| it.config().scope != ScopeId::default()) {
+        if sets_scope
+            && self.netbt().is_some_and(|netbt| netbt.config().scope != ScopeId::default())
+        {
             cx.shared::<ScopesInUse>();
         }
     }
@@ -183,9 +199,9 @@ impl NetbiosNameService {
 
     /// Notifies NetBT if the host's address has changed. A paused host is notified when it resumes.
     fn learn_address(&mut self, cx: &mut HostContext<'_>) {
-        let address = cx.adapter().2;
-        let knows = self.own.netbt().is_none_or(|netbt| netbt.address() == address);
-        if let Some(install) = self.install.as_ref().filter(|_| !knows) {
+        let (_, _, address) = cx.adapter();
+        let has_changed = self.own.netbt().is_some_and(|netbt| netbt.address() != address);
+        if has_changed && let Some(install) = &self.install {
             let servers = self.servers(&install.servers);
             let input = NbtInput::AddressChanged { address, servers: &servers };
             self.handle_netbt(AddressSlot::Own, input, cx);
@@ -202,9 +218,12 @@ impl NetbiosNameService {
 
     /// Returns the manually `configured` name servers or, if there are none, those of the lease.
     fn servers(&self, configured: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
-        let declines = self.install.as_ref().is_some_and(|it| it.config.declines_leased_servers);
-        let lease = self.lease.as_ref().filter(|_| configured.is_empty() && !declines);
-        lease.map_or(configured, |lease| &lease.name_servers).clone()
+        let declines =
+            self.install.as_ref().is_some_and(|install| install.config.declines_leased_servers);
+        match &self.lease {
+            Some(lease) if configured.is_empty() && !declines => lease.name_servers.clone(),
+            _ => configured.clone(),
+        }
     }
 
     /// Returns the NetBT configuration that results from applying the DHCP lease's node type and
@@ -218,38 +237,45 @@ impl NetbiosNameService {
         if (node_type, scope) == (configured.node_type, &configured.scope) {
             return configured;
         }
-        let cache = &mut cx.shared::<LeaseConfigCache>().0;
-        let fits = |(of, derived): &&(Arc<NbtConfig>, Arc<NbtConfig>)| {
-            Arc::ptr_eq(of, &configured)
+
+        let cache = &mut cx.shared::<LeaseConfigCache>().entries;
+        for LeaseConfig { installed, derived } in cache.iter() {
+            if Arc::ptr_eq(installed, &configured)
                 && derived.node_type == node_type
                 && derived.scope == *scope
-        };
-        if let Some((_, derived)) = cache.iter().find(fits) {
-            return derived.clone();
+            {
+                return derived.clone();
+            }
         }
         let derived = Arc::new(NbtConfig {
             node_type,
             scope: scope.clone(),
             ..NbtConfig::clone(&configured)
         });
-        cache.push((configured, derived.clone()));
+        cache.push(LeaseConfig { installed: configured, derived: derived.clone() });
         derived
     }
 
     /// Passes the currently effective servers, node type and scope to NetBT.
     fn apply_settings(&mut self, cx: &mut HostContext<'_>) {
-        let netbt = self.netbt().filter(|_| !self.switch.is_stopping);
-        let (Some(install), Some(netbt)) = (&self.install, netbt) else { return };
-        let (servers, from) = (self.servers(&install.servers), netbt.current_server());
+        if self.switch.is_stopping {
+            return;
+        }
+        let (Some(install), Some(netbt)) = (&self.install, self.netbt()) else { return };
+        let servers = self.servers(&install.servers);
+        let from = netbt.current_server();
         let config = self.config(netbt.config().clone(), cx);
         if !Arc::ptr_eq(&config, netbt.config()) {
             self.handle_netbt(AddressSlot::Own, NbtInput::Configure { config }, cx);
         }
         self.handle_netbt(AddressSlot::Own, NbtInput::SetServers { servers: &servers }, cx);
         let to = self.netbt().and_then(NbtClient::current_server);
-        if let Some((from, to)) = from.zip(to).filter(|_| from != to) {
+        if from == to {
+            return;
+        }
+        if let (Some(from), Some(to)) = (from, to) {
             cx.emit_event(NbtProtocolEvent::ServerSwitched { from, to });
-        } else if from != to {
+        } else {
             cx.emit_event(NbtProtocolEvent::HasServer(to.is_some()));
         }
     }
@@ -263,7 +289,8 @@ impl NetbiosNameService {
         self.lease = Some(Box::new(LeaseOptions { name_servers, node_type, scope }));
         self.switch.by_lease = settings.netbios_off;
         // The lease may replace a self-assigned address, which must not reach the new servers.
-        if !cx.adapter().2.is_unspecified() {
+        let (_, _, address) = cx.adapter();
+        if !address.is_unspecified() {
             self.learn_address(cx);
         }
         self.follow_switch(cx);
@@ -272,7 +299,9 @@ impl NetbiosNameService {
 
     /// Saves the state of NetBT before the client is discarded on a host that keeps running.
     fn save_netbt(&mut self) {
-        if let Some(netbt) = self.own.netbt().filter(|_| !self.switch.is_stopping) {
+        if !self.switch.is_stopping
+            && let Some(netbt) = self.own.netbt()
+        {
             self.carried = Some(Box::new(netbt.carried_state()));
         }
     }
@@ -298,6 +327,53 @@ impl NetbiosNameService {
             })
     }
 
+    /// Creates the host's own NetBT client from `install`, the registry and the DHCP lease.
+    fn new_client(&self, install: &NbtInstall, cx: &mut HostContext<'_>) -> NbtClient {
+        let addresses: Vec<Ipv4Addr> = cx.adapters().map(|(.., address)| address).collect();
+        // Vary the first transaction ID so that two boots of a host do not repeat each other's IDs.
+        let first_id = (cx.host().0 as u16)
+            .wrapping_mul(HOST_ID_FACTOR)
+            .wrapping_add((cx.boots() as u16).wrapping_mul(INSTANCE_FACTOR));
+
+        let (config, servers) = match (&self.keys, cx.registry()) {
+            (Some(keys), Some(registry)) => {
+                keys.startup_config(&NetBtKeys::read(registry), install)
+            }
+            _ => (install.config.clone(), install.servers.clone()),
+        };
+        let config = self.config(config, cx);
+        let servers = if self.is_own_nmbd_client() {
+            // nmbd reaches its own server at whatever address the host has now.
+            let (_, _, address) = cx.adapter();
+            Arc::from([address])
+        } else {
+            self.servers(&servers)
+        };
+        NbtClient::new(config, &install.identity, &addresses, servers, first_id)
+    }
+
+    /// Adds an additional address, which gets a NetBT client of its own if it `has_names`.
+    fn add_address(
+        &mut self,
+        number: u16,
+        interface: InterfaceId,
+        has_names: bool,
+        cx: &mut HostContext<'_>,
+    ) {
+        let mut netbt = None;
+        if has_names && let Some(own) = self.own.netbt() {
+            // Give each client of a host a different first transaction ID.
+            let by_host = (cx.host().0 as u16).wrapping_mul(HOST_ID_FACTOR);
+            let by_address = number.wrapping_mul(INSTANCE_FACTOR) | 1;
+            let first_id = (by_host ^ by_address).wrapping_add((cx.time().0 >> 20) as u16);
+            let (_, _, address) = cx.adapter_of(interface);
+            netbt = Some(own.for_address(address, first_id));
+        }
+        let slot = AddressSlot::Extra(self.extra_addresses.len());
+        self.extra_addresses.push(ExtraAddress { number, interface, host: NameHost::new(netbt) });
+        self.handle_netbt(slot, NbtInput::Boot, cx);
+    }
+
     /// Returns the index of the additional address with this number.
     fn extra_address_index(&self, number: u16) -> Option<usize> {
         self.extra_addresses.iter().position(|extra| extra.number == number)
@@ -314,7 +390,9 @@ fn listen(host: &NameHost, on: SubnetId, listens: bool, cx: &mut HostContext<'_>
 
 impl Service for NetbiosNameService {
     fn prefetch(&self) {
-        self.own.netbt().into_iter().for_each(|client| client.prefetch());
+        if let Some(netbt) = self.own.netbt() {
+            netbt.prefetch();
+        }
     }
 
     fn listens_on(&self, port: u16) -> bool {
@@ -344,13 +422,14 @@ impl Service for NetbiosNameService {
         received: &Received<'_>,
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
-        let (from, to, bytes) = (received.from, *received.to.ip(), received.bytes);
+        let &Received { from, bytes, .. } = received;
         if received.to.port() == DISCOVERY_PORT {
             if !received.broadcast || cx.reaches_host(received) {
                 self.handle_wins(WinsInput::Discovery { from, bytes }, cx);
             }
             return None;
         }
+
         let input = || NbtInput::Datagram { from, broadcast: received.broadcast, bytes };
         if received.broadcast {
             if cx.reaches_host(received) {
@@ -363,8 +442,14 @@ impl Service for NetbiosNameService {
             }
             return None;
         }
-        let at = self.slot_where(|extra| cx.adapter_of(extra.interface).2 == to);
-        let (first, runs) = (cx.adapter().2, at == self.wins_slot() && self.wins().is_some());
+
+        let to = *received.to.ip();
+        let at = self.slot_where(|extra| {
+            let (_, _, address) = cx.adapter_of(extra.interface);
+            address == to
+        });
+        let (_, _, first) = cx.adapter();
+        let runs = at == self.wins_slot() && self.wins().is_some();
         let Some(part) = self.wins.as_mut().filter(|part| runs && part.listens_at(to, first))
         else {
             if at != AddressSlot::Own || !self.is_for_stopped_server(bytes) {
@@ -372,6 +457,7 @@ impl Service for NetbiosNameService {
             }
             return None;
         };
+
         part.note_asked_adapter(from, to, first);
         let waiting = cx.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
         let mut work = None;
@@ -402,8 +488,8 @@ impl Service for NetbiosNameService {
     }
 
     fn refuses_connection(&self, port: u16, at: Ipv4Addr, host: &Host) -> bool {
-        let part = self.wins.as_ref().filter(|_| self.wins().is_some());
-        port == DISCOVERY_PORT && part.is_some_and(|part| !part.listens_at(at, host.address()))
+        let Some(part) = &self.wins else { return false };
+        port == DISCOVERY_PORT && self.wins().is_some() && !part.listens_at(at, host.address())
     }
 
     fn on_stream_event(
@@ -445,30 +531,18 @@ impl Service for NetbiosNameService {
     fn set_up(&mut self, cx: &mut HostContext<'_>) {
         self.keys = cx.registry().map(|registry| Box::new(NetBtKeys::read(registry)));
         if let Some(part) = &self.wins {
-            cx.set_up_registry(|it| part.install.setup.set_up(it, &part.install.config));
+            cx.set_up_registry(|registry| {
+                part.install.setup.set_up(registry, &part.install.config)
+            });
         }
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
         self.switch.is_stopped = self.is_switched_off();
-        if let Some(install) = self.install.as_ref().filter(|_| !self.switch.is_stopped) {
-            let addresses: Vec<Ipv4Addr> = cx.adapters().map(|(.., address)| address).collect();
-            // Vary the first transaction ID so that two boots of a host do not repeat each other's
-            // IDs.
-            let ids = (cx.host().0 as u16)
-                .wrapping_mul(0x9E37)
-                .wrapping_add((cx.boots() as u16).wrapping_mul(0x3D4D));
-            let (config, servers) = match (&self.keys, cx.registry()) {
-                (Some(keys), Some(registry)) => {
-                    keys.startup_config(&NetBtKeys::read(registry), install)
-                }
-                _ => (install.config.clone(), install.servers.clone()),
-            };
-            let (config, servers) = (self.config(config, cx), self.servers(&servers));
-            // nmbd reaches its own server at whatever address the host has now.
-            let servers =
-                if self.is_own_nmbd_client() { Arc::from([cx.adapter().2]) } else { servers };
-            let mut netbt = NbtClient::new(config, &install.identity, &addresses, servers, ids);
+        if !self.switch.is_stopped
+            && let Some(install) = &self.install
+        {
+            let mut netbt = self.new_client(install, cx);
             if let Some(state) = self.carried.take() {
                 netbt.restore(*state);
             }
@@ -482,7 +556,8 @@ impl Service for NetbiosNameService {
     }
 
     fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
-        // Client and server are one process, which exits with its own names in the database (measured).
+        // Client and server are one process, which exits with its own names in the database
+        // (measured).
         if self.own.netbt().is_some() && !self.is_own_nmbd_client() {
             self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, cx);
             return false;
@@ -497,17 +572,21 @@ impl Service for NetbiosNameService {
             _ => self.save_netbt(),
         }
         self.cancel_subscriptions(cx);
-        (self.switch.is_stopping, self.switch.is_stopped) = (false, false);
+        self.switch.is_stopping = false;
+        self.switch.is_stopped = false;
+
         if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
             // Closing the database would write to it, which a dead host cannot do.
             place.lease.release();
         }
         self.discard_wins(cx);
         if let Some(part) = &mut self.wins {
-            (part.place, part.failure) = (None, None);
+            part.place = None;
+            part.failure = None;
         }
         for extra in std::mem::take(&mut self.extra_addresses) {
-            listen(&extra.host, cx.adapter_of(extra.interface).1, false, cx);
+            let (_, subnet, _) = cx.adapter_of(extra.interface);
+            listen(&extra.host, subnet, false, cx);
         }
         self.own = NameHost::default();
     }
@@ -536,7 +615,8 @@ impl Service for NetbiosNameService {
 
     fn moved(&mut self, from: SubnetId, cx: &mut HostContext<'_>) {
         let runs_wins = self.wins().is_some();
-        for (on, listens) in [(from, false), (cx.adapter().1, true)] {
+        let (_, to, _) = cx.adapter();
+        for (on, listens) in [(from, false), (to, true)] {
             listen(&self.own, on, listens, cx);
             self.sniff(on, listens, cx);
             ports::listen_for_servers(cx, on, listens && runs_wins);
@@ -551,9 +631,10 @@ impl Service for NetbiosNameService {
             self.handle_call(call, cx);
         } else if let Some(&VirtualNameRequest { number, name, wanted }) = notice.downcast_ref() {
             let Some(place) = self.extra_address_index(number) else { return };
-            let input = match wanted {
-                true => NbtInput::AddName { name, kind: crate::nbt::NameUse::Unique },
-                false => NbtInput::RemoveName { name },
+            let input = if wanted {
+                NbtInput::AddName { name, kind: crate::nbt::NameUse::Unique }
+            } else {
+                NbtInput::RemoveName { name }
             };
             self.handle_netbt(AddressSlot::Extra(place), input, cx);
         } else if let Some(settings) = notice.downcast_ref::<NetworkSettings>() {
@@ -562,21 +643,14 @@ impl Service for NetbiosNameService {
         let Some(notice) = notice.downcast_ref::<HostNotice>() else { return };
         match *notice {
             HostNotice::AddressUp { number, interface, has_names } => {
-                // Give each client of a host a different first transaction ID.
-                let ids =
-                    (cx.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
-                let ids = ids.wrapping_add((cx.time().0 >> 20) as u16);
-                let own = self.own.netbt().filter(|_| has_names);
-                let netbt = own.map(|own| own.for_address(cx.adapter_of(interface).2, ids));
-                let (slot, host) = (self.extra_addresses.len(), NameHost::new(netbt));
-                self.extra_addresses.push(ExtraAddress { number, interface, host });
-                self.handle_netbt(AddressSlot::Extra(slot), NbtInput::Boot, cx);
+                self.add_address(number, interface, has_names, cx);
             }
             HostNotice::AddressDown { number, .. } => {
                 let Some(place) = self.extra_address_index(number) else { return };
                 // Any remaining names are dropped without being released.
                 let gone = self.extra_addresses.remove(place);
-                listen(&gone.host, cx.adapter_of(gone.interface).1, false, cx);
+                let (_, subnet, _) = cx.adapter_of(gone.interface);
+                listen(&gone.host, subnet, false, cx);
             }
             HostNotice::Run(ref name, Some(ref place)) if self.has_service_name(name) => {
                 self.run_wins(place.clone(), cx);

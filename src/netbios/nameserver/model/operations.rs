@@ -126,7 +126,9 @@ impl NetbiosWorldExt for World {
         with_names(self, id, sched, |names, cx| match input {
             // A host without an address has no NetBT, so every lookup fails.
             NbtInput::Resolve { request, .. } if names.netbt().is_none() => {
-                let (started, addresses, way) = (cx.time(), (0, 0), LookupOutcome::DnsNotAsked);
+                let started = cx.time();
+                let addresses = (0, 0);
+                let way = LookupOutcome::DnsNotAsked;
                 cx.emit_event(NbtProtocolEvent::Resolved { request, started, addresses, way });
             }
             input => names.handle_netbt(AddressSlot::Own, input, cx),
@@ -136,7 +138,8 @@ impl NetbiosWorldExt for World {
     fn set_wins_servers(&mut self, id: HostId, servers: &Arc<[Ipv4Addr]>, sched: &mut Kernel) {
         with_names(self, id, sched, |names, cx| {
             let Some(install) = &mut names.install else { return };
-            (install.servers, install.plain_servers) = (servers.clone(), servers.clone());
+            install.servers = servers.clone();
+            install.plain_servers = servers.clone();
             if install.config.declines_leased_servers {
                 Arc::make_mut(&mut install.config).declines_leased_servers = false;
             }
@@ -163,12 +166,15 @@ impl NetbiosWorldExt for World {
             let Some(install) = &mut names.install else { return };
             let name = install.identity.domain.with_suffix(Suffix::DOMAIN_MASTER);
             let role = if primary { Role::PrimaryController } else { Role::BackupController };
-            let input = match primary {
-                true => NbtInput::AddName { name, kind: NameUse::Unique },
-                false => NbtInput::RemoveName { name },
+            let input = if primary {
+                NbtInput::AddName { name, kind: NameUse::Unique }
+            } else {
+                NbtInput::RemoveName { name }
             };
             if std::mem::replace(&mut install.identity.role, role) != role {
-                names.carried.iter_mut().for_each(|state| state.set_name(name, primary));
+                if let Some(state) = &mut names.carried {
+                    state.set_name(name, primary);
+                }
                 names.handle_netbt(AddressSlot::Own, input, cx);
                 cx.notify(PrimaryController(primary));
             }
@@ -187,7 +193,8 @@ impl NetbiosWorldExt for World {
             if let Some(now) = settings.flatten() {
                 let change = |registry: &mut Registry| {
                     let mut settings = WinsSettings::read(registry).settings;
-                    (settings.pull_from, settings.push_to) = (now.pull_from, now.push_to);
+                    settings.pull_from = now.pull_from;
+                    settings.push_to = now.push_to;
                     // If the registry is full, it keeps the old partners.
                     let _ = settings.write(registry);
                 };

@@ -300,7 +300,8 @@ impl Setup for NameSetup {
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
-        let (describer, mut servers) = (&Describer { plan }, Vec::new());
+        let describer = &Describer { plan };
+        let mut servers = Vec::new();
         for (host, hosts) in plan.by_group() {
             if let Some(wins) = plan.own_wins(host) {
                 let mut lines = server_lines(describer, wins);
@@ -319,7 +320,7 @@ impl Setup for NameSetup {
     fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         let plan = builder.plan;
         open_ports(builder.world);
-        for (first, hosts) in plan.by_group().filter(|it| !plan.runs_program(it.0)) {
+        for (first, hosts) in plan.by_group().filter(|&(first, _)| !plan.runs_program(first)) {
             let shared = plan.nbt_of(first).map(shared_client);
             for (host, own) in (first.0..).map(HostId).zip(hosts) {
                 let nbt =
@@ -370,10 +371,12 @@ fn describe_services(plan: &mut WorldPlan, host: HostId) {
 /// Returns a function that creates the NetBT installation for one host of a host group, given the
 /// host's identity. All installations that it creates share their configuration and name servers.
 fn shared_client(nbt: &NbtPlan) -> impl Fn(Identity) -> NbtInstall {
-    let (config, servers) = (Arc::new(nbt.config()), Arc::from(&nbt.server_addresses[..]));
+    let config = Arc::new(nbt.config());
+    let servers = Arc::from(&nbt.server_addresses[..]);
     let plain = (Arc::new(nbt.plain_config()), Arc::from(&nbt.plain.servers[..]));
     move |identity| {
-        let (config, servers) = (Arc::clone(&config), Arc::clone(&servers));
+        let config = Arc::clone(&config);
+        let servers = Arc::clone(&servers);
         let (plain_config, plain_servers) = plain.clone();
         NbtInstall { config, identity, servers, plain_config, plain_servers }
     }

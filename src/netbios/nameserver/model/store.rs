@@ -46,7 +46,8 @@ impl SimulatedStore {
     pub fn apply(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         match self {
             SimulatedStore::Table(table) => table.apply(op),
-            SimulatedStore::File(open) => open.iter_mut().for_each(|it| _ = it.apply(op, out)),
+            SimulatedStore::File(Some(store)) => _ = store.apply(op, out),
+            SimulatedStore::File(None) => {}
         }
     }
 
@@ -66,7 +67,8 @@ impl SimulatedStore {
     pub fn commit(&mut self) -> Result<(), StoreError> {
         match self {
             SimulatedStore::Table(table) => table.commit(),
-            SimulatedStore::File(open) => open.iter_mut().try_for_each(|it| it.commit().map(drop)),
+            SimulatedStore::File(Some(store)) => store.commit().map(drop),
+            SimulatedStore::File(None) => Ok(()),
         }
     }
 

@@ -51,8 +51,9 @@ impl NetbiosNameService {
 
     /// Discards the NetBT client once it has released its names on a host that keeps running.
     pub(super) fn on_netbt_stopped(&mut self, cx: &mut HostContext<'_>) {
-        (self.own, self.switch.is_stopping, self.switch.is_stopped) =
-            (NameHost::default(), false, true);
+        self.own = NameHost::default();
+        self.switch.is_stopping = false;
+        self.switch.is_stopped = true;
         self.follow_switch(cx);
     }
 

@@ -74,7 +74,9 @@ impl TableStore {
             survived = numbers.collect::<Result<Vec<_>, _>>()?.into_iter().min().unwrap_or(0);
             file.charge_page_io(FileShape(self.records).read_at_start(), 0)?;
         }
-        (0..FileShape::SYNCS_AT_START).try_for_each(|_| file.sync_data())?;
+        for _ in 0..FileShape::SYNCS_AT_START {
+            file.sync_data()?;
+        }
         let mut table = std::mem::take(&mut self.closed_table);
         self.rewritten.clear();
         let mut open = std::mem::take(&mut self.undo);
@@ -87,7 +89,9 @@ impl TableStore {
             self.roll_back(&commit, &mut table);
             self.commits -= 1;
         }
-        (self.records, self.changed, self.file) = (table.len() as u64, 0, Some(file));
+        self.records = table.len() as u64;
+        self.changed = 0;
+        self.file = Some(file);
         Ok(LoadedStore {
             records: table.iter().map(|record| record.into_owned()).collect(),
             maxima: self.maxima.iter().map(|(&owner, &version)| (owner, version)).collect(),
@@ -170,9 +174,10 @@ impl TableStore {
     ///
     /// Returns an error if the disk is full or has failed, in which case the commit has no effect.
     pub fn commit(&mut self) -> Result<(), StoreError> {
-        let Some(file) = self.file.as_ref().filter(|_| !self.undo.items.is_empty()) else {
+        let Some(file) = &self.file else { return Ok(()) };
+        if self.undo.items.is_empty() {
             return Ok(());
-        };
+        }
         let shape = FileShape(self.records);
         if shape.bytes() > file.len()? {
             file.set_len(shape.bytes())?;
@@ -185,7 +190,8 @@ impl TableStore {
         }
         // The header is smaller than a page.
         file.write_mark(0, number, number.len())?;
-        (self.commits, self.changed) = (self.commits + 1, 0);
+        self.commits += 1;
+        self.changed = 0;
         self.rewritten.clear();
         self.in_flight.push(std::mem::replace(&mut self.undo, std::mem::take(&mut self.spare)));
         Ok(file.sync_data()?)
@@ -194,7 +200,8 @@ impl TableStore {
     /// Records that the disk has completed every commit so far.
     pub fn durable(&mut self) {
         // Reuse the buffer, unless a large pull has inflated it.
-        if let Some(mut spare) = self.in_flight.pop().filter(|it| it.items.capacity() <= UNDO_KEPT)
+        if let Some(mut spare) =
+            self.in_flight.pop().filter(|undo| undo.items.capacity() <= UNDO_KEPT)
         {
             spare.clear();
             self.spare = spare;
@@ -206,7 +213,9 @@ impl TableStore {
     /// `table` is the server's name table if the server is running.
     pub(super) fn closed_copy(&self, table: Option<&NameTable>) -> TableStore {
         let mut copy = TableStore { file: None, ..self.clone() };
-        table.into_iter().for_each(|table| copy.closed_table.clone_from(table));
+        if let Some(table) = table {
+            copy.closed_table.clone_from(table);
+        }
         copy
     }
 

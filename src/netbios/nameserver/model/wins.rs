@@ -37,6 +37,14 @@ pub(super) enum WinsFailure {
     Database,
 }
 
+/// A name whose record may have changed.
+#[derive(PartialEq, Debug)]
+struct TouchedName {
+    name: NetbiosName,
+    /// Whether the change created the record.
+    is_new: bool,
+}
+
 /// The state of a host's WINS service other than the server process itself, such as its
 /// installation, database, timers and connections.
 #[derive(Debug)]
@@ -69,8 +77,8 @@ pub(super) struct WinsPart {
     pub(super) follow_ups: Vec<WinsInput<'static>>,
     /// Tracks changes to the fingerprint by which observers compare the databases of servers.
     pub(super) fingerprint: FingerprintTracker,
-    /// The names whose records may have changed, each with whether the record is new.
-    touched: Vec<(NetbiosName, bool)>,
+    /// The changes that have not been reported yet.
+    touched: Vec<TouchedName>,
     /// Whether the last observation was a record's change of state.
     last_was_state_change: bool,
     /// The profile of the running server, or of the one that ran last.
@@ -126,38 +134,41 @@ impl WinsPart {
     /// Returns the adapter from which a response to `to` is sent.
     #[inline]
     pub(super) fn reply_adapter(&self, to: SocketAddrV4, cx: &HostContext<'_>) -> Adapter {
-        if self.reply_adapters.is_empty() {
-            return cx.adapter();
+        if !self.reply_adapters.is_empty()
+            && !self.profile.answers_from_first_adapter
+            && let Some(asked) = self.reply_adapters.get(&to)
+            && let Some(adapter) = cx.adapters().find(|(.., address)| address == asked)
+        {
+            return adapter;
         }
-        let asked =
-            self.reply_adapters.get(&to).filter(|_| !self.profile.answers_from_first_adapter);
-        let asked = asked.and_then(|&asked| cx.adapters().find(|(.., own)| *own == asked));
-        asked.unwrap_or_else(|| cx.adapter())
+        cx.adapter()
     }
 
     /// Returns the local address from which the service connects to `partner`.
     pub(super) fn pulls_from(&self, partner: Ipv4Addr, cx: &HostContext<'_>) -> Ipv4Addr {
-        match self.profile.pulls_by_route {
-            true => cx.adapter_toward(partner).2,
-            false => cx.adapter().2,
-        }
+        let (_, _, address) =
+            if self.profile.pulls_by_route { cx.adapter_toward(partner) } else { cx.adapter() };
+        address
     }
 
     /// Maps a TCP stream ID to the server's stream ID, and forgets the mapping if the stream has
     /// ended.
     pub(super) fn stream_id(&mut self, stream: TcpStreamId, has_ended: bool) -> StreamId {
-        let outgoing = self.outgoing.iter().find(|&(_, &tcp)| tcp == stream).map(|(&n, _)| n);
-        if let Some(number) = outgoing.filter(|_| has_ended) {
-            self.outgoing.remove(&number);
+        let Some((&id, _)) = self.outgoing.iter().find(|&(_, &tcp)| tcp == stream) else {
+            return StreamId(stream.0);
+        };
+        if has_ended {
+            self.outgoing.remove(&id);
         }
-        outgoing.unwrap_or(StreamId(stream.0))
+        id
     }
 
     /// Maps the server's stream ID to the TCP stream ID.
     pub(super) fn tcp_id(&self, stream: StreamId) -> Option<TcpStreamId> {
-        match stream.is_outgoing() {
-            true => self.outgoing.get(&stream).copied(),
-            false => Some(TcpStreamId(stream.0)),
+        if stream.is_outgoing() {
+            self.outgoing.get(&stream).copied()
+        } else {
+            Some(TcpStreamId(stream.0))
         }
     }
 
@@ -168,7 +179,7 @@ impl WinsPart {
         let is_state_change = matches!(observation, Observation::State { .. });
         let follows_state_change =
             std::mem::replace(&mut self.last_was_state_change, is_state_change);
-        let is_last = |name| self.touched.last().is_some_and(|last| last.0 == name);
+        let is_last = |name| self.touched.last().is_some_and(|last| last.name == name);
         match *observation {
             // Both observations describe the same change.
             Observation::ReplicaApplied { name, .. } | Observation::Overwritten { name }
@@ -178,10 +189,10 @@ impl WinsPart {
             | Observation::Overwritten { name }
             | Observation::VersionAssigned { name, .. }
             | Observation::ReplicaApplied { name, .. }
-                if self.touched.last() != Some(&(name, false)) =>
+                if self.touched.last() != Some(&TouchedName { name, is_new: false }) =>
             {
                 let is_new = matches!(observation, Observation::State { before: None, .. });
-                self.touched.push((name, is_new));
+                self.touched.push(TouchedName { name, is_new });
             }
             Observation::Logged(event, about) => self.log(event, about, cx),
             _ => {}
@@ -199,6 +210,13 @@ impl WinsPart {
     /// Returns the drive that holds the database.
     fn drive<'a>(&'a self, cx: &'a HostContext<'_>) -> Option<Drive<'a>> {
         cx.drive(self.place.as_ref(), DATABASE_FILE)
+    }
+
+    /// Closes the drive, so that no further write reaches the database.
+    fn close_drive(&self, cx: &HostContext<'_>) {
+        if let Some(drive) = self.drive(cx) {
+            drive.close();
+        }
     }
 
     /// Submits pending writes to the device. Returns their completion time, or `None` if there were
@@ -245,7 +263,7 @@ impl NetbiosNameService {
         if let Some(fingerprint) = part.fingerprint.take_change() {
             cx.emit_event(WinsProtocolEvent::Changed(fingerprint));
         }
-        for &(name, is_new) in &part.touched {
+        for &TouchedName { name, is_new } in &part.touched {
             cx.emit_event(WinsProtocolEvent::Record { name, is_new });
         }
         part.touched.clear();
@@ -259,9 +277,10 @@ impl NetbiosNameService {
     /// disk.
     fn commit_soon(&mut self, cx: &mut HostContext<'_>) {
         let host = self.wins_name_host();
-        let Some(wins) = host.wins().filter(|_| host.is_dirty() && !host.is_committing()) else {
+        let Some(wins) = host.wins() else { return };
+        if !host.is_dirty() || host.is_committing() {
             return;
-        };
+        }
         let core = wins.core();
         if core.profile.commit == CommitMode::Strict || core.versions_available() == 0 {
             self.commit(cx);
@@ -327,16 +346,18 @@ impl NetbiosNameService {
 
     /// Starts the service, unless it is already running or is clustered and not owned by this node.
     pub(super) fn start_wins(&mut self, cx: &mut HostContext<'_>) {
-        let (slot, runs) = (self.wins_slot(), self.wins().is_some());
+        let slot = self.wins_slot();
+        let runs = self.wins().is_some();
         let Some(part) = &mut self.wins else { return };
         part.start_at = SimTime::MAX;
         if runs || part.install.clustered && part.place.is_none() {
             return;
         }
-        let address = match slot {
-            AddressSlot::Own => cx.adapter().2,
-            AddressSlot::Extra(place) => cx.adapter_of(self.extra_addresses[place].interface).2,
+        let (_, _, address) = match slot {
+            AddressSlot::Own => cx.adapter(),
+            AddressSlot::Extra(place) => cx.adapter_of(self.extra_addresses[place].interface),
         };
+
         part.failure = None;
         let timer_phase = std::mem::take(&mut part.timer_phase);
         let Some(file) = part.drive(cx).map(Drive::open) else { return };
@@ -347,6 +368,7 @@ impl NetbiosNameService {
         // Queue the writes made while opening (a new file, a repair) before any that the service
         // makes.
         part.submit(cx);
+
         let is_new = loaded.records.is_empty();
         let config = part.config(address, cx);
         part.profile = config.profile.clone();
@@ -366,13 +388,17 @@ impl NetbiosNameService {
         wins.enable_undo();
         wins.load(loaded);
         part.fingerprint = FingerprintTracker::new(&wins.core().names);
-        let first = if is_new { part.install.first_start.clone() } else { Vec::new() };
+
+        let actions = if is_new { part.install.first_start.clone() } else { Vec::new() };
         self.wins_name_host_mut().install(wins);
         cx.accept_streams(REPLICATION_PORT);
-        ports::listen_for_servers(cx, cx.adapter().1, true);
+        let (_, subnet, _) = cx.adapter();
+        ports::listen_for_servers(cx, subnet, true);
         cx.emit_event(WinsProtocolEvent::Up);
         self.handle_wins(WinsInput::Start, cx);
-        first.into_iter().for_each(|action| self.handle_wins(WinsInput::Operator(action), cx));
+        for action in actions {
+            self.handle_wins(WinsInput::Operator(action), cx);
+        }
     }
 
     /// Stops the service gracefully, writing its uncommitted changes to the disk.
@@ -386,13 +412,12 @@ impl NetbiosNameService {
         }
         self.discard_wins(cx);
         self.part().submit(cx);
-        self.part().drive(cx).into_iter().for_each(Drive::close);
+        self.part().close_drive(cx);
     }
 
     /// Ends the service at once. Changes that it has not committed are lost.
     pub(super) fn crash_wins(&mut self, cx: &mut HostContext<'_>) {
-        // Close the drive so that no further write reaches the database.
-        self.part().drive(cx).into_iter().for_each(Drive::close);
+        self.part().close_drive(cx);
         self.wins_exited(WinsFailure::Crash, cx);
     }
 
@@ -413,15 +438,18 @@ impl NetbiosNameService {
     pub(super) fn discard_wins(&mut self, cx: &mut HostContext<'_>) {
         let server = self.wins_name_host_mut().remove_server();
         let Some(part) = &mut self.wins else { return };
-        (part.fingerprint, part.touched) = Default::default();
+        part.fingerprint = FingerprintTracker::default();
+        part.touched = Vec::new();
         part.outgoing.clear();
         part.reply_adapters.clear();
-        (part.written_at, part.commit_at) = (SimTime::MAX, SimTime::MAX);
+        part.written_at = SimTime::MAX;
+        part.commit_at = SimTime::MAX;
         part.start_at = SimTime::MAX;
         if let Some(server) = server {
             part.store.close(server.into_names());
             cx.end_work();
-            ports::listen_for_servers(cx, cx.adapter().1, false);
+            let (_, subnet, _) = cx.adapter();
+            ports::listen_for_servers(cx, subnet, false);
             cx.emit_event(WinsProtocolEvent::Down);
         }
     }
@@ -430,10 +458,11 @@ impl NetbiosNameService {
     pub(super) fn run_wins(&mut self, place: ServicePlacement, cx: &mut HostContext<'_>) {
         self.part().place = Some(place);
         self.start_wins(cx);
-        cx.notify(match self.wins().is_some() {
-            true => HostNotice::Running(WINS.into()),
-            false => HostNotice::NotRunning(WINS.into()),
-        });
+        if self.wins().is_some() {
+            cx.notify(HostNotice::Running(WINS.into()));
+        } else {
+            cx.notify(HostNotice::NotRunning(WINS.into()));
+        }
     }
 
     /// Stops a cluster's server on this node, gracefully or abruptly.
@@ -442,8 +471,7 @@ impl NetbiosNameService {
             self.stop_wins(cx);
             cx.notify(HostNotice::NotRunning(WINS.into()));
         } else if self.wins().is_some() {
-            // Close the drive so that no further write reaches the database.
-            self.part().drive(cx).into_iter().for_each(Drive::close);
+            self.part().close_drive(cx);
             self.discard_wins(cx);
         }
         self.part().place = None;

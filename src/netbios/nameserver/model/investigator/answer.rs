@@ -7,16 +7,16 @@ use crate::nbt::NbtProfile;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::questions::ExpectedAnswer;
-use crate::wins::NameKind;
-use crate::wins::WinsProfile;
 use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::{NameKind, WinsProfile};
 use std::net::Ipv4Addr;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{FailedLookup, MissingName};
-use winstorm_wire::Suffix;
+use winstorm_sim::HostId;
 use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix};
 
 impl<'a> Case<'a, '_> {
     /// Reports why `method` supplied the unwanted `address`.
@@ -27,14 +27,15 @@ impl<'a> Case<'a, '_> {
         address: Ipv4Addr,
     ) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
-        let (who, profile) = (self.inquiry.name(client), &nbt.config().profile);
+        let who = self.inquiry.name(client);
+        let profile = &nbt.config().profile;
         let holders = self.holders(name);
         let scope = &nbt.config().scope;
         let foreign = holders
             .iter()
             .find(|holder| holder.nbt.has_address(address) && holder.nbt.config().scope != *scope);
-        if let Some(other) =
-            foreign.filter(|_| holders.iter().all(|holder| holder.nbt.config().scope != *scope))
+        if let Some(other) = foreign
+            && holders.iter().all(|holder| holder.nbt.config().scope != *scope)
         {
             return self.other_scope(
                 name,
@@ -47,10 +48,12 @@ impl<'a> Case<'a, '_> {
         {
             return true;
         }
+
         let owner = holders.iter().find(|holder| holder.state != NameState::Conflict);
-        if let Some(owner) = owner.filter(|_| {
-            method == LookupOutcome::Lmhosts && name.suffix() == Suffix::DOMAIN_CONTROLLERS
-        }) {
+        if let Some(owner) = owner
+            && method == LookupOutcome::Lmhosts
+            && name.suffix() == Suffix::DOMAIN_CONTROLLERS
+        {
             return self.controller_omitted(attempt, owner.nbt.address());
         }
         let is = owner.map_or(String::new(), |owner| {
@@ -66,13 +69,18 @@ impl<'a> Case<'a, '_> {
             );
             let cause = reason(client, Setting, "nbt.lmhosts-wrong-address", summary);
             let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
-            let corrected =
-                setting.value.as_ref().zip(owner).filter(|(lines, _)| lines.starts_with('['));
-            let corrected = corrected.map(|(lines, owner)| {
-                lines.replace(&format!("{address} "), &format!("{} ", owner.nbt.address()))
-            });
+            let mut corrected = None;
+            // Only lines that the scenario lists can be corrected, and not those of a file.
+            if let Some(lines) = &setting.value
+                && lines.starts_with('[')
+                && let Some(owner) = owner
+            {
+                let right = owner.nbt.address();
+                corrected = Some(lines.replace(&format!("{address} "), &format!("{right} ")));
+            }
             return self.report(cause.fix(setting, corrected));
         }
+
         if let Some(owner) = holders.iter().find(|holder| holder.nbt.has_address(address))
             && self.world.adapters(owner.host).count() > 1
             && !connects(client, address, self.at, self.world)
@@ -84,29 +92,39 @@ impl<'a> Case<'a, '_> {
             );
             return self.report(reason(owner.host, Setting, "nbt.unreachable-adapter", summary));
         }
-        let source =
-            self.answering_record(attempt).filter(|(_, record)| record.has_address(address));
-        if let (Some((server, record)), LookupOutcome::Wins | LookupOutcome::Cache) =
-            (source, method)
+
+        if matches!(method, LookupOutcome::Wins | LookupOutcome::Cache)
+            && let Some((server, record)) = self.answering_record(attempt)
+            && record.has_address(address)
         {
             return self.wrong_record(server, &record, address);
         }
-        let cached = nbt.cached().find(|entry| entry.0 == name);
-        let Some((.., expires)) = cached.filter(|_| method == LookupOutcome::Cache) else {
-            let proxy = self.proxy_of(attempt).filter(|_| method == LookupOutcome::Broadcast);
-            let by_proxy = proxy.and_then(|proxy| self.attempt(proxy, name, None));
-            return self.duplicate(name)
-                || by_proxy.is_some_and(|relayed| {
-                    self.wrong_address(relayed, LookupOutcome::Cache, address)
-                });
-        };
-        let (life, until) = (profile.cache_life, clock(expires));
-        let summary = format!(
-            "{who} keeps the old address {address} of {name} in its name cache for {life}, until \
-             {until}{is}."
-        );
-        let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
-        self.report(reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]))
+
+        if method == LookupOutcome::Cache
+            && let Some((.., expires)) = nbt.cached().find(|&(cached, ..)| cached == name)
+        {
+            let life = profile.cache_life;
+            let until = clock(expires);
+            let summary = format!(
+                "{who} keeps the old address {address} of {name} in its name cache for {life}, \
+                 until {until}{is}."
+            );
+            let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
+            let cause = reason(client, Timer, "nbt.cached-address", summary);
+            return self.report(cause.fix(setting, ["0s"]));
+        }
+
+        if self.duplicate(name) {
+            return true;
+        }
+        // A WINS proxy answers broadcasts from its name cache.
+        if method == LookupOutcome::Broadcast
+            && let Some(proxy) = self.proxy_of(attempt)
+            && let Some(relayed) = self.attempt(proxy, name, None)
+        {
+            return self.wrong_address(relayed, LookupOutcome::Cache, address);
+        }
+        false
     }
 
     /// Reports that an address that `lookup` returned has passed to another computer, if it has.
@@ -131,7 +149,8 @@ impl<'a> Case<'a, '_> {
     /// Reports why the domain controllers from the client's LMHOSTS file do not include `address`.
     fn controller_omitted(&mut self, attempt: Attempt<'_>, address: Ipv4Addr) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
-        let (who, missing) = (self.inquiry.name(client), self.describe([address]));
+        let who = self.inquiry.name(client);
+        let missing = self.describe([address]);
         let cause = |code, why| {
             reason(
                 client,
@@ -173,16 +192,19 @@ impl<'a> Case<'a, '_> {
         if let Some(&address) = found.iter().find(|address| expected.lacks.contains(address)) {
             return self.wrong_address(attempt, method, address);
         }
-        let holders = self.holders(name);
-        let listed = expected.starts_with.iter().chain(&expected.contains).copied();
-        let is_short = expected.count.is_some_and(|count| found.len() < count);
-        let members = holders.iter().map(|holder| holder.nbt.address()).filter(|_| is_short);
-        let missing = listed.chain(members).find(|address| !found.contains(address));
-        let (who, from_wins) = (
-            self.inquiry.name(client),
-            matches!(method, LookupOutcome::Wins | LookupOutcome::Cache),
-        );
-        let Some((server, record)) = self.answering_record(attempt).filter(|_| from_wins) else {
+
+        let mut wanted =
+            Vec::from_iter(expected.starts_with.iter().chain(&expected.contains).copied());
+        if expected.count.is_some_and(|count| found.len() < count) {
+            wanted.extend(self.holders(name).iter().map(|holder| holder.nbt.address()));
+        }
+        let missing = wanted.into_iter().find(|address| !found.contains(address));
+
+        let source = match method {
+            LookupOutcome::Wins | LookupOutcome::Cache => self.answering_record(attempt),
+            _ => None,
+        };
+        let Some((server, record)) = source else {
             return match (missing, method) {
                 (None, _) => false,
                 (Some(_), LookupOutcome::Broadcast) if !self.servers_of(attempt).is_empty() => {
@@ -199,33 +221,14 @@ impl<'a> Case<'a, '_> {
                 (Some(_), _) => self.wrong_address(attempt, method, found[0]),
             };
         };
-        let own = self.plan.server_name(server);
         let Some(address) = missing else {
-            let Some(profile) = self.wins(server).map(|wins| &wins.core().profile) else {
-                return false;
-            };
-            let (key, value, why) = match (profile.randomize_1c, profile.prepend_1b) {
-                _ if name.suffix() != Suffix::DOMAIN_CONTROLLERS
-                    || found.starts_with(&expected.starts_with) =>
-                {
-                    return false;
-                }
-                (true, _) => (WinsProfile::RANDOMIZE_1C, true, "rotates the list at random"),
-                (_, false) => (
-                    WinsProfile::PREPEND_1B,
-                    false,
-                    "does not put the primary domain controller first",
-                ),
-                (_, true) => (
-                    WinsProfile::PREPEND_1B,
-                    true,
-                    "puts the primary domain controller first, and then its own clients",
-                ),
-            };
-            let summary = format!("{own} {why} when it answers a query for {name}.");
-            let cause = reason(server, Setting, "wins.answer-order", summary);
-            return self.report(cause.fix(self.wins_setting(server, key, Some(&value)), [!value]));
+            return name.suffix() == Suffix::DOMAIN_CONTROLLERS
+                && !found.starts_with(&expected.starts_with)
+                && self.controller_order(server, name);
         };
+
+        let who = self.inquiry.name(client);
+        let own = self.plan.server_name(server);
         if record.kind == NameKind::Group {
             let summary = format!(
                 "{name} is a normal group on {own}, which stores no members and answers with \
@@ -233,25 +236,44 @@ impl<'a> Case<'a, '_> {
             );
             return self.report(reason(server, Setting, "wins.normal-group", summary));
         } else if record.has_address(address) {
-            return method == LookupOutcome::Cache && {
-                let life = attempt.nbt.config().profile.cache_life;
-                let summary = format!(
-                    "{who} keeps an answer for {name} without {address} in its name cache for \
-                     {life}."
-                );
-                let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
-                self.report(
-                    reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]),
-                )
-            };
+            if method != LookupOutcome::Cache {
+                return false;
+            }
+            let life = attempt.nbt.config().profile.cache_life;
+            let summary = format!(
+                "{who} keeps an answer for {name} without {address} in its name cache for \
+                 {life}."
+            );
+            let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
+            let cause = reason(client, Timer, "nbt.cached-address", summary);
+            return self.report(cause.fix(setting, ["0s"]));
         }
         self.missing_address(server, &record, address)
+    }
+
+    /// Reports the setting that decides the order in which `server` lists the `<1C>` group `name`.
+    fn controller_order(&mut self, server: HostId, name: NetbiosName) -> bool {
+        let Some(wins) = self.wins(server) else { return false };
+        let profile = &wins.core().profile;
+        let (key, value, why) = if profile.randomize_1c {
+            (WinsProfile::RANDOMIZE_1C, true, "rotates the list at random")
+        } else if profile.prepend_1b {
+            let why = "puts the primary domain controller first, and then its own clients";
+            (WinsProfile::PREPEND_1B, true, why)
+        } else {
+            (WinsProfile::PREPEND_1B, false, "does not put the primary domain controller first")
+        };
+        let own = self.plan.server_name(server);
+        let summary = format!("{own} {why} when it answers a query for {name}.");
+        let cause = reason(server, Setting, "wins.answer-order", summary);
+        self.report(cause.fix(self.wins_setting(server, key, Some(&value)), [!value]))
     }
 
     /// Reports the server for which a lookup that ended now has waited in vain, if there is one.
     pub(super) fn waited_for_server(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
-        let (profile, since) = (&nbt.config().profile, started.unwrap_or(self.at));
+        let profile = &nbt.config().profile;
+        let since = started.unwrap_or(self.at);
         let patience = profile.server_timeout * u64::from(profile.server_tries);
         let has_answered = |address| {
             let query =
@@ -259,7 +281,8 @@ impl<'a> Case<'a, '_> {
             query.is_some_and(|&(at, _)| at >= since)
         };
         let Some(&address) = nbt.server_list().first() else { return false };
-        let (who, own) = (self.inquiry.name(client), self.server_label(address));
+        let who = self.inquiry.name(client);
+        let own = self.server_label(address);
         let consequence =
             format!("{who} waits {patience} for {own} before it tries another source.");
         self.at.since(since) >= patience
@@ -271,7 +294,8 @@ impl<'a> Case<'a, '_> {
     /// Reports any other reason why a lookup that ended now was slow.
     pub(super) fn slow(&mut self, attempt: Attempt<'a>, method: LookupOutcome) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
-        let (who, profile) = (self.inquiry.name(client), &nbt.config().profile);
+        let who = self.inquiry.name(client);
+        let profile = &nbt.config().profile;
         let since = started.unwrap_or(self.at);
         if self.at.since(since) < profile.server_timeout.min(profile.broadcast_timeout) {
             return false;
@@ -301,7 +325,7 @@ impl<'a> Case<'a, '_> {
             let summary = format!(
                 "{who} is an M-node, so it broadcasts for {wait} before it asks WINS for {name}."
             );
-            return self.wrong_node_type((client, NodeType::M), "nbt.m-node", summary, None);
+            return self.wrong_node_type(client, NodeType::M, "nbt.m-node", summary, None);
         }
         let Some(&address) = self.servers_of(attempt).first() else { return false };
         let consequence = format!("{who} had to wait for the answer to its query for {name}.");

@@ -80,6 +80,12 @@ impl Reason {
         self
     }
 
+    /// Blames each of `settings`.
+    pub(super) fn blame_all(mut self, settings: Vec<BlamedSetting>) -> Reason {
+        self.settings.extend(settings);
+        self
+    }
+
     /// Suggests `path=value` overrides that are applied together.
     pub(super) fn suggest(mut self, overrides: impl IntoIterator<Item = String>) -> Reason {
         self.candidates.push(overrides.into_iter().collect());
@@ -100,7 +106,9 @@ impl Reason {
 
 impl<'a, 'i> Case<'a, 'i> {
     pub(super) fn new(history: &'a NbtHistory, inquiry: &'a mut Inquiry<'i>) -> Case<'a, 'i> {
-        let (plan, world, at) = (inquiry.view.plan, inquiry.view.world, inquiry.at);
+        let plan = inquiry.view.plan;
+        let world = inquiry.view.world;
+        let at = inquiry.at;
         let wins_history = inquiry.view.history();
         Case {
             inquiry,
@@ -240,8 +248,14 @@ impl<'a, 'i> Case<'a, 'i> {
         let service = self.world.host(host).service::<NetbiosNameService>();
         let mut names = Vec::new();
         for nbt in service.into_iter().flat_map(NetbiosNameService::netbt_clients) {
-            for it in nbt.owned_names().filter(|owned| is_wanted(owned.name)) {
-                names.push(Holder { host, nbt, name: it.name, kind: it.kind, state: it.state });
+            for owned in nbt.owned_names().filter(|owned| is_wanted(owned.name)) {
+                names.push(Holder {
+                    host,
+                    nbt,
+                    name: owned.name,
+                    kind: owned.kind,
+                    state: owned.state,
+                });
             }
         }
         names
@@ -249,7 +263,8 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns the clients that hold or claim `name` in any scope. Those in conflict come last.
     pub(super) fn holders(&self, name: NetbiosName) -> Vec<Holder<'a>> {
-        let (mut holders, mut refused) = (Vec::new(), Vec::new());
+        let mut holders = Vec::new();
+        let mut refused = Vec::new();
         for host in self.clients.claimants(name) {
             for holder in self.names_where(host, |own| own == name) {
                 if holder.state == NameState::Conflict {
@@ -297,7 +312,8 @@ impl<'a, 'i> Case<'a, 'i> {
     /// Reports why `server` is not running, if that is so. `consequence` is a sentence. An outage
     /// is reported only once.
     pub(super) fn server_down(&mut self, server: HostId, consequence: &str) -> bool {
-        let (node, wins) = (self.node(server), self.wins(server));
+        let node = self.node(server);
+        let wins = self.wins(server);
         let is_on = self.world.host(node).state() == HostState::On;
         if is_on && wins.is_some_and(WinsServer::is_running) {
             return false;
@@ -305,7 +321,8 @@ impl<'a, 'i> Case<'a, 'i> {
             return true;
         }
         self.outages.push(server);
-        let (own, past) = (self.plan.server_name(server), self.past(server));
+        let own = self.plan.server_name(server);
+        let past = self.past(server);
         let stopped = past.and_then(|past| past.stopped);
         let cause = |kind, code, text: String| {
             reason(server, kind, code, format!("{text}. {consequence}").trim_end().into())
@@ -342,8 +359,10 @@ impl<'a, 'i> Case<'a, 'i> {
                 cause(Timer, "wins.start-delayed", text).fix(setting, ["0s"])
             }
             Some(at) => {
-                let logged = past.and_then(|past| past.logged).filter(|entry| entry.0 == at);
-                let why = logged.map_or(String::new(), |entry| format!(" ({})", entry.1));
+                let why = match past.and_then(|past| past.logged) {
+                    Some((logged_at, message)) if logged_at == at => format!(" ({message})"),
+                    _ => String::new(),
+                };
                 let text = format!("{service} stopped at {}{why}", clock(at));
                 cause(Event, "wins.service-failed", text)
             }
@@ -360,7 +379,8 @@ impl<'a, 'i> Case<'a, 'i> {
         since: SimTime,
         consequence: &str,
     ) -> bool {
-        let (who, own) = (self.inquiry.name(host), self.server_label(address));
+        let who = self.inquiry.name(host);
+        let own = self.server_label(address);
         if host_at(address, self.world).is_some_and(|host| self.plan.runs_program(host)) {
             return self.ask(&self.unreachable(host, address, since), consequence);
         }
@@ -404,7 +424,8 @@ impl<'a, 'i> Case<'a, 'i> {
     /// Reports that `server` has dropped requests, if it has.
     pub(super) fn overloaded(&mut self, server: HostId) -> bool {
         let Some(at) = self.past(server).and_then(|past| past.queue_full) else { return false };
-        let (own, at) = (self.plan.server_name(server), clock(at));
+        let own = self.plan.server_name(server);
+        let at = clock(at);
         let summary = format!(
             "{own} was overloaded: its queue was full, so it dropped requests, most recently at \
              {at}."

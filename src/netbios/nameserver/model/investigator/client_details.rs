@@ -126,7 +126,8 @@ impl ClientDetails {
                 self.server_changes.insert(host, run.now);
                 if let Some(nbt) = run.world.host(host).nbt() {
                     let profile = &nbt.config().profile;
-                    let (timeout, tries) = (profile.server_timeout, profile.server_tries.into());
+                    let timeout = profile.server_timeout;
+                    let tries = profile.server_tries.into();
                     self.switches.push(Switch {
                         client: host,
                         at: run.now,

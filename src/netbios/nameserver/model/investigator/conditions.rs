@@ -63,7 +63,8 @@ impl<'a> Case<'a, '_> {
                 hosts.iter().any(|&host| self.other_server(host, *server))
             }
             NameCondition::Registered(hosts) => {
-                let (plan, world) = (self.plan, self.world);
+                let plan = self.plan;
+                let world = self.world;
                 hosts
                     .iter()
                     .filter(|host| !is_registered(**host, plan, world))
@@ -158,13 +159,15 @@ impl<'a> Case<'a, '_> {
         }
         let mut elsewhere =
             self.plan.wins_servers().filter_map(|server| self.record(server, name, scope));
-        let (own, owner) = (self.plan.server_name(server), self.server_label(record.owner.0));
+        let own = self.plan.server_name(server);
+        let owner = self.server_label(record.owner.0);
         if let Some(better) = elsewhere.find(|record| is_good(Some(record))) {
             self.not_replicated(&better, server)
         } else if self.static_mapping(server, &record, "") {
             true
         } else {
-            let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
+            let kind = keyword_of(record.kind);
+            let addresses = self.describe(record.addresses());
             let summary = format!(
                 "{addresses} registered {name} with {owner}, so {own} has a dynamic {kind} record \
                  that {owner} owns, with version {}.",
@@ -181,7 +184,8 @@ impl<'a> Case<'a, '_> {
         record: &NameRecord,
         address: Ipv4Addr,
     ) -> bool {
-        let (own, name) = (self.plan.server_name(server), record.name);
+        let own = self.plan.server_name(server);
+        let name = record.name;
         if self.static_mapping(server, record, &format!("{own} lacks {address}")) {
             return true;
         } else if let Some(holder) =
@@ -280,7 +284,8 @@ impl<'a> Case<'a, '_> {
     /// Reports a server name that its host has registered but that no running server has.
     fn lost_registration(&mut self) -> bool {
         let is_lost = |holder: &Holder<'_>| {
-            let (name, scope) = (holder.name, &holder.nbt.config().scope);
+            let name = holder.name;
+            let scope = &holder.nbt.config().scope;
             let mut records = self
                 .plan
                 .wins_servers()
@@ -395,8 +400,10 @@ impl<'a> Case<'a, '_> {
     /// Reports why `host` does not use `server`, if that is so.
     fn other_server(&mut self, host: HostId, server: HostId) -> bool {
         let Some(nbt) = self.world.host(host).nbt() else { return self.netbt_down(host, "") };
-        let (who, own) = (self.inquiry.name(host), self.plan.server_name(server));
-        let (address, list) = (self.plan.server_address(server), nbt.server_list());
+        let who = self.inquiry.name(host);
+        let own = self.plan.server_name(server);
+        let address = self.plan.server_address(server);
+        let list = nbt.server_list();
         let Some(current) = nbt.current_server() else {
             return self.not_using_wins(host, nbt, &format!("it cannot use {own}"), Some(server));
         };

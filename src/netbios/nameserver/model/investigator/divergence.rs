@@ -42,7 +42,8 @@ impl Case<'_, '_> {
     /// Reports the longest wait of a record for a pull within a period, whether or not the wait has
     /// ended.
     pub(super) fn longest_wait(&mut self, (from, until): Period) -> bool {
-        let (now, end) = (self.at, until.unwrap_or(self.at));
+        let now = self.at;
+        let end = until.unwrap_or(self.at);
         let length = |wait: &Wait| wait.length_between(from, now);
         let all = self.wins_details().into_iter().flat_map(|details| &details.deliveries);
         let within = all.filter(|wait| wait.until.is_some_and(|at| (from..=end).contains(&at)));
@@ -128,6 +129,7 @@ impl Case<'_, '_> {
 
 /// Returns `true` if `period` covers at least half of the time from `from` to `until`.
 fn covers_half((start, end): Period, from: SimTime, until: SimTime) -> bool {
-    let (start, end) = (start.max(from), end.unwrap_or(until).min(until));
+    let start = start.max(from);
+    let end = end.unwrap_or(until).min(until);
     start <= end && end.since(start) * 2 >= until.since(from)
 }

@@ -31,6 +31,13 @@ const REGISTRATION_TIME: SimDuration = SimDuration::from_secs(15);
 /// The time for which an overload of the server explains an unanswered registration.
 const OVERLOAD_MEMORY: SimDuration = SimDuration::from_secs(120);
 
+/// A host that is meant to register a name.
+struct Claimant {
+    host: HostId,
+    /// When the host gets the name.
+    from: SimTime,
+}
+
 impl Case<'_, '_> {
     /// Reports why NetBT is not running on `host`, if that is so. `consequence` is a sentence.
     pub(super) fn netbt_down(&mut self, host: HostId, consequence: &str) -> bool {
@@ -74,21 +81,25 @@ impl Case<'_, '_> {
         } else if let Some(&holder) = self.holders(name).first() {
             return self.not_registered(holder);
         }
+
         let identities =
             self.plan.host_refs().filter_map(|host| Some((host, self.plan.identity(host).ok()?)));
         let identities = Vec::from_iter(identities);
-        let claims = identities
-            .iter()
-            .filter(|(_, identity)| identity.startup_names().iter().any(|own| own.name == name));
-        let mut claimants = Vec::from_iter(claims.map(|(host, _)| (*host, SimTime::ZERO)));
-        for (at, assignment) in
-            self.plan.facts::<NameAssignment>().filter(|(_, fact)| fact.name == name)
-        {
-            if let Assignee::Host(host) = assignment.holder {
-                claimants.push((host, at));
+        let mut claimants = Vec::new();
+        for (host, identity) in &identities {
+            if identity.startup_names().iter().any(|own| own.name == name) {
+                claimants.push(Claimant { host: *host, from: SimTime::ZERO });
             }
         }
-        for &(host, from) in &claimants {
+        for (from, assignment) in self.plan.facts::<NameAssignment>() {
+            if assignment.name == name
+                && let Assignee::Host(host) = assignment.holder
+            {
+                claimants.push(Claimant { host, from });
+            }
+        }
+
+        for &Claimant { host, from } in &claimants {
             let who = self.inquiry.name(host);
             if self.netbt_down(host, &format!("No other host holds {name}.")) {
                 return true;
@@ -104,6 +115,8 @@ impl Case<'_, '_> {
         if !claimants.is_empty() || others.values().any(|possible| !possible.hosts.is_empty()) {
             return false;
         }
+
+        // No host ever registers the name, so look for one that has it with another suffix.
         let is_named = |own: NetbiosName| own.base() == name.base();
         if let Some(&(host, _)) =
             identities.iter().find(|(_, identity)| is_named(identity.computer))
@@ -111,9 +124,9 @@ impl Case<'_, '_> {
         {
             return self.missing_suffix(host, name);
         }
-        let mut members = identities.iter().filter(|(_, identity)| is_named(identity.domain));
-        if let (Some(&(host, _)), Suffix::DOMAIN_MASTER | Suffix::DOMAIN_CONTROLLERS) =
-            (members.next(), name.suffix())
+        if matches!(name.suffix(), Suffix::DOMAIN_MASTER | Suffix::DOMAIN_CONTROLLERS)
+            && let Some(&(host, _)) =
+                identities.iter().find(|(_, identity)| is_named(identity.domain))
         {
             let summary = format!(
                 "No host registers {name}, because no member of the domain has the role `pdc`."
@@ -228,7 +241,7 @@ impl Case<'_, '_> {
             let record = self.active_record(server, name, &own.netbios_scope());
             record.is_some_and(|record| record.addresses().any(|stored| stored == address))
         };
-        let Some(server) = server.filter(has_record).filter(|_| !may_be_held) else {
+        let Some(server) = server.filter(|server| has_record(server) && !may_be_held) else {
             let other = self.describe([address]);
             let summary = format!("{lead}, because {name} led to {other} when it last checked.");
             return self.report(reason(host, Event, "nbt.name-conflict", summary));
@@ -244,7 +257,8 @@ impl Case<'_, '_> {
     /// Reports who refused `name` to `host`, and what was in the way.
     pub(super) fn refused(&mut self, host: HostId, name: NetbiosName) -> bool {
         let Some(conflict) = self.clients.conflicts.get(&(host, name)) else { return false };
-        let (who, at) = (self.inquiry.name(host), clock(conflict.at));
+        let who = self.inquiry.name(host);
+        let at = clock(conflict.at);
         // nmbd asks for the `<1B>` name before it claims it, so no server need have refused it.
         let has_yielded = self.world.host(host).nbt().is_some_and(|nbt| {
             nbt.config().profile.daemon.is_some() && nbt.current_server() != Some(conflict.by)
@@ -252,6 +266,7 @@ impl Case<'_, '_> {
         if has_yielded && name.suffix() == Suffix::DOMAIN_MASTER {
             return self.yielded_domain(host, name, conflict.by);
         }
+
         let rivals = self
             .holders(name)
             .into_iter()
@@ -261,9 +276,9 @@ impl Case<'_, '_> {
             let by = self.describe([conflict.by]);
             let summary = format!("{who} lost {name} at {at}, because {by} objected to its claim.");
             let cause = reason(host, Event, "nbt.name-conflict", summary);
-            return self
-                .report(settings.into_iter().fold(cause, |cause, setting| cause.blame(setting)));
+            return self.report(cause.blame_all(settings));
         };
+
         let refusal = format!("{} refused {name} to {who} at {at}", self.plan.server_name(server));
         if self.static_mapping(server, record, &refusal) {
             return true;
@@ -281,13 +296,15 @@ impl Case<'_, '_> {
             );
             return self.report(reason(server, Event, "wins.changed-during-challenge", summary));
         }
-        let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
-        let summary = match record.kind.is_group() {
-            true => format!("{refusal}, because the name is registered as a group ({kind})."),
-            false => format!("{refusal}, because {addresses} holds the name as a {kind} record."),
+        let kind = keyword_of(record.kind);
+        let addresses = self.describe(record.addresses());
+        let summary = if record.kind.is_group() {
+            format!("{refusal}, because the name is registered as a group ({kind}).")
+        } else {
+            format!("{refusal}, because {addresses} holds the name as a {kind} record.")
         };
         let cause = reason(server, Event, "wins.name-taken", summary);
-        self.report(settings.into_iter().fold(cause, |cause, setting| cause.blame(setting)))
+        self.report(cause.blame_all(settings))
     }
 
     /// Reports why `holder` has not registered its name with any WINS server. `wanted` is a server
@@ -300,16 +317,19 @@ impl Case<'_, '_> {
         } else if self.host_down(host, "") || self.not_using_wins(host, nbt, &consequence, wanted) {
             return true;
         }
-        let (who, servers) = (self.inquiry.name(host), nbt.server_list());
+        let who = self.inquiry.name(host);
+        let servers = nbt.server_list();
         let consequence = format!("{who} could not register {name} with WINS.");
         if servers.iter().any(|&server| self.server_silent(host, server, self.at, &consequence)) {
             return true;
         }
+
         let fallback = self.clients.fallbacks.get(&host).copied();
         let until = fallback.unwrap_or(self.at);
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
         let mut question = Unreachable { until, ..self.unreachable(host, servers[0], since) };
-        let next = self.sim_time(host, nbt.timers_of(&name).1);
+        let (_, next) = nbt.timers_of(&name);
+        let next = self.sim_time(host, next);
         let is_waiting = next > self.at + REGISTRATION_TIME && next != SimTime::MAX;
         let profile = &nbt.config().profile;
         let patience = profile.server_timeout * u64::from(profile.server_tries);
@@ -328,6 +348,7 @@ impl Case<'_, '_> {
                 || delayed(self, &consequence).is_some_and(|cause| self.report(cause))
                 || self.still_registering(holder);
         }
+
         let past = self.server_at(servers[0]).and_then(|server| self.past(server));
         // The attempt may be older than `since`, because the time of each attempt is not recorded.
         if let Some(at) =
@@ -369,6 +390,7 @@ impl Case<'_, '_> {
             self.inquiry.name(first.host),
             self.inquiry.name(second.host)
         );
+
         let registrar = |holder: Holder<'_>| match holder.state {
             NameState::Registered { by: Registrar::Wins(address) } => self.server_at(address),
             // The server may have granted the name while its response is still on the way.
@@ -404,7 +426,7 @@ impl Case<'_, '_> {
         let settings = Vec::from_iter(
             [second, first].into_iter().filter_map(|holder| self.name_setting(holder)),
         );
-        self.report(settings.into_iter().fold(cause, |cause, setting| cause.blame(setting)))
+        self.report(cause.blame_all(settings))
     }
 
     /// Reports why one of `holders` did not defend its name when `server` challenged it, if that is
@@ -419,14 +441,15 @@ impl Case<'_, '_> {
         let (Some(&until), Some(loser), Some(wins)) = (challenged, loser, self.wins(server)) else {
             return false;
         };
-        let (who, own) = (self.inquiry.name(loser.host), self.plan.server_name(server));
+        let who = self.inquiry.name(loser.host);
+        let own = self.plan.server_name(server);
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
         let question = Unreachable {
             until,
             ..self.unreachable(self.node(server), loser.nbt.address(), since)
         };
-        let (tries, every) =
-            (wins.core().profile.challenge_tries, wins.core().profile.challenge_interval);
+        let tries = wins.core().profile.challenge_tries;
+        let every = wins.core().profile.challenge_interval;
         let setting = self.wins_setting(server, WinsProfile::CHALLENGE_INTERVAL, Some(&every));
         let summary = format!(
             "{both}: the challenge by {own} ({tries} tries, {every} apart at first) ended at {} \
@@ -439,7 +462,7 @@ impl Case<'_, '_> {
 
     /// Returns whether a broadcast by one host can reach the other.
     pub(super) fn shares_subnet(&self, one: HostId, other: HostId) -> bool {
-        let subnets = |host: HostId| self.world.adapters(host).map(|adapter| adapter.1);
+        let subnets = |host: HostId| self.world.adapters(host).map(|(_, subnet, _)| subnet);
         subnets(one).any(|here| subnets(other).any(|there| here == there))
     }
 }

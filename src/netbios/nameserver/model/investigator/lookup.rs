@@ -1,6 +1,6 @@
 //! The last part of a name's path: the sources that a client consults, and why none has the name.
 
-use super::case::{Case, Holder, clock, reason};
+use super::case::{Case, Holder, Reason, clock, reason};
 use super::queues::Queue;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::ground_truth::connects;
@@ -11,6 +11,7 @@ use crate::nbt::{NameState, NbtClient, NbtProfile};
 use crate::wins::NameRecord;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::{Item, quoted_list};
 use winstorm_scenario::FailedLookup;
@@ -31,11 +32,20 @@ pub(super) struct Attempt<'a> {
     pub started: Option<SimTime>,
 }
 
-/// Returns the start and the end of the period in which `nbt` asks no server, if it includes `at`.
-fn suspension(nbt: &NbtClient, at: SimTime) -> Option<(SimTime, SimTime)> {
+/// A server's response to the query of an [`Attempt`].
+#[derive(Copy, Clone)]
+struct Response {
+    server: HostId,
+    /// The position of the server in the order in which the client asks.
+    index: usize,
+    is_positive: bool,
+}
+
+/// Returns the period in which `nbt` asks no server, if `at` lies strictly within it.
+fn suspension(nbt: &NbtClient, at: SimTime) -> Option<Range<SimTime>> {
     let end = nbt.servers_suspended_until();
     let start = SimTime(end.0.saturating_sub(nbt.config().profile.wins_down.0));
-    (start < at && at < end).then_some((start, end))
+    (start < at && at < end).then_some(start..end)
 }
 
 impl<'a> Case<'a, '_> {
@@ -60,6 +70,7 @@ impl<'a> Case<'a, '_> {
             cause.summary += &format!(" It missed a lookup of {name}.");
             return true;
         }
+
         let is_direct = self.plan.part_of_group::<ResolverHook>(client).is_none();
         if !is_direct && !matches!(method, Wins | Broadcast | Lmhosts) {
             return false;
@@ -73,6 +84,7 @@ impl<'a> Case<'a, '_> {
         {
             return false;
         }
+
         let Some(attempt) = self.attempt(client, name, Some(started)) else {
             return self.netbt_down(
                 client,
@@ -82,6 +94,7 @@ impl<'a> Case<'a, '_> {
         let Some(&first) = found.first() else {
             return self.inquiry.is_wanted && self.not_found(attempt);
         };
+
         let is_unwanted = result != LookupResult::Right || !self.inquiry.is_wanted;
         // Of a multihomed host's addresses, the client may have chosen one that it cannot reach.
         let is_unreachable = |address: &Ipv4Addr| !connects(client, *address, self.at, self.world);
@@ -110,12 +123,12 @@ impl<'a> Case<'a, '_> {
         let is_right = |&address: &Ipv4Addr| {
             address.is_broadcast() || holders.iter().any(|holder| holder.nbt.has_address(address))
         };
-        let cached = attempt
-            .nbt
-            .cached()
-            .find(|entry| entry.0 == name && self.sim_time(attempt.client, entry.2) > self.at);
-        if let Some((_, address, _)) =
-            cached.filter(|entry| !holders.is_empty() && !is_right(&entry.1))
+        let cached = attempt.nbt.cached().find(|&(cached, _, expires)| {
+            cached == name && self.sim_time(client, expires) > self.at
+        });
+        if let Some((_, address, _)) = cached
+            && !holders.is_empty()
+            && !is_right(&address)
         {
             return self.wrong_address(attempt, LookupOutcome::Cache, address);
         } else if let Some((server, record)) = self.answering_record(attempt)
@@ -206,35 +219,49 @@ impl<'a> Case<'a, '_> {
         })
     }
 
+    /// Returns a server that is not running, but has a static mapping of the name. Such a server
+    /// has no records to look at.
+    fn stopped_server_with_mapping(&self, attempt: Attempt<'_>) -> Option<HostId> {
+        for server in self.plan.wins_servers().filter(|&server| self.wins(server).is_none()) {
+            let Some(wins) = self.plan.wins_of(server) else { continue };
+            for mapping in &wins.statics {
+                if mapping.scope != attempt.nbt.config().scope {
+                    continue;
+                }
+                let names = self.plan.mapped_names(server, mapping);
+                if names.iter().any(|mapped| mapped.name == attempt.name) {
+                    return Some(server);
+                }
+            }
+        }
+        None
+    }
+
     /// Reports why neither WINS nor a broadcast yields an address.
     fn not_on_network(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
-        let (who, config) = (self.inquiry.name(client), nbt.config());
+        let who = self.inquiry.name(client);
+        let config = nbt.config();
         let all = self.holders(name);
         let holders = Vec::from_iter(
             all.iter().copied().filter(|holder| holder.nbt.config().scope == config.scope),
         );
-        let knows = self
+        let mut knows = self
             .plan
             .wins_servers()
             .find(|&server| self.active_record(server, name, &config.scope).is_some());
         let server = self.servers_of(attempt).first().copied();
         let has_servers = server.is_some();
-        // A server that is not running has no records, but it still has its static mappings.
-        let has_mapping = |&server: &HostId| {
-            let statics = self.plan.wins_of(server).into_iter().flat_map(|wins| &wins.statics);
-            let mut statics = statics.filter(|mapping| mapping.scope == config.scope);
-            !has_servers
-                && self.wins(server).is_none()
-                && statics.any(|mapping| {
-                    self.plan.mapped_names(server, mapping).iter().any(|mapped| mapped.name == name)
-                })
-        };
-        let knows = knows.or_else(|| self.plan.wins_servers().find(has_mapping));
+        if knows.is_none() && !has_servers {
+            knows = self.stopped_server_with_mapping(attempt);
+        }
+
         match (holders.first(), all.first()) {
             _ if knows.is_some() => {}
             (None, Some(other)) => {
-                server.inspect(|&server| self.asks(attempt, server));
+                if let Some(server) = server {
+                    self.asks(attempt, server);
+                }
                 return self.other_scope(
                     name,
                     (other.host, &other.nbt.config().scope),
@@ -243,15 +270,19 @@ impl<'a> Case<'a, '_> {
             }
             (None, None) if !has_servers => return self.no_holder(client, name),
             (Some(&holder), _) if holder.state == NameState::Conflict => {
-                server.inspect(|&server| self.asks(attempt, server));
+                if let Some(server) = server {
+                    self.asks(attempt, server);
+                }
                 return self.not_registered(holder);
             }
             _ => {}
         }
+
         let neighbor =
             holders.iter().copied().find(|holder| self.shares_subnet(client, holder.host));
-        let neighbor = neighbor.filter(|_| nbt.node_type() != NodeType::P);
-        if let Some(holder) = neighbor {
+        if let Some(holder) = neighbor
+            && nbt.node_type() != NodeType::P
+        {
             let relies_on_broadcast =
                 !has_servers || self.method_that_worked(attempt) == Some(LookupOutcome::Broadcast);
             if relies_on_broadcast && self.broadcast_unanswered(attempt, holder) {
@@ -282,11 +313,13 @@ impl<'a> Case<'a, '_> {
         consequence: &str,
     ) -> bool {
         let Attempt { client, nbt, started, .. } = attempt;
-        let (profile, since) = (&nbt.config().profile, started.unwrap_or(self.at));
+        let profile = &nbt.config().profile;
+        let since = started.unwrap_or(self.at);
         if self.server_silent(client, address, since, consequence) {
             return true;
         }
-        let (period, timeout) = (since..=self.at, profile.server_timeout);
+        let period = since..=self.at;
+        let timeout = profile.server_timeout;
         let cause = self.long_queue(client, address, Queue::Queries, period, timeout, consequence);
         cause.is_some_and(|cause| self.report(cause))
     }
@@ -294,7 +327,8 @@ impl<'a> Case<'a, '_> {
     /// Reports why `holder` does not answer a broadcast on its own subnet, if that is so.
     fn broadcast_unanswered(&mut self, attempt: Attempt<'_>, holder: Holder<'_>) -> bool {
         let Attempt { client, name, started, .. } = attempt;
-        let (who, other) = (self.inquiry.name(client), self.inquiry.name(holder.host));
+        let who = self.inquiry.name(client);
+        let other = self.inquiry.name(holder.host);
         if holder.nbt.node_type() == NodeType::P {
             let summary = format!(
                 "{other} is a P-node and ignores broadcasts, but {who} looks up {name} only by \
@@ -346,6 +380,14 @@ impl<'a> Case<'a, '_> {
             return self.netbt_down(proxy, &format!("{who} needs {agent} as its WINS proxy."))
                 || self.attempt(proxy, name, None).is_some_and(|attempt| self.not_found(attempt));
         }
+        if broadcasts
+            && nbt.current_server().is_none()
+            && !nbt.config().profile.proxy
+            && let Some(cause) = self.missing_proxy(attempt)
+        {
+            return self.report(cause);
+        }
+
         let place = holder.map_or(String::new(), |holder| {
             format!(", which does not reach {} on another subnet", self.inquiry.name(holder.host))
         });
@@ -356,12 +398,24 @@ impl<'a> Case<'a, '_> {
             }
             (true, None) => format!("it looks up {name} only by broadcast{place}"),
         };
-        let setting = |host| self.nbt_setting(host, NbtProfile::PROXY, None);
-        let mut meant = self.plan.by_group().map(|(host, _)| (host, setting(host)));
-        let meant = meant.find(|(host, setting)| *host != client && setting.value.is_some());
-        if let Some((host, setting)) = meant
-            .filter(|_| broadcasts && nbt.current_server().is_none() && !nbt.config().profile.proxy)
+        let has_wins = self.plan.wins_servers().next().is_some();
+        let has_file = nbt.config().lmhosts.is_some() && nbt.current_server().is_none();
+        if let Some(holder) = holder
+            && (has_file || !has_wins)
         {
+            return self.report(self.missing_lmhosts_entry(attempt, holder, &consequence));
+        }
+        self.not_using_wins(client, nbt, &consequence, knows)
+    }
+
+    /// Returns the cause if another host sets `proxy`, for a client whose subnet has no WINS proxy.
+    fn missing_proxy(&self, Attempt { client, name, .. }: Attempt<'_>) -> Option<Reason> {
+        let who = self.inquiry.name(client);
+        for (host, _) in self.plan.by_group() {
+            let setting = self.nbt_setting(host, NbtProfile::PROXY, None);
+            if host == client || setting.value.is_none() {
+                continue;
+            }
             let is = if self.shares_subnet(client, host) {
                 "is not enabled as one"
             } else {
@@ -372,53 +426,68 @@ impl<'a> Case<'a, '_> {
                  {is}.",
                 self.inquiry.name(host)
             );
-            return self
-                .report(reason(client, Setting, "nbt.no-proxy", summary).fix(setting, [true]));
+            return Some(reason(client, Setting, "nbt.no-proxy", summary).fix(setting, [true]));
         }
-        let has_wins = self.plan.wins_servers().next().is_some();
-        let has_file = nbt.config().lmhosts.is_some() && nbt.current_server().is_none();
-        if let Some(holder) = holder.filter(|_| has_file || !has_wins) {
-            let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
-            let is_list = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
-            let computer = &self.plan.hosts[holder.host.index()].computer;
-            let entry =
-                if is_list { format!("{computer} #PRE #DOM:{}", name.text()) } else { name.text() };
-            let lines = self.plan.source.get(&setting.path).filter(|value| value.text().is_none());
-            let lines =
-                lines.map_or(&[][..], Item::items).iter().filter_map(Item::text).map(String::from);
-            let lines = quoted_list(lines.chain([format!("{} {entry}", holder.nbt.address())]));
-            let kind = if is_list { "#DOM entry" } else { "entry" };
-            let summary = format!(
-                "{who} has no WINS server and no LMHOSTS {kind} for {name}, so {consequence}."
-            );
-            return self.report(
-                reason(client, Setting, "nbt.no-lmhosts-entry", summary).fix(setting, [lines]),
-            );
+        None
+    }
+
+    /// Returns the cause that the client has no LMHOSTS entry for `holder`. `consequence` completes
+    /// the sentence "..., so".
+    fn missing_lmhosts_entry(
+        &self,
+        Attempt { client, name, .. }: Attempt<'_>,
+        holder: Holder<'_>,
+        consequence: &str,
+    ) -> Reason {
+        let who = self.inquiry.name(client);
+        let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
+        let is_list = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
+        let computer = &self.plan.hosts[holder.host.index()].computer;
+        let entry =
+            if is_list { format!("{computer} #PRE #DOM:{}", name.text()) } else { name.text() };
+        let lines = self.plan.source.get(&setting.path).filter(|value| value.text().is_none());
+        let lines =
+            lines.map_or(&[][..], Item::items).iter().filter_map(Item::text).map(String::from);
+        let lines = quoted_list(lines.chain([format!("{} {entry}", holder.nbt.address())]));
+        let kind = if is_list { "#DOM entry" } else { "entry" };
+        let summary =
+            format!("{who} has no WINS server and no LMHOSTS {kind} for {name}, so {consequence}.");
+        reason(client, Setting, "nbt.no-lmhosts-entry", summary).fix(setting, [lines])
+    }
+
+    /// Returns the response of the first of `servers` that has responded to the attempt or, for an
+    /// attempt without a start, that would respond now.
+    fn first_response(&self, attempt: Attempt<'_>, servers: &[Ipv4Addr]) -> Option<Response> {
+        let Attempt { client, nbt, name, started } = attempt;
+        for (index, &address) in servers.iter().enumerate() {
+            let Some(server) = self.server_at(address) else { continue };
+            if let Some(started) = started {
+                let query = self.past(server).and_then(|past| past.queries.get(&name));
+                if let Some(&(at, is_positive)) = query
+                    && at >= started
+                {
+                    return Some(Response { server, index, is_positive });
+                }
+            } else if self.wins(server).is_some() && connects(client, address, self.at, self.world)
+            {
+                let is_positive = self.active_record(server, name, &nbt.config().scope).is_some();
+                return Some(Response { server, index, is_positive });
+            }
         }
-        self.not_using_wins(client, nbt, &consequence, knows)
+        None
     }
 
     /// Reports why none of the client's servers supplied the name.
     pub(super) fn servers_failed(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
-        let (who, config, since) =
-            (self.inquiry.name(client), nbt.config(), started.unwrap_or(self.at));
-        let (servers, profile) = (self.servers_of(attempt), &config.profile);
-        let response = |address| {
-            let server = self.server_at(address)?;
-            let has = self.active_record(server, name, &config.scope).is_some();
-            let Some(started) = started else {
-                let is_up =
-                    self.wins(server).is_some() && connects(client, address, self.at, self.world);
-                return is_up.then_some((server, has));
-            };
-            let &(at, positive) = self.past(server)?.queries.get(&name)?;
-            (at >= started).then_some((server, positive))
-        };
-        let responses = Vec::from_iter(servers.iter().map(|&address| response(address)));
-        let first = responses.iter().position(Option::is_some);
-        let mut found = false;
-        if let Some((server, false)) = first.and_then(|first| responses[first]) {
+        let who = self.inquiry.name(client);
+        let config = nbt.config();
+        let profile = &config.profile;
+        let servers = self.servers_of(attempt);
+        let response = self.first_response(attempt, &servers);
+
+        let mut is_explained = false;
+        if let Some(Response { server, is_positive: false, .. }) = response {
             let own = self.plan.server_name(server);
             self.asks(attempt, self.plan.server_address(server));
             match self.answering_record(attempt) {
@@ -444,75 +513,107 @@ impl<'a> Case<'a, '_> {
                             .fix(setting, [true]),
                     );
                 }
-                _ => found = self.missing_record(server, name, &config.scope),
+                _ => is_explained = self.missing_record(server, name, &config.scope),
             }
         }
-        // If a server has the name, only its response can have been lost.
-        let source = first.filter(|&first| matches!(responses[first], Some((_, true))));
-        for &address in
-            &servers[source.map_or(0..first.unwrap_or(servers.len()), |index| index..index + 1)]
-        {
+
+        let silent = match response {
+            // If a server has the name, only its response can have been lost.
+            Some(Response { index, is_positive: true, .. }) => &servers[index..=index],
+            Some(Response { index, .. }) => &servers[..index],
+            None => &servers[..],
+        };
+        for &address in silent {
             let only = if servers.len() == 1 { "its only WINS server " } else { "" };
             let consequence = format!(
                 "{who} gets no answer for {name} from {only}{}.",
                 self.server_label(address)
             );
             self.asks(attempt, address);
-            found |= self.query_unanswered(attempt, address, &consequence);
+            is_explained |= self.query_unanswered(attempt, address, &consequence);
         }
-        if found {
-            let is_alone =
-                first.is_none() && matches!(servers[..], [only] if self.server_at(only).is_some());
-            let is_spare = |&server: &HostId| {
-                let address = self.plan.server_address(server);
-                !servers.contains(&address)
-                    && self.active_record(server, name, &config.scope).is_some()
-                    && connects(client, address, self.at, self.world)
-            };
-            let is_ignored = |server: &HostId| {
-                nbt.ignored_servers().contains(&self.plan.server_address(*server))
-            };
-            let ignored = self.plan.wins_servers().filter(is_ignored).find(is_spare);
-            if let Some(spare) = ignored.filter(|_| first.is_none()) {
-                let summary = format!(
-                    "{who} uses only the first {} of its WINS servers, so it never asks {}, which \
-                     has {name}.",
-                    profile.servers_max,
-                    self.plan.server_name(spare)
-                );
-                let setting =
-                    self.nbt_setting(client, NbtProfile::SERVERS_MAX, Some(&profile.servers_max));
-                let needed = servers.len() + nbt.ignored_servers().len();
-                self.report(
-                    reason(client, Setting, "nbt.server-ignored", summary).fix(setting, [needed]),
-                );
-            } else if let Some(spare) = self.plan.wins_servers().find(is_spare).filter(|_| is_alone)
-            {
-                let summary = format!(
-                    "{who} has no secondary WINS server, although {} has {name}.",
-                    self.plan.server_name(spare)
-                );
-                let both = self.server_at(servers[0]).into_iter().chain([spare]);
-                self.wrong_servers(client, "nbt.no-secondary", summary, both);
-            }
-            return true;
-        } else if let Some((suspended, resumes)) = suspension(nbt, since) {
+
+        if !is_explained {
+            return self.client_gave_up(attempt, &servers, response);
+        }
+        if response.is_none() {
+            self.unused_server(attempt, &servers);
+        }
+        true
+    }
+
+    /// Reports a reachable server that has the name but is not among the client's `servers`, if the
+    /// client ignores that server or has no secondary one.
+    fn unused_server(&mut self, attempt: Attempt<'_>, servers: &[Ipv4Addr]) {
+        let Attempt { client, nbt, name, .. } = attempt;
+        let who = self.inquiry.name(client);
+        let config = nbt.config();
+        let profile = &config.profile;
+        let is_spare = |&server: &HostId| {
+            let address = self.plan.server_address(server);
+            !servers.contains(&address)
+                && self.active_record(server, name, &config.scope).is_some()
+                && connects(client, address, self.at, self.world)
+        };
+        let is_ignored =
+            |server: &HostId| nbt.ignored_servers().contains(&self.plan.server_address(*server));
+
+        let ignored = self.plan.wins_servers().filter(is_ignored).find(is_spare);
+        if let Some(spare) = ignored {
+            let summary = format!(
+                "{who} uses only the first {} of its WINS servers, so it never asks {}, which \
+                 has {name}.",
+                profile.servers_max,
+                self.plan.server_name(spare)
+            );
+            let setting =
+                self.nbt_setting(client, NbtProfile::SERVERS_MAX, Some(&profile.servers_max));
+            let needed = servers.len() + nbt.ignored_servers().len();
+            self.report(
+                reason(client, Setting, "nbt.server-ignored", summary).fix(setting, [needed]),
+            );
+        } else if let [only] = *servers
+            && let Some(primary) = self.server_at(only)
+            && let Some(spare) = self.plan.wins_servers().find(is_spare)
+        {
+            let summary = format!(
+                "{who} has no secondary WINS server, although {} has {name}.",
+                self.plan.server_name(spare)
+            );
+            self.wrong_servers(client, "nbt.no-secondary", summary, [primary, spare]);
+        }
+    }
+
+    /// Reports why the client got no answer, although no fault of its `servers` or of the network
+    /// was found.
+    fn client_gave_up(
+        &mut self,
+        attempt: Attempt<'_>,
+        servers: &[Ipv4Addr],
+        response: Option<Response>,
+    ) -> bool {
+        let Attempt { client, nbt, name, started } = attempt;
+        let who = self.inquiry.name(client);
+        let profile = &nbt.config().profile;
+        if let Some(suspended) = suspension(nbt, started.unwrap_or(self.at)) {
             let summary = format!(
                 "{who} asks no WINS server until {}, because none of them had answered at {}.",
-                clock(resumes),
-                clock(suspended)
+                clock(suspended.end),
+                clock(suspended.start)
             );
             let setting = self.nbt_setting(client, NbtProfile::WINS_DOWN, Some(&profile.wins_down));
             return self.report(
                 reason(client, Timer, "nbt.servers-suspended", summary).fix(setting, ["0s"]),
             );
         }
-        let own = self.server_label(servers[first.unwrap_or(0)]);
+
+        let own = self.server_label(servers[response.map_or(0, |response| response.index)]);
         let patience = profile.server_timeout * u64::from(profile.server_tries);
         let summary = format!(
             "{who} waits only {patience} for a WINS server, and {own} did not answer in that time."
         );
-        if started.is_some() && (source.is_some() || patience < SimDuration::from_secs(1)) {
+        let was_positive = response.is_some_and(|response| response.is_positive);
+        if started.is_some() && (was_positive || patience < SimDuration::from_secs(1)) {
             let setting =
                 self.nbt_setting(client, NbtProfile::SERVER_TIMEOUT, Some(&profile.server_timeout));
             return self.report(
@@ -520,7 +621,8 @@ impl<'a> Case<'a, '_> {
                     .fix(setting, ["1500ms", "10s"]),
             );
         }
-        match first {
+
+        match response {
             Some(_) => self.passed(client, "nbt.server-reached", format!("{who} reaches {own}")),
             None => {
                 let summary = format!(

@@ -29,13 +29,15 @@ impl Case<'_, '_> {
 
     /// Lists the state, the addresses and the owner of `record`.
     pub(super) fn describe_record(&self, record: &NameRecord) -> String {
-        let (state, addresses) = (keyword_of(record.state), self.describe(record.addresses()));
+        let state = keyword_of(record.state);
+        let addresses = self.describe(record.addresses());
         format!("{state}, {addresses}, owned by {}", self.server_label(record.owner.0))
     }
 
     /// Returns the cause if `to` had merged `record` into a group of its own, which then expired.
     fn expired_after_pull(&self, from: HostId, to: HostId, record: &NameRecord) -> Option<Reason> {
-        let (past, name) = (self.past(to)?, record.name);
+        let past = self.past(to)?;
+        let name = record.name;
         let removal = past.removals.get(&name).or(past.former_removals.get(&name))?;
         let has_expired = removal.state == Some(RecordState::Released) && !removal.is_requested;
         if record.kind != NameKind::InternetGroup
@@ -44,7 +46,8 @@ impl Case<'_, '_> {
         {
             return None;
         }
-        let (own, source) = (self.plan.server_name(to), self.plan.server_name(from));
+        let own = self.plan.server_name(to);
+        let source = self.plan.server_name(from);
         let summary = format!(
             "{own} released its merged record of {name} at {}, because no client of its own had \
              refreshed it, and so dropped the members that it had pulled (rule \
@@ -67,6 +70,9 @@ impl Case<'_, '_> {
             && tombstone.state == RecordState::Tombstone
             && ![core.own, tombstone.owner].contains(&replica.owner)
             && core.names.maximum(tombstone.owner) >= tombstone.version;
+        if !is_ignored {
+            return None;
+        }
         let summary = format!(
             "{} keeps its replica of {} ({}) until it verifies it, because the tombstone has another \
              owner, {}.",
@@ -75,12 +81,13 @@ impl Case<'_, '_> {
             self.describe_record(replica),
             self.server_label(tombstone.owner.0)
         );
-        is_ignored.then(|| reason(server, Event, "wins.tombstone-ignored", summary))
+        Some(reason(server, Event, "wins.tombstone-ignored", summary))
     }
 
     /// Returns the cause if `to` had `record`, and then replaced it with the replica `stored`.
     fn replaced(&self, to: HostId, record: &NameRecord, stored: &NameRecord) -> Option<Reason> {
-        let (past, name) = (self.past(to)?, record.name);
+        let past = self.past(to)?;
+        let name = record.name;
         let here = past.replacements.get(&name)?;
         if here.incoming != stored.owner
             || stored.owner == record.owner
@@ -88,7 +95,8 @@ impl Case<'_, '_> {
         {
             return None;
         }
-        let (own, at) = (self.plan.server_name(to), clock(here.at));
+        let own = self.plan.server_name(to);
+        let at = clock(here.at);
         let other = self.server_label(stored.owner.0);
         let rule = if past.undefended.get(&name) == Some(&here.at) {
             ", because no host answered its challenge (rule conflict/challenge/silent)"
@@ -125,7 +133,8 @@ impl Case<'_, '_> {
         if changed <= self.had_since(from, record)? || changed < self.had_since(to, record)? {
             return None;
         }
-        let (own, source) = (self.plan.server_name(to), self.plan.server_name(from));
+        let own = self.plan.server_name(to);
+        let source = self.plan.server_name(from);
         let summary = format!(
             "{source} changed the addresses of {} at {} but kept version {}, which {own} had \
              already pulled, so {own} does not get the change.",
@@ -141,7 +150,8 @@ impl Case<'_, '_> {
     fn not_relayed(&self, from: HostId, to: HostId, record: &NameRecord) -> Option<Reason> {
         let pull = self.past(to)?.advance_to(record.owner, record.version)?;
         let relay = self.server_at(pull.partner?).filter(|&relay| relay != from)?;
-        let (past, name) = (self.past(relay)?, record.name);
+        let past = self.past(relay)?;
+        let name = record.name;
         let rejected = past.rejections.get(&(name, record.owner)).copied();
         let replaced = past.replacements.get(&name).filter(|by| by.incoming != record.owner);
         let before_pull = self.had_since(relay, record)?..=pull.at;

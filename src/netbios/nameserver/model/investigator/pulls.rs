@@ -62,7 +62,8 @@ impl Case<'_, '_> {
     /// Reports why no pull delivered `subject` during `wait`.
     pub(super) fn not_pulled(&mut self, wait: Wait, subject: &str) -> bool {
         let Wait { from, to, since, until, failure } = wait;
-        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        let source = self.plan.server_name(from);
+        let own = self.plan.server_name(to);
         let address = self.plan.server_address(from);
         let replication = self.wins(to).map(|wins| wins.replication());
         let mut statuses =
@@ -101,9 +102,10 @@ impl Case<'_, '_> {
             } else if at >= since {
                 let backs_off = self.profile(to).pull_retry_step.is_some();
                 let retry = every.zip(next).map_or("is not retried".into(), |(every, next)| {
-                    let when = match backs_off {
-                        true => "after a growing delay".into(),
-                        false => format!("only with the next regular pull (every {every})"),
+                    let when = if backs_off {
+                        "after a growing delay".into()
+                    } else {
+                        format!("only with the next regular pull (every {every})")
                     };
                     format!("is retried {when}, at {}", clock(next))
                 });

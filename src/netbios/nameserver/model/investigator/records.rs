@@ -57,6 +57,7 @@ impl Case<'_, '_> {
         } else if self.removed_by_step(server, name) {
             return true;
         }
+
         let holders = self.holders(name);
         let mut in_scope = holders.iter().filter(|holder| holder.nbt.config().scope == *scope);
         let is_at_server = |holder: &&Holder<'_>| {
@@ -65,6 +66,7 @@ impl Case<'_, '_> {
         if let Some(&holder) = in_scope.clone().find(is_at_server) {
             return self.undelivered(holder, server);
         }
+
         // A record that this server has released may still be active on its partners.
         let was_removed = self.past(server).is_some_and(|past| past.removals.contains_key(&name));
         // A step can store a record that has no members, and therefore answers no query.
@@ -127,7 +129,8 @@ impl Case<'_, '_> {
             return self.not_at_server(holder, Some(server));
         };
         let Some(registrar) = self.server_at(address) else { return false };
-        let (who, own) = (self.inquiry.name(host), self.plan.server_name(registrar));
+        let who = self.inquiry.name(host);
+        let own = self.plan.server_name(registrar);
         self.passed(host, "nbt.registered", format!("{who} has registered {name} with {own}"));
         if self.wins(registrar).is_none() {
             return self.stranded(name, registrar, server);
@@ -155,15 +158,19 @@ impl Case<'_, '_> {
         let Some(limit) = self.wins(server).map(|wins| wins.core().profile.members_max) else {
             return false;
         };
-        let (own, name) = (self.plan.server_name(server), record.name);
+        if !record.kind.has_member_list() || record.members.len() < limit {
+            return false;
+        }
+        let own = self.plan.server_name(server);
+        let name = record.name;
         let summary = format!(
             "The record of {name} on {own} is full: it holds at most {limit} addresses, and each \
              further one replaces an older one."
         );
         let setting = self.wins_setting(server, WinsProfile::MEMBERS_MAX, Some(&limit));
-        let larger = Some(MEMBERS_MAX).filter(|&most| most > limit);
+        let larger = (limit < MEMBERS_MAX).then_some(MEMBERS_MAX);
         let cause = reason(server, Setting, "wins.member-list-full", summary).fix(setting, larger);
-        record.kind.has_member_list() && record.members.len() >= limit && self.report(cause)
+        self.report(cause)
     }
 
     /// Reports the step that removed the record of `name` from `server`, if one did.
@@ -172,19 +179,23 @@ impl Case<'_, '_> {
             return false;
         };
         let at = self.operated(server, |action| match action {
-            OperatorAction::DeleteRecord { name: it, .. }
-            | OperatorAction::TombstoneRecord { name: it, .. } => *it == name,
+            OperatorAction::DeleteRecord { name: removed, .. }
+            | OperatorAction::TombstoneRecord { name: removed, .. } => *removed == name,
             OperatorAction::PutRecord(put) => put.name == name,
             other => matches!(other, OperatorAction::DeleteOwner { .. }),
         });
+        if at != Some(removal.at) {
+            return false;
+        }
+
         let did = if removal.state.is_none() { "deleted" } else { "deactivated" };
-        let (own, time) = (self.plan.server_name(server), clock(removal.at));
+        let own = self.plan.server_name(server);
+        let time = clock(removal.at);
         let summary = format!(
             "A step {did} the record of {name} on {own} at {time}, and the name has not been \
              registered or replicated again since."
         );
-        at == Some(removal.at)
-            && self.report(reason(server, Event, "wins.removed-by-step", summary))
+        self.report(reason(server, Event, "wins.removed-by-step", summary))
     }
 
     /// Reports that `server` has lost its database since `since`, if it has. `consequence` is a
@@ -196,7 +207,8 @@ impl Case<'_, '_> {
         if !is_local || wiped < since {
             return false;
         }
-        let (own, at) = (self.plan.server_name(server), clock(wiped));
+        let own = self.plan.server_name(server);
+        let at = clock(wiped);
         let summary =
             format!("{own} lost its database when its disk was wiped at {at}. {consequence}");
         self.report(reason(server, Event, "wins.database-lost", summary))
@@ -211,10 +223,12 @@ impl Case<'_, '_> {
         consequence: &str,
     ) -> bool {
         // The database of a clustered server is on a shared disk, which a restore spares.
-        let is_local = self.plan.wins_cluster(server).is_none();
-        let fault = self.inquiry.restore_that_undid(server, period).filter(|_| is_local);
-        let Some(fault) = fault else { return false };
-        let (own, by) = (self.plan.server_name(server), self.inquiry.describe_fault(fault));
+        if self.plan.wins_cluster(server).is_some() {
+            return false;
+        }
+        let Some(fault) = self.inquiry.restore_that_undid(server, period) else { return false };
+        let own = self.plan.server_name(server);
+        let by = self.inquiry.describe_fault(fault);
         let summary = format!("{own} has an outdated database because of {by}. {consequence}");
         self.inquiry.stopped(server, Event, "wins.database-restored", summary).fault =
             Some(self.plan.faults[fault.fault.index()].label.clone());
@@ -224,13 +238,16 @@ impl Case<'_, '_> {
     /// Reports why `server` has no active record of a name that it granted to `holder`.
     fn lost_record(&mut self, Holder { host, nbt, name, .. }: Holder<'_>, server: HostId) -> bool {
         let (Some(past), Some(wins)) = (self.past(server), self.wins(server)) else { return false };
-        let (who, own) = (self.inquiry.name(host), self.plan.server_name(server));
-        let [granted, next] =
-            <[_; 2]>::from(nbt.timers_of(&name)).map(|time| self.sim_time(host, time));
+        let who = self.inquiry.name(host);
+        let own = self.plan.server_name(server);
+        let (granted, next) = nbt.timers_of(&name);
+        let granted = self.sim_time(host, granted);
+        let next = self.sim_time(host, next);
         let refresh = match next {
             SimTime::MAX => format!("{who} will not refresh the name."),
             _ => format!("{who} does not refresh the name until {}.", clock(next)),
         };
+
         // `granted` is when the response arrived. The server may have stopped while it was in transit.
         let stopped = past.stopped.filter(|&at| at >= granted || self.started(server) > granted);
         let since = stopped.map_or(granted, |at| at.min(granted));
@@ -240,8 +257,11 @@ impl Case<'_, '_> {
         {
             return true;
         }
+
+        // Some servers stop answering for an expired record before they scavenge it.
         let profile = &wins.core().profile;
-        let (client, renewal) = (&nbt.config().profile, profile.renewal_interval);
+        let client = &nbt.config().profile;
+        let renewal = profile.renewal_interval;
         let lifetime = profile.lifetime(client.name_ttl);
         let stored = self.record(server, name, &nbt.config().scope);
         let has_expired = stored.is_some_and(|record| record.state != RecordState::Tombstone)
@@ -263,6 +283,7 @@ impl Case<'_, '_> {
             let question = self.unreachable(host, self.plan.server_address(server), granted);
             return self.ask_or_report(&question, reason(server, Timer, "wins.expired", summary));
         }
+
         let removal = past.removals.get(&name).filter(|removal| removal.at >= granted);
         let cause =
             |kind, code, text: String| reason(server, kind, code, format!("{text}. {refresh}"));
@@ -282,6 +303,7 @@ impl Case<'_, '_> {
                 false
             };
         };
+
         let at = clock(removal.at);
         if removal.is_requested {
             let text =
@@ -291,6 +313,8 @@ impl Case<'_, '_> {
             let text = format!("Replication removed the record of {name} from {own} at {at}");
             return self.report(cause(Event, "wins.removed-by-replication", text));
         }
+
+        // The server released the record because no refresh came in time.
         let expired = format!("{name} expired on {own} at {at} (renewal interval {renewal})");
         let (key, value, every) = match client.refresh_every {
             Some(every) => (NbtProfile::REFRESH_EVERY, every, every),
@@ -330,16 +354,22 @@ impl Case<'_, '_> {
             "" => format!("{} has", self.plan.server_name(server)),
             _ => format!("{effect}, because it has"),
         };
-        let (name, owner) = (record.name, self.server_at(record.owner.0).unwrap_or(server));
+        let name = record.name;
+        let owner = self.server_at(record.owner.0).unwrap_or(server);
         let added = self.operated(owner, |action| match action {
             OperatorAction::AddStatic(mapping) => mapping.name.base() == name.base(),
             OperatorAction::PutRecord(put) => put.name == name,
             _ => false,
         });
-        let place = (owner != server).then(|| format!(" on {}", self.plan.server_name(owner)));
-        let time = added.map(|at| format!(" by a step at {}", clock(at)));
-        let origin = String::from_iter(place.into_iter().chain(time));
+        let mut origin = String::new();
+        if owner != server {
+            origin += &format!(" on {}", self.plan.server_name(owner));
+        }
+        if let Some(at) = added {
+            origin += &format!(" by a step at {}", clock(at));
+        }
         let entered = if origin.is_empty() { "" } else { ", entered" };
+
         let is_refused = |holder: &Holder<'_>| {
             !record.addresses().any(|address| holder.nbt.has_address(address))
         };
@@ -350,17 +380,19 @@ impl Case<'_, '_> {
         } else {
             ""
         };
-        let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
+        let kind = keyword_of(record.kind);
+        let addresses = self.describe(record.addresses());
         let summary = format!(
             "{opening} a static {kind} mapping of {name} to {addresses}{entered}{origin}.{rule}"
         );
+
         let mut cause = reason(server, Setting, "wins.static-mapping", summary);
-        for key in
-            [ServerKeys::STATICS, ServerKeys::LMHOSTS].into_iter().filter(|_| added.is_none())
-        {
-            let setting = self.wins_setting(owner, key, None);
-            if setting.value.is_some() {
-                cause = cause.blame(setting);
+        if added.is_none() {
+            for key in [ServerKeys::STATICS, ServerKeys::LMHOSTS] {
+                let setting = self.wins_setting(owner, key, None);
+                if setting.value.is_some() {
+                    cause = cause.blame(setting);
+                }
             }
         }
         if needs_migrate {
@@ -380,15 +412,19 @@ impl Case<'_, '_> {
         record: &NameRecord,
         address: Ipv4Addr,
     ) -> bool {
-        let (own, name) = (self.plan.server_name(server), record.name);
+        let own = self.plan.server_name(server);
+        let name = record.name;
         if self.static_mapping(server, record, "") {
             return true;
         }
         let mut holders = self.holders(name);
         holders.retain(|holder| holder.nbt.config().scope == record.scope);
         let is_listed = |holder: &Holder<'_>| holder.nbt.has_address(address);
-        let rival =
-            holders.iter().find(|holder| !is_listed(holder)).filter(|_| !record.kind.is_group());
+        let rival = if record.kind.is_group() {
+            None
+        } else {
+            holders.iter().find(|holder| !is_listed(holder))
+        };
         match (holders.iter().find(|holder| is_listed(holder)), rival) {
             (Some(_), Some(rival)) if rival.state == NameState::Conflict => {
                 self.refused(rival.host, name)
@@ -441,34 +477,51 @@ impl Case<'_, '_> {
 
     /// Reports why `record` has not yet moved on to its next state, although no host holds it.
     pub(super) fn lingering(&mut self, server: HostId, record: &NameRecord) -> bool {
-        let (own, name) = (self.plan.server_name(server), record.name);
-        let owner = self.server_at(record.owner.0);
-        if record.is_active() && owner != Some(server) {
-            let source = self.server_label(record.owner.0);
-            let stays = format!("{own} keeps its replica of {name}");
-            let Some(owner) = owner else {
-                let summary = format!("{stays}, because its owner {source} no longer exists.");
-                return self.report(reason(server, Event, "wins.orphaned-replica", summary));
-            };
-            if self.server_down(owner, &format!("{stays}, which only {source} can remove.")) {
-                return true;
-            }
-            return match self.record(owner, name, &record.scope) {
-                Some(newer) if newer.state == RecordState::Tombstone => {
-                    self.not_replicated(&newer, server)
-                }
-                Some(same) if same.owner == record.owner => self.lingering(owner, &same),
-                Some(newer) => self.not_replicated(&newer, server),
-                None => {
-                    let summary = format!(
-                        "{stays}: {source} deleted the record before {own} had pulled a tombstone, \
-                         and a deletion does not replicate."
-                    );
-                    self.report(reason(server, Event, "wins.deletion-not-replicated", summary))
-                }
-            };
+        if record.is_active() && self.server_at(record.owner.0) != Some(server) {
+            self.lingering_replica(server, record)
+        } else {
+            self.not_scavenged(server, record)
         }
+    }
+
+    /// Reports why `server` keeps the active replica `record`, which only its owner can remove.
+    fn lingering_replica(&mut self, server: HostId, record: &NameRecord) -> bool {
+        let own = self.plan.server_name(server);
+        let name = record.name;
+        let source = self.server_label(record.owner.0);
+        let stays = format!("{own} keeps its replica of {name}");
+        let Some(owner) = self.server_at(record.owner.0) else {
+            let summary = format!("{stays}, because its owner {source} no longer exists.");
+            return self.report(reason(server, Event, "wins.orphaned-replica", summary));
+        };
+        if self.server_down(owner, &format!("{stays}, which only {source} can remove.")) {
+            return true;
+        }
+        match self.record(owner, name, &record.scope) {
+            Some(newer) if newer.state == RecordState::Tombstone => {
+                self.not_replicated(&newer, server)
+            }
+            Some(same) if same.owner == record.owner => self.lingering(owner, &same),
+            Some(newer) => self.not_replicated(&newer, server),
+            None => {
+                let summary = format!(
+                    "{stays}: {source} deleted the record before {own} had pulled a tombstone, \
+                     and a deletion does not replicate."
+                );
+                self.report(reason(server, Event, "wins.deletion-not-replicated", summary))
+            }
+        }
+    }
+
+    /// Reports why scavenging on `server` has not yet changed the state of `record`.
+    fn not_scavenged(&mut self, server: HostId, record: &NameRecord) -> bool {
         let Some(wins) = self.wins(server) else { return false };
+        if self.static_mapping(server, record, "") {
+            return true;
+        }
+
+        let own = self.plan.server_name(server);
+        let name = record.name;
         let profile = &wins.core().profile;
         let (code, key, interval, state) = match record.state {
             RecordState::Active => (
@@ -492,15 +545,12 @@ impl Case<'_, '_> {
         };
         let wall = self.world.host(self.node(server)).wall(self.at);
         let subject = format!("The record of {name} on {own}");
-        if self.static_mapping(server, record, "") {
-            return true;
-        } else if record.stamp <= wall {
+
+        if record.stamp <= wall {
             let overdue = SimDuration(wall.0 - record.stamp.0);
-            if self
-                .past(server)
-                .and_then(|past| past.scavenged)
-                .is_some_and(|at| self.at.since(at) < overdue)
-            {
+            let scavenged = self.past(server).and_then(|past| past.scavenged);
+            let survived_pass = scavenged.is_some_and(|at| self.at.since(at) < overdue);
+            if survived_pass {
                 let wait = profile.replica_tombstones_wait;
                 let summary =
                     format!("{subject} stays a tombstone until {own} has been running for {wait}.");
@@ -521,6 +571,7 @@ impl Case<'_, '_> {
             let cause = reason(server, Timer, "wins.scavenging-not-due", summary);
             return self.report(cause.fix(setting, ["10min", "1min"]));
         }
+
         let remaining = SimDuration(record.stamp.0 - wall.0);
         if remaining > interval {
             let summary = format!(

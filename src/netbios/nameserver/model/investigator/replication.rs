@@ -1,6 +1,6 @@
 //! Follows a record from server to server, and explains the first hop that it has not made.
 
-use super::case::{Case, clock, reason};
+use super::case::{Case, Reason, clock, reason};
 use super::server_details::Wait;
 use crate::wins::model::keywords::{PartnerKeys, PushKeys, ServerKeys};
 use crate::wins::model::plan::{WinsPlanExt, partners_of};
@@ -16,6 +16,12 @@ use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
+
+/// One step of a record's path between servers.
+struct Hop {
+    from: HostId,
+    to: HostId,
+}
 
 impl<'a> Case<'a, '_> {
     /// Returns the entry for `other` in the partner list of `server`.
@@ -53,24 +59,26 @@ impl<'a> Case<'a, '_> {
 
     /// Returns the first hop of the shortest partner path to `target` from a server for which `has`
     /// is true. Paths that work are preferred to those that are configured in part.
-    fn first_hop(&self, has: impl Fn(HostId) -> bool, target: HostId) -> Option<[HostId; 2]> {
+    fn first_hop(&self, has: impl Fn(HostId) -> bool, target: HostId) -> Option<Hop> {
         let servers = Vec::from_iter(self.plan.wins_servers());
         let is_listed = |a, b| self.partner(a, b).or(self.partner(b, a)).is_some();
-        [false, true].into_iter().find_map(|is_partial| {
-            let (mut seen, mut queue) = (SortedSet::from([target]), VecDeque::from([target]));
+        for allows_partial in [false, true] {
+            // Search breadth first, backward from the target.
+            let mut seen = SortedSet::from([target]);
+            let mut queue = VecDeque::from([target]);
             while let Some(to) = queue.pop_front() {
                 for &from in &servers {
-                    let is_hop = self.can_flow(from, to) || is_partial && is_listed(from, to);
+                    let is_hop = self.can_flow(from, to) || allows_partial && is_listed(from, to);
                     if is_hop && seen.insert(from) {
                         if has(from) {
-                            return Some([from, to]);
+                            return Some(Hop { from, to });
                         }
                         queue.push_back(from);
                     }
                 }
             }
-            None
-        })
+        }
+        None
     }
 
     /// Reports why `target` has not received `record`, which another server has.
@@ -84,12 +92,14 @@ impl<'a> Case<'a, '_> {
         };
         let others =
             self.plan.wins_servers().filter(|&server| server != target && copy(server).is_some());
+        // Prefer the owner of the record.
         let source =
             others.min_by_key(|&server| self.plan.server_address(server) != record.owner.0);
         let hop = self.first_hop(|server| copy(server).is_some(), target);
-        let Some([from, to]) = hop.or(source.map(|from| [from, target])) else {
+        let Some(Hop { from, to }) = hop.or(source.map(|from| Hop { from, to: target })) else {
             return false;
         };
+
         let record = copy(from).expect("the hop starts at a server that has the record");
         let since = self.had_since(from, &record);
         let old = self.active_record(to, name, &record.scope);
@@ -99,12 +109,14 @@ impl<'a> Case<'a, '_> {
             _ if is_move => format!("the new address of {name}"),
             _ => name.to_string(),
         };
-        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        let source = self.plan.server_name(from);
+        let own = self.plan.server_name(to);
         let has = match since {
             Some(since) => format!("{source} has had {subject} since {}", clock(since)),
             None => format!("{source} has {subject}"),
         };
         self.passed(from, "wins.source-has-record", has);
+
         let since = since.unwrap_or(SimTime::ZERO);
         let failure =
             self.past(to).and_then(|past| past.failures.get(&self.plan.server_address(from)));
@@ -132,8 +144,9 @@ impl<'a> Case<'a, '_> {
             return self.server_down(registrar, &format!("{name} is registered with {server}."));
         }
         let hop = self.first_hop(|server| server == registrar, target);
-        let [from, to] = hop.unwrap_or([registrar, target]);
-        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        let Hop { from, to } = hop.unwrap_or(Hop { from: registrar, to: target });
+        let source = self.plan.server_name(from);
+        let own = self.plan.server_name(to);
         let every = self.pull_interval(from, to);
         let pulls = every.map_or(String::new(), |every| format!(", which pulls every {every},"));
         let consequence =
@@ -152,28 +165,41 @@ impl<'a> Case<'a, '_> {
 
     /// Reports the partner lists if one of `hosts` has just taken part in a refused pull.
     pub(super) fn refused_pull(&mut self, hosts: &[HostId]) -> bool {
-        let mut refusals = self.pasts().flat_map(|(&from, past)| {
-            past.refused.iter().map(move |(&peer, &at)| (from, peer, at))
-        });
-        let pair = refusals.find_map(|(from, peer, at)| {
-            let to = self.server_at(peer)?;
-            let failure = self.past(to)?.failures.get(&self.plan.server_address(from));
-            let is_now = at == self.at && hosts.contains(&self.node(from))
-                || failure.is_some_and(|failure| failure.at == self.at)
+        let Some(Hop { from, to }) = self.refused_hop(hosts) else { return false };
+        self.not_partners(from, to, "Every record")
+    }
+
+    /// Returns the hop on which one of `hosts` has just refused a pull, or has been refused one.
+    fn refused_hop(&self, hosts: &[HostId]) -> Option<Hop> {
+        for (&from, past) in self.pasts() {
+            for (&peer, &at) in &past.refused {
+                let Some(to) = self.server_at(peer) else { continue };
+                let Some(puller) = self.past(to) else { continue };
+                let failure = puller.failures.get(&self.plan.server_address(from));
+                let refuses = at == self.at && hosts.contains(&self.node(from));
+                let is_refused = failure.is_some_and(|failure| failure.at == self.at)
                     && hosts.contains(&self.node(to));
-            self.partner(to, from)?.pull.filter(|_| is_now).map(|_| (from, to))
-        });
-        pair.is_some_and(|(from, to)| self.not_partners(from, to, "Every record"))
+                let pulls = self.partner(to, from).is_some_and(|partner| partner.pull.is_some());
+                if pulls && (refuses || is_refused) {
+                    return Some(Hop { from, to });
+                }
+            }
+        }
+        None
     }
 
     /// Reports the partner lists if they keep `subject` from flowing from `from` to `to`.
     fn not_partners(&mut self, from: HostId, to: HostId, subject: &str) -> bool {
-        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
-        let (there, here) = (self.partner(from, to), self.partner(to, from));
-        let pulls = here.as_ref().is_some_and(|partner| partner.pull.is_some());
-        let (server, code, summary) = if self.can_flow(from, to) {
+        if self.can_flow(from, to) {
             return false;
-        } else if pulls {
+        }
+
+        let source = self.plan.server_name(from);
+        let own = self.plan.server_name(to);
+        let there = self.partner(from, to);
+        let here = self.partner(to, from);
+        let pulls = here.as_ref().is_some_and(|partner| partner.pull.is_some());
+        let (server, code, summary) = if pulls {
             let summary = format!(
                 "{source} refuses the pulls of {own}, because it does not list {own} as a partner \
                  and replicates only with partners. {subject} stays on {source}."
@@ -193,6 +219,7 @@ impl<'a> Case<'a, '_> {
             );
             (to, "wins.no-pull-partner", summary)
         };
+
         let changed =
             self.operated(server, |action| matches!(action, OperatorAction::SetPartners(_)));
         if let Some(at) = changed.map(clock) {
@@ -200,18 +227,18 @@ impl<'a> Case<'a, '_> {
             let summary = format!("{summary} A step replaced the partners of {who} at {at}.");
             return self.report(reason(server, Event, code, summary));
         }
+
         let key =
             if here.is_some() && !pulls { ServerKeys::PULL_FROM } else { ServerKeys::PARTNERS };
-        let fixes = [
-            (!pulls).then(|| self.add_partner(to, key, from)),
-            there.is_none().then(|| self.add_partner(from, ServerKeys::PARTNERS, to)),
-        ];
+        let mut fixes = Vec::new();
+        if !pulls {
+            fixes.push(self.add_partner(to, key, from));
+        }
+        if there.is_none() {
+            fixes.push(self.add_partner(from, ServerKeys::PARTNERS, to));
+        }
         let setting = self.wins_setting(server, key, None);
-        self.report(
-            reason(server, Setting, code, summary)
-                .blame(setting)
-                .suggest(fixes.into_iter().flatten()),
-        )
+        self.report(reason(server, Setting, code, summary).blame(setting).suggest(fixes))
     }
 
     /// Returns the path of `key` in the entry for `other` in the list `list` of `server`, if the
@@ -223,14 +250,18 @@ impl<'a> Case<'a, '_> {
         other: HostId,
         key: &str,
     ) -> Option<String> {
-        let (path, name) = (self.wins_path(server, list), self.plan.server_name(other));
+        let path = self.wins_path(server, list);
+        let name = self.plan.server_name(other);
         let entries = self.plan.source.get(&path)?.items();
-        let sets = |entry: &Item| entry.keys().get(key).is_some();
         let named =
             entries.iter().position(|entry| entry.keys().text(PartnerKeys::HOST) == Some(&name));
-        // A single entry may select its partners with a pattern.
-        let index =
-            named.or((entries.len() == 1).then_some(0)).filter(|&index| sets(&entries[index]))?;
+        let index = match named {
+            Some(index) => index,
+            // A single entry may select its partners with a pattern.
+            None if entries.len() == 1 => 0,
+            None => return None,
+        };
+        entries[index].keys().get(key)?;
         Some(format!("{path}.{}.{key}", index + 1))
     }
 
@@ -250,45 +281,50 @@ impl<'a> Case<'a, '_> {
 
     /// Reports a setting that excludes `record` from replication between `from` and `to`.
     fn filtered(&mut self, from: HostId, to: HostId, record: &NameRecord) -> bool {
-        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
-        let (name, owner) = (record.name, self.server_label(record.owner.0));
-        let (profile, there) = (self.profile(to), self.partner(from, to));
-        let is_partial = |&(server, other): &(HostId, HostId)| {
-            let (profile, partner) = (self.profile(server), self.partner(server, other));
-            let is_limited =
-                partner.is_some_and(|partner| partner.replicates != ReplicationScope::All);
-            profile.knows_replication_type && (profile.only_domain_names || is_limited)
+        let cause = self
+            .unwanted_owner(to, record)
+            .or_else(|| self.withheld_static(from, to, record))
+            .or_else(|| self.partial_replication(from, to, record))
+            .or_else(|| self.too_many_partners(from, to))
+            .or_else(|| self.too_many_owners(to, record));
+        cause.is_some_and(|cause| self.report(cause))
+    }
+
+    /// Returns the cause if `to` does not want the records of the owner of `record`.
+    fn unwanted_owner(&self, to: HostId, record: &NameRecord) -> Option<Reason> {
+        let profile = self.profile(to);
+        if owner_wanted(profile, record.owner) {
+            return None;
+        }
+        let name = record.name;
+        let own = self.plan.server_name(to);
+        let owner = self.server_label(record.owner.0);
+        let (key, lists) = match profile.persona_grata {
+            Some(_) => ("persona_grata", "omits it from PersonaGrata"),
+            None => (ServerKeys::PERSONA_NON_GRATA, "lists it as persona non grata"),
         };
-        let partial = [(from, to), (to, from)].into_iter().find(is_partial);
-        let partners = self.wins(to).map_or(&[][..], |wins| wins.replication().partners());
-        let place =
-            partners.iter().position(|partner| partner.address == self.plan.server_address(from));
-        let owners = self
-            .wins(to)
-            .map(|wins| Vec::from_iter(wins.core().owner_versions().map(|(owner, _)| owner)));
-        let has_no_room =
-            |all: Vec<_>| !all.contains(&record.owner) && all.len() >= profile.owners_max;
-        let cause = if !owner_wanted(profile, record.owner) {
-            let (key, lists) = match profile.persona_grata {
-                Some(_) => ("persona_grata", "omits it from PersonaGrata"),
-                None => (ServerKeys::PERSONA_NON_GRATA, "lists it as persona non grata"),
-            };
-            let summary =
-                format!("{name} is owned by {owner}, and {own} {lists}, so {own} never pulls it.");
-            reason(to, Setting, "wins.persona-non-grata", summary)
-                .fix(self.wins_setting(to, key, None), ["[]"])
-        } else if record.is_static() && !self.profile(from).sends_statics {
+        let summary =
+            format!("{name} is owned by {owner}, and {own} {lists}, so {own} never pulls it.");
+        let setting = self.wins_setting(to, key, None);
+        Some(reason(to, Setting, "wins.persona-non-grata", summary).fix(setting, ["[]"]))
+    }
+
+    /// Returns the cause if `record` is static, and `from` sends no static records to `to`.
+    fn withheld_static(&self, from: HostId, to: HostId, record: &NameRecord) -> Option<Reason> {
+        if !record.is_static() {
+            return None;
+        }
+        let name = record.name;
+        let source = self.plan.server_name(from);
+        let own = self.plan.server_name(to);
+        let partner = self.partner(from, to);
+        let push = partner.as_ref().and_then(|partner| partner.push.as_ref());
+
+        if !self.profile(from).sends_statics {
             let summary = format!("{name} is a static mapping, and {source} sends none of those.");
-            reason(from, Setting, "wins.statics-withheld", summary).blame(self.wins_setting(
-                from,
-                WinsProfile::SENDS_STATICS,
-                Some(&false),
-            ))
-        } else if record.is_static()
-            && there
-                .as_ref()
-                .is_some_and(|partner| partner.push.as_ref().is_some_and(|push| push.only_dynamic))
-        {
+            let setting = self.wins_setting(from, WinsProfile::SENDS_STATICS, Some(&false));
+            Some(reason(from, Setting, "wins.statics-withheld", summary).blame(setting))
+        } else if push.is_some_and(|push| push.only_dynamic) {
             let summary = format!(
                 "{name} is a static mapping, and {source} sends only dynamic records to {own}."
             );
@@ -299,48 +335,75 @@ impl<'a> Case<'a, '_> {
                 PushKeys::ONLY_DYNAMIC,
                 "OnlyDynRecs",
             );
-            reason(from, Setting, "wins.only-dynamic", summary).fix(setting, [false])
-        } else if record.is_static()
-            && there.is_none()
-            && !self.profile(from).statics_to_non_partners
-        {
+            Some(reason(from, Setting, "wins.only-dynamic", summary).fix(setting, [false]))
+        } else if partner.is_none() && !self.profile(from).statics_to_non_partners {
             let summary = format!(
                 "{name} is a static mapping, which {source} withholds from {own} because {own} is \
                  not its partner."
             );
             let fix = self.add_partner(from, ServerKeys::PARTNERS, to);
-            reason(from, Setting, "wins.statics-withheld", summary).suggest([fix])
-        } else if let Some((server, _)) =
-            partial.filter(|_| !in_scope(ReplicationScope::DomainNames, record))
-        {
-            let who = self.plan.server_name(server);
-            let summary = format!(
-                "{who} replicates only domain names, because its registry value ReplicationType is \
-                 1, so {name} is left out."
-            );
-            reason(server, Setting, "wins.partial-replication", summary)
-        } else if place.is_some_and(|place| place >= profile.partners_max) {
-            let most = profile.partners_max;
-            let summary = format!(
-                "{own} uses only its first {}, and {source} comes later in its list.",
-                pluralize(most as u64, "partner")
-            );
-            reason(to, Setting, "wins.too-many-partners", summary).fix(
-                self.wins_setting(to, WinsProfile::PARTNERS_MAX, Some(&most)),
-                [partners.len()],
-            )
-        } else if owners.is_some_and(has_no_room) {
-            let most = profile.owners_max;
-            let summary = format!(
-                "{own} can track only {}, so it ignores the records of {owner}.",
-                pluralize(most as u64, "owner")
-            );
-            reason(to, Setting, "wins.too-many-owners", summary)
-                .fix(self.wins_setting(to, WinsProfile::OWNERS_MAX, Some(&most)), [1_000_000])
+            Some(reason(from, Setting, "wins.statics-withheld", summary).suggest([fix]))
         } else {
-            return false;
+            None
+        }
+    }
+
+    /// Returns the cause if either server replicates only domain names, and `record` is not one.
+    fn partial_replication(&self, from: HostId, to: HostId, record: &NameRecord) -> Option<Reason> {
+        if in_scope(ReplicationScope::DomainNames, record) {
+            return None;
+        }
+        let is_partial = |&(server, other): &(HostId, HostId)| {
+            let profile = self.profile(server);
+            let partner = self.partner(server, other);
+            let is_limited =
+                partner.is_some_and(|partner| partner.replicates != ReplicationScope::All);
+            profile.knows_replication_type && (profile.only_domain_names || is_limited)
         };
-        self.report(cause)
+        let (server, _) = [(from, to), (to, from)].into_iter().find(is_partial)?;
+        let name = record.name;
+        let who = self.plan.server_name(server);
+        let summary = format!(
+            "{who} replicates only domain names, because its registry value ReplicationType is \
+             1, so {name} is left out."
+        );
+        Some(reason(server, Setting, "wins.partial-replication", summary))
+    }
+
+    /// Returns the cause if `from` comes too late in the partner list of `to` to be used.
+    fn too_many_partners(&self, from: HostId, to: HostId) -> Option<Reason> {
+        let partners = self.wins(to)?.replication().partners();
+        let address = self.plan.server_address(from);
+        let place = partners.iter().position(|partner| partner.address == address)?;
+        let most = self.profile(to).partners_max;
+        if place < most {
+            return None;
+        }
+        let source = self.plan.server_name(from);
+        let own = self.plan.server_name(to);
+        let summary = format!(
+            "{own} uses only its first {}, and {source} comes later in its list.",
+            pluralize(most as u64, "partner")
+        );
+        let setting = self.wins_setting(to, WinsProfile::PARTNERS_MAX, Some(&most));
+        Some(reason(to, Setting, "wins.too-many-partners", summary).fix(setting, [partners.len()]))
+    }
+
+    /// Returns the cause if the owner-version map of `to` has no room for the owner of `record`.
+    fn too_many_owners(&self, to: HostId, record: &NameRecord) -> Option<Reason> {
+        let owners = Vec::from_iter(self.wins(to)?.core().owner_versions().map(|(owner, _)| owner));
+        let most = self.profile(to).owners_max;
+        if owners.contains(&record.owner) || owners.len() < most {
+            return None;
+        }
+        let own = self.plan.server_name(to);
+        let owner = self.server_label(record.owner.0);
+        let summary = format!(
+            "{own} can track only {}, so it ignores the records of {owner}.",
+            pluralize(most as u64, "owner")
+        );
+        let setting = self.wins_setting(to, WinsProfile::OWNERS_MAX, Some(&most));
+        Some(reason(to, Setting, "wins.too-many-owners", summary).fix(setting, [1_000_000]))
     }
 
     /// Reports the static record at which the pulls of `to` from `from` fail, if there is one.
@@ -363,7 +426,8 @@ impl<'a> Case<'a, '_> {
     /// Reports why `to` lacks `record` although it already knows that version ID, if it does.
     fn rejected(&mut self, from: HostId, to: HostId, record: &NameRecord) -> bool {
         let Some(core) = self.wins(to).map(|wins| wins.core()) else { return false };
-        let (name, version) = (record.name, record.version);
+        let name = record.name;
+        let version = record.version;
         let known = if core.own == record.owner {
             core.own_maximum()
         } else {
@@ -381,32 +445,34 @@ impl<'a> Case<'a, '_> {
         } else if known < version {
             return false;
         }
-        let (own, owner) = (self.plan.server_name(to), self.server_label(record.owner.0));
-        let assigned =
-            self.server_at(record.owner.0).and_then(|owner| self.had_since(owner, record));
-        let reuse =
-            self.had_since(to, record).zip(assigned).filter(|(seen, assigned)| seen < assigned);
-        let stored = self.record(to, name, &record.scope);
-        let (kind, code, summary) = match stored {
-            _ if self.removed_by_step(to, name) => return true,
-            _ if reuse.is_none() && self.lost_before_commit(from, to, record) => return true,
-            _ if reuse.is_some() => {
-                let summary = format!(
-                    "The version counter of {owner} restarted: {name} has version {version}, but \
-                     {own} already knows versions up to {known} and pulls only higher ones."
-                );
-                if let Some((server, period)) = self.server_at(record.owner.0).zip(reuse)
-                    && self.restored(server, period, &summary)
-                {
-                    return true;
-                }
-                let start = self
-                    .server_at(record.owner.0)
-                    .map(|owner| self.wins_path(owner, WinsProfile::VERSION_START));
-                let cause = reason(from, Event, "wins.version-reused", summary);
-                return self
-                    .report(cause.suggest(start.map(|path| format!("{path}={}", known.next()))));
+        if self.removed_by_step(to, name) {
+            return true;
+        }
+
+        let own = self.plan.server_name(to);
+        let owner = self.server_label(record.owner.0);
+        // A version ID was reused if `to` had seen it before the owner assigned it to this record.
+        if let Some(server) = self.server_at(record.owner.0)
+            && let Some(assigned) = self.had_since(server, record)
+            && let Some(seen) = self.had_since(to, record)
+            && seen < assigned
+        {
+            let summary = format!(
+                "The version counter of {owner} restarted: {name} has version {version}, but \
+                 {own} already knows versions up to {known} and pulls only higher ones."
+            );
+            if self.restored(server, (seen, assigned), &summary) {
+                return true;
             }
+            let path = self.wins_path(server, WinsProfile::VERSION_START);
+            let cause = reason(from, Event, "wins.version-reused", summary);
+            return self.report(cause.suggest([format!("{path}={}", known.next())]));
+        }
+        if self.lost_before_commit(from, to, record) {
+            return true;
+        }
+
+        let summary = match self.record(to, name, &record.scope) {
             Some(stored) if stored.is_static() => {
                 let effect = format!("{own} rejected the replica from {owner}");
                 return self.static_mapping(to, &stored, &effect);
@@ -416,26 +482,24 @@ impl<'a> Case<'a, '_> {
                 if let Some(cause) = self.fate_of_replica(from, to, record, &stored) {
                     return self.report(cause);
                 }
-                let summary = format!(
-                    "{own} has another record of {name} ({}) than version {version} of {owner}, but \
-                     already knows versions up to {known} and pulls only higher ones.",
+                format!(
+                    "{own} has another record of {name} ({}) than version {version} of {owner}, \
+                     but already knows versions up to {known} and pulls only higher ones.",
                     self.describe_record(&stored)
-                );
-                (Event, "wins.version-skipped", summary)
+                )
             }
             None => {
                 let removal = past.and_then(|past| past.removals.get(&name));
                 let lost = removal.map_or(String::new(), |removal| {
                     format!(" Its record ceased to be active at {}.", clock(removal.at))
                 });
-                let summary = format!(
+                format!(
                     "{own} lacks version {version} of {owner} ({name}), but already knows versions \
                      up to {known} and pulls only higher ones.{lost}"
-                );
-                (Event, "wins.version-skipped", summary)
+                )
             }
         };
-        self.report(reason(to, kind, code, summary))
+        self.report(reason(to, Event, "wins.version-skipped", summary))
     }
 
     /// Reports that `owner` lost `record` in a restart after `partner` had pulled it, if that is so.
@@ -444,7 +508,8 @@ impl<'a> Case<'a, '_> {
         let (Some(assigned), Some(stopped)) = (self.had_since(owner, record), past.stopped) else {
             return false;
         };
-        let (name, version) = (record.name, record.version);
+        let name = record.name;
+        let version = record.version;
         let stored = self.record(owner, name, &record.scope);
         let is_lost = wins.core().own == record.owner
             && assigned <= stopped
@@ -453,7 +518,8 @@ impl<'a> Case<'a, '_> {
         if !is_lost {
             return false;
         }
-        let (own, other) = (self.plan.server_name(owner), self.plan.server_name(partner));
+        let own = self.plan.server_name(owner);
+        let other = self.plan.server_name(partner);
         let consequence =
             format!("{other} has a replica of {name}, which {own} does not pull back.");
         if self.wiped(owner, assigned, &consequence)

@@ -256,7 +256,8 @@ impl WinsDetails {
         seen: Observation,
         run: &Recording<'_>,
     ) {
-        let (past, at) = (self.servers.entry(server).or_default(), run.now);
+        let past = self.servers.entry(server).or_default();
+        let at = run.now;
         match seen {
             Observation::Answered { request: RequestKind::Query, .. } => {
                 past.backlogs.sample(Queue::Queries, host, run);

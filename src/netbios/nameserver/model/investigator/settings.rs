@@ -85,8 +85,10 @@ impl Case<'_, '_> {
         };
         let names = NetBtParameters::NAMES.iter().copied();
         let mut registry = names.chain([NetBtParameters::SCOPE_ID]).find(is_set);
-        let nbt = self.plan.nbt_of(host).filter(|_| key == ClientKeys::SERVERS);
-        if nbt.is_some_and(|nbt| nbt.server_addresses != nbt.plain.servers) {
+        if key == ClientKeys::SERVERS
+            && let Some(nbt) = self.plan.nbt_of(host)
+            && nbt.server_addresses != nbt.plain.servers
+        {
             registry = Some("NameServer");
         }
         self.setting(self.nbt_path(host, key), value, registry)
@@ -122,12 +124,17 @@ impl Case<'_, '_> {
         let on_host = question.wanted.first().map(|value| format!("{}={value}", own.path));
         if let Some(cause) = self.inquiry.ask(&question) {
             cause.summary = format!("{summary} {}", cause.summary);
-            cause.candidates.extend(on_host.map(|fix| vec![fix]));
+            if let Some(fix) = on_host {
+                cause.candidates.push(vec![fix]);
+            }
             return true;
         }
         let origin = vec![Origin::Lease { server: "the DHCP server".into(), option }];
-        let cause = reason(host, Setting, code, summary).blame(BlamedSetting { origin, ..own });
-        self.report(on_host.into_iter().fold(cause, |cause, fix| cause.suggest([fix])))
+        let mut cause = reason(host, Setting, code, summary).blame(BlamedSetting { origin, ..own });
+        if let Some(fix) = on_host {
+            cause = cause.suggest([fix]);
+        }
+        self.report(cause)
     }
 
     /// Returns whether the node type of `host` comes from its lease.
@@ -144,7 +151,8 @@ impl Case<'_, '_> {
     /// override that the fix needs.
     pub(super) fn wrong_node_type(
         &mut self,
-        (host, node_type): (HostId, NodeType),
+        host: HostId,
+        node_type: NodeType,
         code: &'static str,
         mut summary: String,
         also: Option<String>,
@@ -178,7 +186,7 @@ impl Case<'_, '_> {
             None => self.inquiry.name(server).to_string(),
         };
         let names = Vec::from_iter(first.iter().copied().chain(others).take(2).map(label));
-        (!names.is_empty()).then(|| quoted_list(names))
+        if names.is_empty() { None } else { Some(quoted_list(names)) }
     }
 
     /// Reports that the server list of `host` is to blame. `wanted` are the servers that it
@@ -233,20 +241,22 @@ impl Case<'_, '_> {
         consequence: &str,
         wanted: Option<HostId>,
     ) -> bool {
-        let (who, config) = (self.inquiry.name(host), nbt.config());
+        let who = self.inquiry.name(host);
+        let config = nbt.config();
         let has_servers = nbt.current_server().is_some();
         let is_b_node = nbt.node_type() == NodeType::B;
         let is_explicit = config.keeps_node_type && self.plan.wins_servers().next().is_some();
         if is_b_node && (has_servers || is_explicit) {
-            let (code, by) = match self.has_leased_node_type(host) {
-                true => ("nbt.b-node-by-lease", " by option 46 of its lease"),
-                false => ("nbt.b-node", ""),
+            let (code, by) = if self.has_leased_node_type(host) {
+                ("nbt.b-node-by-lease", " by option 46 of its lease")
+            } else {
+                ("nbt.b-node", "")
             };
             let summary = format!("{who} is a B-node{by}, so {consequence}.");
-            let list = self.server_list(wanted).filter(|_| !has_servers);
+            let list = if has_servers { None } else { self.server_list(wanted) };
             let servers =
                 list.map(|list| format!("{}={list}", self.nbt_path(host, ClientKeys::SERVERS)));
-            self.wrong_node_type((host, NodeType::B), code, summary, servers)
+            self.wrong_node_type(host, NodeType::B, code, summary, servers)
         } else if !has_servers {
             let summary = format!("{who} has no WINS server, so {consequence}.");
             self.wrong_servers(host, "nbt.no-wins-server", summary, wanted)
@@ -270,14 +280,19 @@ impl Case<'_, '_> {
         (holder, has): (HostId, &ScopeId),
         (client, wanted): (Option<HostId>, &ScopeId),
     ) -> bool {
-        let phrase = |scope: &ScopeId| match scope.is_none() {
-            true => " without a scope".to_string(),
-            false => in_scope(scope).replacen("scope", "the NetBIOS scope", 1),
+        let phrase = |scope: &ScopeId| {
+            if scope.is_none() {
+                " without a scope".to_string()
+            } else {
+                in_scope(scope).replacen("scope", "the NetBIOS scope", 1)
+            }
         };
         let asker = client.map_or("the name is needed".into(), |client| {
             format!("{} asks", self.inquiry.name(client))
         });
-        let (who, held, asked) = (self.inquiry.name(holder), phrase(has), phrase(wanted));
+        let who = self.inquiry.name(holder);
+        let held = phrase(has);
+        let asked = phrase(wanted);
         let server = self
             .plan
             .wins_servers()
@@ -286,6 +301,7 @@ impl Case<'_, '_> {
             Some(own) => format!("{own} has {name}{held} (from {who}), but {asker}{asked}."),
             None => format!("{who} has {name}{held}, but {asker}{asked}."),
         };
+
         // The side to blame has the rarer scope or, in a tie, is the one that has a scope at all.
         let clients = self.plan.host_refs().filter(|&host| self.plan.server_on(host).is_none());
         let scopes = Vec::from_iter(
@@ -297,6 +313,7 @@ impl Case<'_, '_> {
             Some(client) if rank(wanted) <= rank(has) => (client, wanted, has),
             _ => (holder, has, wanted),
         };
+
         let value =
             |scope: &ScopeId| quoted(&if scope.is_none() { "*".into() } else { scope.text() });
         let setting =
@@ -306,7 +323,12 @@ impl Case<'_, '_> {
             let question = LeaseOption { host, option: OPTION_SCOPE, wanted: vec![value(other)] };
             return self.blame_lease(question, "nbt.other-scope", summary, setting);
         }
-        let values = other.is_none().then(String::new).into_iter().chain([value(other)]);
+        let mut values = Vec::new();
+        if other.is_none() {
+            // An empty value removes the key.
+            values.push(String::new());
+        }
+        values.push(value(other));
         self.report(reason(host, Setting, "nbt.other-scope", summary).fix(setting, values))
     }
 }

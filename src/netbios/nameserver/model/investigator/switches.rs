@@ -48,8 +48,9 @@ impl Case<'_, '_> {
         for &host in fault.hosts.iter().chain([&client]) {
             self.inquiry.concerns(host);
         }
-        let (who, old, new) =
-            (self.inquiry.name(client), self.server_label(from), self.server_label(to));
+        let who = self.inquiry.name(client);
+        let old = self.server_label(from);
+        let new = self.server_label(to);
         let waited = timeout * tries;
         let idle = SimDuration(at.since(fault.from).0.saturating_sub(waited.0));
         let took = format!("{waited} ({tries} tries, {timeout} each)");
@@ -73,7 +74,8 @@ impl Case<'_, '_> {
     /// Reports why no client has left the server that `fault` still keeps down.
     fn no_switch(&mut self, fault: &Occurrence) -> bool {
         for server in self.servers_hit_by(fault) {
-            let (address, own) = (self.plan.server_address(server), self.plan.server_name(server));
+            let address = self.plan.server_address(server);
+            let own = self.plan.server_name(server);
             let mut clients = Vec::new();
             for host in self.plan.host_refs() {
                 if let Some(nbt) = self.world.host(host).nbt()

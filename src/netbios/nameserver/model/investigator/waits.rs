@@ -40,7 +40,8 @@ impl Case<'_, '_> {
         let Some(nbt) = self.world.host(host).nbt() else { return false };
         let Some(&address) = nbt.server_list().first() else { return false };
         let Some(server) = self.server_at(address) else { return false };
-        let (who, own) = (self.inquiry.name(host), self.plan.server_name(server));
+        let who = self.inquiry.name(host);
+        let own = self.plan.server_name(server);
         let consequence = format!(
             "{who} started at {}, and could not be found until {}.",
             clock(since),
@@ -114,7 +115,8 @@ impl Case<'_, '_> {
         let ClientFailover { client, server, request, from, until, .. } = failover;
         let Some(nbt) = self.world.host(client).nbt() else { return false };
         let profile = &nbt.config().profile;
-        let (timeout, patience) = (profile.server_timeout, request.total_wait(profile));
+        let timeout = profile.server_timeout;
+        let patience = request.total_wait(profile);
         let what = match request {
             RetryPolicy::Refresh => "a name refresh, for which no user waits,",
             RetryPolicy::Change | RetryPolicy::Fallback => "a registration or release",
