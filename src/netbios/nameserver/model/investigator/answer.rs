@@ -104,7 +104,7 @@ impl<'a> Case<'a, '_> {
             && let Some((.., expires)) = nbt.cached().find(|&(cached, ..)| cached == name)
         {
             let life = profile.cache_life;
-            let until = clock(expires);
+            let until = clock(self.sim_time(client, expires));
             let summary = format!(
                 "{who} keeps the old address {address} of {name} in its name cache for {life}, \
                  until {until}{is}."

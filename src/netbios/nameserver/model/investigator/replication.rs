@@ -306,7 +306,12 @@ impl<'a> Case<'a, '_> {
         let summary =
             format!("{name} is owned by {owner}, and {own} {lists}, so {own} never pulls it.");
         let setting = self.wins_setting(to, key, None);
-        Some(reason(to, Setting, "wins.persona-non-grata", summary).fix(setting, ["[]"]))
+        let cause = reason(to, Setting, "wins.persona-non-grata", summary);
+        if profile.persona_grata.is_some() {
+            // No key sets this list, and emptying it would ban every owner.
+            return Some(cause.blame(setting));
+        }
+        Some(cause.fix(setting, ["[]"]))
     }
 
     /// Returns the cause if `record` is static, and `from` sends no static records to `to`.
