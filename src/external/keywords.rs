@@ -7,6 +7,7 @@ use winstorm_base::figures::pluralize;
 use winstorm_language::document::{Item, Span, Table, quoted};
 use winstorm_language::grammar::{ContributedKeys, Kind, key};
 use winstorm_language::parameters::keyword_enum;
+use winstorm_language::tables::plugin_keys;
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::{
     Condition, ConditionEvaluation, IntervalCondition, Keyword, PlanBuilder, describe_hosts,
@@ -25,6 +26,8 @@ struct ProgramHostKeys<'a> {
     #[key(kind = Either(&[Keyword(PRESET_NAMES), Table(ProgramKeys::SPEC)]))]
     program: Option<&'a Item>,
 }
+
+const _: () = assert!(ProgramHostKeys::PROGRAM.eq_ignore_ascii_case(plugin_keys::PROGRAM));
 
 #[derive(Keys)]
 #[keys(table = "an external program")]

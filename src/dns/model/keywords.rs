@@ -7,6 +7,7 @@ use winstorm_language::Keys;
 use winstorm_language::document::Item;
 use winstorm_language::grammar::ContributedKeys;
 use winstorm_language::parameters::keyword_enum;
+use winstorm_language::tables::plugin_keys;
 
 keyword_enum! { NameSource {
     "hosts" => HostsFile, "dns" => Dns, "llmnr" => Llmnr, "mdns" => Mdns, "netbios" => Netbios, "wins" => Wins,
@@ -28,6 +29,8 @@ pub struct DnsHostKeys<'a> {
     #[key(kind = Table(ServerKeys::SPEC))]
     pub dns_server: Option<&'a Item>,
 }
+
+const _: () = assert!(DnsHostKeys::DNS_SERVER.eq_ignore_ascii_case(plugin_keys::DNS_SERVER));
 
 pub(super) static KEYS: &[ContributedKeys] =
     &[ContributedKeys { to: "a host", after: "", keys: DnsHostKeys::KEYS }];

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::metrics::PacketEffect;
 use winstorm_scenario::metrics::lookups::{Harm, Lookup};
 use winstorm_scenario::observation::serving::endpoint;
 use winstorm_scenario::{ActionState, Occurrence, Plan, ServiceRole};
@@ -212,7 +213,7 @@ impl Suspects {
             let can_harm = match harm {
                 Harm::Slow => true,
                 Harm::Failed | Harm::WrongAddress => {
-                    ["dropped", "corrupted"].contains(&packets.how)
+                    matches!(packets.how, PacketEffect::Dropped | PacketEffect::Corrupted)
                 }
                 Harm::OwnerDown | Harm::ClientDown => false,
             };

@@ -16,6 +16,7 @@ use winstorm_language::grammar::Kind;
 use winstorm_language::tables::{
     ExpectKindKeys, FaultKeys, ImpactKeys, ScenarioKeys, StepLabelKey, SwarmKeys,
 };
+use winstorm_scenario::actions::INVARIANTS_HOLD;
 use winstorm_scenario::metrics::studies::search::{AddedFault, Reproduction};
 use winstorm_scenario::{DrawnActions, FaultPlan, FaultSchedule, Loader, Plan, SweepPlan, Trigger};
 
@@ -89,7 +90,7 @@ impl Document {
         let checks_all = |expect: &ScenarioNode| {
             expect.children.len() == 2
                 && expect.get(ExpectKindKeys::ALWAYS).is_some()
-                && expect.get("invariants_hold").map(inline) == Some("true".into())
+                && expect.get(INVARIANTS_HOLD).map(inline) == Some("true".into())
         };
         // The expectation is an error in a scenario to which no invariant applies.
         let is_checked = original.scenario.children_of(ScenarioKeys::EXPECT).iter().any(checks_all);

@@ -11,6 +11,7 @@ mod hosts;
 mod impact;
 mod kb;
 mod network;
+pub mod plugin_keys;
 mod scenario;
 mod services;
 mod swarm;

@@ -5,6 +5,7 @@ use super::summary::brief;
 use crate::format::{clock, date, duration, grouped, pluralize, sorted_by_key};
 use serde::Serialize;
 use std::cmp::Reverse;
+use winstorm_base::keyword_of;
 use winstorm_base::text::one_line;
 use winstorm_scenario::metrics::cost::Interruptions;
 use winstorm_scenario::metrics::distribution::Period;
@@ -67,7 +68,8 @@ pub(crate) fn describe_cost(
         let caveat = crate::format::caveat_mark(result, &metric.name);
         figures.push(format!("{title}{caveat}: {figure}"));
     }
-    let affected = |hit: PacketsHit| format!("Packets {}: {}", hit.how, grouped(hit.count));
+    let affected =
+        |hit: PacketsHit| format!("Packets {}: {}", keyword_of(hit.how), grouped(hit.count));
     figures.extend(fault.packets.map(affected));
     if fault.is_shared {
         figures.push("Shared with other faults".into());
@@ -128,7 +130,7 @@ pub(crate) fn describe_interruptions(
 
 /// Describes how many packets a fault dropped, delayed or duplicated, as in `12 packets dropped`.
 fn packets(fault: &FaultSpan) -> Option<String> {
-    fault.packets.map(|hit| format!("{} {}", pluralize(hit.count, "packet"), hit.how))
+    fault.packets.map(|hit| format!("{} {}", pluralize(hit.count, "packet"), keyword_of(hit.how)))
 }
 
 /// Returns the faults and notable events in chronological order. Simultaneous entries keep the

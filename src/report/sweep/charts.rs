@@ -482,7 +482,10 @@ mod tests {
             name: format!("cut at {from}"),
             from,
             until: from + 20.0,
-            packets: Some(PacketsHit { how: "stopped", count }),
+            packets: Some(PacketsHit {
+                how: winstorm_scenario::metrics::PacketEffect::Dropped,
+                count,
+            }),
             harmed_lookups: count,
             ..FaultSpan::default()
         };

@@ -1,5 +1,6 @@
 //! Protocol-independent conditions on metrics, event logs, registries and services.
 
+use super::INVARIANTS_HOLD;
 use super::shared_keys::RegistryPathKeys;
 use crate::investigation::causes::ServiceRuns;
 use crate::lower::{METRIC_KEYWORD, MetricKeys};
@@ -40,7 +41,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     keyword(
         key(
-            "invariants_hold",
+            INVARIANTS_HOLD,
             Either(&[Switch, List(&Text)]),
             "Checks that no invariant is violated: `true` checks all invariants, and an array \
              checks the named ones. The name `packets` stands for the invariants that need only \

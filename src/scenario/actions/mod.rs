@@ -17,6 +17,9 @@ pub(crate) use shared_keys::TargetKeys;
 
 use crate::{Instrumentation, Keywords, PacketFormat, Plugin, Reporting};
 
+/// The keyword of the condition that no invariant is violated.
+pub const INVARIANTS_HOLD: &str = "invariants_hold";
+
 /// The plugin for the faults, steps, workloads and conditions of hosts and the network.
 pub static COMMON: Plugin = Plugin {
     keywords: Keywords {

@@ -16,6 +16,7 @@ use winstorm_base::{SortedMap, TimerPhase, sort_by_key};
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Entry, Item, Table, Toml};
 use winstorm_language::expand::{ExpandedName, expand, label};
+use winstorm_language::tables::plugin_keys;
 use winstorm_language::tables::{HostKeys, PROFILES};
 use winstorm_language::{Keys, values};
 use winstorm_sim::HostId;
@@ -24,9 +25,6 @@ use winstorm_wire::{NameError, NetbiosName, Suffix};
 
 /// The number of errors after which the remaining hosts of a template are skipped.
 const TEMPLATE_ERRORS_MAX: usize = 1000;
-
-/// The host key with which the plugin for external programs installs one.
-const PROGRAM_KEYWORD: &str = "program";
 
 /// The overrides of one host entry, by the name of the host.
 type Overrides = NameMap<OverridingEntries>;
@@ -504,7 +502,7 @@ pub(super) fn group(
     keys: &HostKeys<'_>,
 ) -> GroupPlan {
     // An external program runs on Linux, so the limits of Windows do not apply to its keys.
-    let runs_program = table.get(PROGRAM_KEYWORD).is_some();
+    let runs_program = table.get(plugin_keys::PROGRAM).is_some();
     let version = if runs_program { "samba" } else { keys.profile.unwrap_or(PROFILES[0]) };
     GroupPlan {
         template: entry.key.clone(),

@@ -37,7 +37,7 @@ pub use headline::{Headline, STORM_HOSTS_MIN, Storm, Subject};
 pub use incident::{Incident, IncidentKind, PacketDescription, Topic};
 pub use outcomes::{
     EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
-    PacketsHit, ProgramIdentity, Reason, SwarmResult, Verdict,
+    PacketEffect, PacketsHit, ProgramIdentity, Reason, SwarmResult, Verdict,
 };
 pub use packet_fields::PacketFields;
 pub use picture::{

@@ -209,11 +209,32 @@ pub struct FaultSpan {
 /// The effect of a fault on packets.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct PacketsHit {
-    /// The kind of effect: `dropped`, `delayed`, `duplicated` or `corrupted`.
-    pub how: &'static str,
+    /// The kind of effect.
+    pub how: PacketEffect,
     /// The number of affected packets.
     pub count: u64,
 }
+
+/// The ways in which a fault can affect a packet.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum PacketEffect {
+    /// The packet does not arrive.
+    Dropped,
+    /// The packet arrives late or out of order.
+    Delayed,
+    /// The packet arrives twice.
+    Duplicated,
+    /// The packet arrives with a wrong payload.
+    Corrupted,
+}
+
+winstorm_base::enum_names! { PacketEffect {
+    "dropped" => Dropped,
+    "delayed" => Delayed,
+    "duplicated" => Duplicated,
+    "corrupted" => Corrupted,
+} }
 
 /// An event shown in the timeline.
 #[derive(Clone, PartialEq, Debug)]

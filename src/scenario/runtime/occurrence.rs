@@ -5,6 +5,7 @@
 //! reverts them when it ends. The packets that they stop are only counted and never affect the run.
 
 use super::action_context::{ActionContext, ActionState};
+use crate::metrics::PacketEffect;
 use crate::metrics::PacketsHit;
 use crate::plan::types::FaultRef;
 use crate::plan::world_plan::WorldPlan;
@@ -325,10 +326,10 @@ impl Occurrence {
 
     /// Returns the occurrence's effect on packets, or `None` if the fault does not act on packets.
     pub fn packets_hit(&self, state: &ActionState, world: &World) -> Option<PacketsHit> {
-        let stopped = |count| PacketsHit { how: "dropped", count };
+        let stopped = |count| PacketsHit { how: PacketEffect::Dropped, count };
         let rules = self.rules.iter().map(|rule| {
             let (rule, counters) = world.net.rule(*rule);
-            PacketsHit { how: describe_effect(&rule.effect), count: counters.acted }
+            PacketsHit { how: packet_effect(&rule.effect), count: counters.acted }
         });
         let parts = self
             .broken
@@ -357,20 +358,20 @@ fn is_mild(effect: &RuleEffect) -> bool {
     }
 }
 
-fn describe_effect(effect: &RuleEffect) -> &'static str {
+fn packet_effect(effect: &RuleEffect) -> PacketEffect {
     use Impairment::{Bursts, Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
-        RuleEffect::Partition { .. } | RuleEffect::Block(_) => "dropped",
+        RuleEffect::Partition { .. } | RuleEffect::Block(_) => PacketEffect::Dropped,
         RuleEffect::Messages(rule) => match rule.effect {
-            MessageEffect::Drop => "dropped",
-            MessageEffect::Delay(..) => "delayed",
-            MessageEffect::Duplicate => "duplicated",
-            MessageEffect::FlipBit => "corrupted",
+            MessageEffect::Drop => PacketEffect::Dropped,
+            MessageEffect::Delay(..) => PacketEffect::Delayed,
+            MessageEffect::Duplicate => PacketEffect::Duplicated,
+            MessageEffect::FlipBit => PacketEffect::Corrupted,
         },
         RuleEffect::Impair { impairment, .. } => match impairment {
-            Loss(_) | Bursts(_) | Corrupt(_) => "dropped",
-            Delay(..) | Reorder(..) => "delayed",
-            Duplicate(_) => "duplicated",
+            Loss(_) | Bursts(_) | Corrupt(_) => PacketEffect::Dropped,
+            Delay(..) | Reorder(..) => PacketEffect::Delayed,
+            Duplicate(_) => PacketEffect::Duplicated,
         },
     }
 }

@@ -55,7 +55,7 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     };
     let bites = fault("north", "south");
     let packets = bites.faults[0].packets.expect("counted");
-    assert_eq!(packets.how, "dropped");
+    assert_eq!(packets.how, winstorm_scenario::metrics::PacketEffect::Dropped);
     assert!(packets.count > 30, "three clients ask for half an hour: {packets:?}");
     // The two clients exchange no packets.
     let idle = fault("client-n1", "client-s1");

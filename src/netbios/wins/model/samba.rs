@@ -7,6 +7,7 @@ use crate::wins::WinsVersion;
 use winstorm_base::SimDuration;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Span, Table};
+use winstorm_language::tables::plugin_keys;
 use winstorm_scenario::{Assumption, HostProfile, Plan, PlanBuilder, SetsClocks};
 use winstorm_sim::HostId;
 
@@ -129,8 +130,7 @@ pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostId, wins
 }
 
 fn has_dns_server(builder: &PlanBuilder<'_>) -> bool {
-    // The crate that declares this key depends on this one, so its constant is out of reach.
-    builder.first_hosts().iter().any(|(_, host)| host.get("dns_server").is_some())
+    builder.first_hosts().iter().any(|(_, host)| host.get(plugin_keys::DNS_SERVER).is_some())
 }
 
 /// Returns the results that are in doubt if a fault sets the clock of a simulated nmbd. The timers

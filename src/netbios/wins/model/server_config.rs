@@ -22,6 +22,7 @@ use winstorm_base::{SortedSet, TimerPhase, keyword_of};
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::tables::HostKeys;
+use winstorm_language::tables::plugin_keys;
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::{HostProfile, NeedsFixedAddress, PlanBuilder};
 use winstorm_sim::HostId;
@@ -52,8 +53,7 @@ pub(crate) fn add_wins_server(
         builder.report_error(wins.span, why);
     }
     let has_boot_time = entry.get(HostKeys::BOOT).is_some();
-    // The crate that declares this key depends on this one, so its constant is out of reach.
-    let has_program = entry.get("program").is_some();
+    let has_program = entry.get(plugin_keys::PROGRAM).is_some();
     let mut wins = default_wins_plan(profile);
     if let Some(version) = samba_server(profile, &keys.server(), has_program) {
         wins.profile = WinsProfile::new(version, 0);

@@ -46,7 +46,10 @@ pub(super) fn failover() -> RunResult {
             until: HALF_PAST,
             hit: "wins-a".into(),
             is_named_after_hosts: true,
-            packets: Some(PacketsHit { how: "dropped", count: 1234 }),
+            packets: Some(PacketsHit {
+                how: winstorm_scenario::metrics::PacketEffect::Dropped,
+                count: 1234,
+            }),
             ..FaultSpan::default()
         }],
         notable: notable(),
