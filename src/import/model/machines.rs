@@ -21,6 +21,8 @@ const ADAPTERS_MAX: usize = 8;
 const COMPUTER_NAME_MAX: usize = 15;
 /// The key of the node type in a host's `stated_settings`.
 const NODE_TYPE: &str = "node type";
+/// The key of the DNS servers in a host's `stated_settings`.
+pub(super) const DNS_SERVERS: &str = "DNS servers";
 const SERVER_ROLES: ServerType = ServerType::NT_SERVER
     .with(ServerType::SQL_SERVER)
     .with(ServerType::PRINT_QUEUE)
@@ -378,7 +380,7 @@ impl ImportedNetwork {
         let on_or_off = |is_on| String::from(if is_on { "on" } else { "off" });
         let settings = [
             (NODE_TYPE, options.node_type.map(|node_type| format!("{node_type:?}"))),
-            ("DNS servers", options.dns.as_ref().map(comma_list)),
+            (DNS_SERVERS, options.dns.as_ref().map(comma_list)),
             ("DNS domain", options.domain.clone()),
             ("NetBIOS", options.netbios.map(on_or_off)),
             ("DHCP", client.by_dhcp.map(on_or_off)),

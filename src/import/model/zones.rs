@@ -4,6 +4,7 @@
 //! pessimistic, never optimistic.
 
 use super::evidence::lookups;
+use super::machines::DNS_SERVERS;
 use super::network::{ImportedName, ImportedNetwork, comma_list, is_usable};
 use crate::facts::{
     Citation, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact,
@@ -262,7 +263,7 @@ impl ImportedNetwork {
         }
         for host in self.machines.values_mut() {
             // A capture shows a host's DNS servers in no particular order.
-            let is_ordered = !host.stated_settings.is_empty();
+            let is_ordered = host.stated_settings.contains_key(DNS_SERVERS);
             configured.sift(&mut host.options, is_ordered);
         }
         if !configured.public.is_empty() {
