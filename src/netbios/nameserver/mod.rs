@@ -14,6 +14,13 @@
 //!
 //! Packets between a host and its own server never reach the network. A response marked
 //! `after_commit` is guaranteed to be sent only after the commit that contains its record.
+//!
+//! Store operations are counted as they are submitted, and one commit is in progress at a time. A
+//! held response is `waiting` if that commit covers all operations submitted before the response,
+//! and is `gathering` for the next commit otherwise.
+//!
+//! Loopback packets are queued while the outputs of a state machine are handled, so that neither
+//! machine is reentered. Every public method that runs a machine must end by draining that queue.
 
 mod install;
 #[cfg(feature = "model")]
@@ -63,7 +70,8 @@ pub trait Effects {
             self.send(to, out.bytes(bytes));
         }
     }
-    /// Returns the recorder of state coverage for new output buffers. By default, nothing is recorded.
+    /// Returns the recorder of state coverage for new output buffers. By default, nothing is
+    /// recorded.
     fn coverage_recorder(&self) -> CoverageRecorder {
         CoverageRecorder::default()
     }
@@ -115,9 +123,31 @@ pub struct Scratch {
 /// A buffer of responses that are held back until the same database commit completes.
 #[derive(Debug, Default)]
 struct HeldAnswers {
-    /// The destination of each response, and the offset in `bytes` at which the response ends.
-    answers: Vec<(SocketAddrV4, usize)>,
+    answers: Vec<HeldAnswer>,
+    /// The packets of all `answers`, one after another.
     bytes: Vec<u8>,
+}
+
+#[derive(Debug)]
+struct HeldAnswer {
+    to: SocketAddrV4,
+    /// The offset in [`HeldAnswers::bytes`] at which the response ends.
+    end: usize,
+}
+
+/// The tag of an output in the digest. Changing a value changes the digests of recordings.
+#[derive(Copy, Clone)]
+enum DigestTag {
+    Datagram = 0,
+    Connect = 1,
+    StreamSend = 2,
+    StreamClose = 3,
+    Put = 4,
+    Delete = 5,
+    OwnerMaximum = 6,
+    ForgetOwner = 7,
+    ReserveVersions = 8,
+    Schedule = 9,
 }
 
 /// The NetBT client and the WINS server behind port 137 of one address. Either may be absent.
@@ -150,7 +180,7 @@ struct HostedWins {
     loopback: Vec<LoopbackPacket>,
     gate: BurstGate,
     /// Whether responses are currently held back until their database changes are committed.
-    waits: bool,
+    holds_answers: bool,
     digest: Option<Digest>,
 }
 
@@ -180,7 +210,7 @@ impl NameHost {
             spare: HeldAnswers::default(),
             loopback: Vec::new(),
             gate: BurstGate::new(),
-            waits: true,
+            holds_answers: true,
             digest: None,
         }));
     }
@@ -220,8 +250,8 @@ impl NameHost {
     /// Returns whether any store operation has been submitted that is not yet part of a commit.
     #[inline]
     pub fn is_dirty(&self) -> bool {
-        let dirty = |s: &HostedWins| s.submitted > s.in_flight.unwrap_or(s.durable);
-        self.server.as_deref().is_some_and(dirty)
+        let Some(server) = &self.server else { return false };
+        server.submitted > server.in_flight.unwrap_or(server.durable)
     }
 
     /// Returns whether a commit is in progress.
@@ -237,8 +267,8 @@ impl NameHost {
 
     /// Returns the number of responses that wait for a commit.
     pub fn answers_waiting(&self) -> usize {
-        let waiting = |s: &HostedWins| s.waiting.answers.len() + s.gathering.answers.len();
-        self.server.as_deref().map_or(0, waiting)
+        let Some(server) = &self.server else { return 0 };
+        server.waiting.answers.len() + server.gathering.answers.len()
     }
 
     /// Returns the server, for callers that have already checked that it is installed. No input
@@ -350,9 +380,9 @@ impl NameHost {
             }
         };
         // Nothing is stored for an early response, so it need not wait for a commit.
-        server.waits = false;
+        server.holds_answers = false;
         self.handle_wins(WinsInput::Overflow { from, bytes, queued }, now, fx);
-        self.server_mut().waits = true;
+        self.server_mut().holds_answers = true;
         enters
     }
 
@@ -398,6 +428,7 @@ impl NameHost {
             && server.in_flight.is_none()
         {
             server.in_flight = Some(server.submitted);
+            // `waiting` is empty while no commit is in progress.
             std::mem::swap(&mut server.waiting, &mut server.gathering);
         }
     }
@@ -413,13 +444,15 @@ impl NameHost {
         let Some(ticket) = server.in_flight.take() else { return };
         server.durable = ticket;
         let mut held = std::mem::replace(&mut server.waiting, std::mem::take(&mut server.spare));
+        // The next commit must begin before the server runs, because the caller's commit does not
+        // contain what the server stores in response.
         if next {
             self.commit();
         }
         self.handle_wins(WinsInput::Durable { ticket }, now, fx);
         let server = self.server_mut();
         let mut start = 0;
-        for (to, end) in held.answers.drain(..) {
+        for HeldAnswer { to, end } in held.answers.drain(..) {
             server.deliver(to, &held.bytes[start..end], fx);
             start = end;
         }
@@ -468,7 +501,7 @@ impl NameHost {
                     server.loopback.push(LoopbackPacket::ToServer(out.bytes(bytes).to_vec()));
                     continue;
                 }
-                server.fold(0, 0, to, out.bytes(bytes));
+                server.fold(DigestTag::Datagram, 0, to, out.bytes(bytes));
             }
             fx.netbt(item, &out);
         }
@@ -481,7 +514,7 @@ impl NameHost {
             match *item {
                 WinsOutput::Send { to, bytes, after_commit } => {
                     let bytes = out.bytes(bytes);
-                    if after_commit && server.waits && server.submitted > server.durable {
+                    if after_commit && server.holds_answers && server.submitted > server.durable {
                         server.hold(to, bytes);
                     } else {
                         server.deliver(to, bytes, fx);
@@ -492,6 +525,7 @@ impl NameHost {
                 WinsOutput::Store(ref op) => {
                     server.submitted += 1;
                     server.fold_store(op, &out);
+                    // The server reports a change of state directly after its store operation.
                     let transition = match out.items.get(i + 1) {
                         Some(WinsOutput::Observe(Observation::State { before, after, .. })) => {
                             Some(RecordTransition { before: *before, after: *after })
@@ -503,16 +537,16 @@ impl NameHost {
                 WinsOutput::Undo(ref op) => fx.undo(op, &out),
                 WinsOutput::Observe(ref observation) => fx.observe(observation),
                 WinsOutput::Connect { stream, to } => {
-                    server.fold(1, u64::from(stream.0), to, &[]);
+                    server.fold(DigestTag::Connect, u64::from(stream.0), to, &[]);
                     fx.connect(stream, to);
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
                     let bytes = out.bytes(bytes);
-                    server.fold(2, u64::from(stream.0), NO_ADDRESS, bytes);
+                    server.fold(DigestTag::StreamSend, u64::from(stream.0), NO_ADDRESS, bytes);
                     fx.stream_send(stream, bytes);
                 }
                 WinsOutput::StreamClose { stream } => {
-                    server.fold(3, u64::from(stream.0), NO_ADDRESS, &[]);
+                    server.fold(DigestTag::StreamClose, u64::from(stream.0), NO_ADDRESS, &[]);
                     fx.stream_close(stream);
                 }
             }
@@ -554,7 +588,7 @@ impl HostedWins {
     }
 
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
-        self.fold(0, 0, to, bytes);
+        self.fold(DigestTag::Datagram, 0, to, bytes);
         fx.send(to, bytes);
     }
 
@@ -563,34 +597,35 @@ impl HostedWins {
         let is_in_flight = self.in_flight.is_some_and(|ticket| self.submitted <= ticket);
         let held = if is_in_flight { &mut self.waiting } else { &mut self.gathering };
         held.bytes.extend_from_slice(bytes);
-        held.answers.push((to, held.bytes.len()));
+        held.answers.push(HeldAnswer { to, end: held.bytes.len() });
     }
 
-    /// Adds an output to the digest, if one is kept. `kind` distinguishes the kinds of output, and
-    /// `number` is a stream ID or an owner.
+    /// Adds an output to the digest, if one is kept. `number` is a stream ID, an owner, or else 0.
     #[inline]
-    fn fold(&mut self, kind: u64, number: u64, to: SocketAddrV4, bytes: &[u8]) {
+    fn fold(&mut self, tag: DigestTag, number: u64, to: SocketAddrV4, bytes: &[u8]) {
         if let Some(digest) = &mut self.digest {
-            digest.fold(kind << 32 | number);
+            digest.fold((tag as u64) << 32 | number);
             digest.fold(u64::from(to.ip().to_bits()) << 16 | u64::from(to.port()));
             digest.fold_bytes(bytes);
         }
     }
 
     fn fold_store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
-        let (kind, owner, bytes): (u64, u32, &[u8]) = match *op {
-            StoreOp::Put { record } => (4, 0, out.bytes(record)),
-            StoreOp::Delete { key } => (5, 0, out.bytes(key)),
+        let (tag, owner, bytes): (DigestTag, u32, &[u8]) = match *op {
+            StoreOp::Put { record } => (DigestTag::Put, 0, out.bytes(record)),
+            StoreOp::Delete { key } => (DigestTag::Delete, 0, out.bytes(key)),
             StoreOp::OwnerMaximum { owner, version } => {
-                (6, owner.0.into(), &version.0.to_be_bytes())
+                (DigestTag::OwnerMaximum, owner.0.into(), &version.0.to_be_bytes())
             }
-            StoreOp::ForgetOwner { owner } => (7, owner.0.into(), &[]),
-            StoreOp::ReserveVersions { upto } => (8, 0, &upto.0.to_be_bytes()),
+            StoreOp::ForgetOwner { owner } => (DigestTag::ForgetOwner, owner.0.into(), &[]),
+            StoreOp::ReserveVersions { upto } => {
+                (DigestTag::ReserveVersions, 0, &upto.0.to_be_bytes())
+            }
             StoreOp::Schedule(schedule) => {
-                (9, 0, &schedule.numbers().map(u64::to_be_bytes).concat())
+                (DigestTag::Schedule, 0, &schedule.numbers().map(u64::to_be_bytes).concat())
             }
         };
-        self.fold(kind, owner.into(), NO_ADDRESS, bytes);
+        self.fold(tag, owner.into(), NO_ADDRESS, bytes);
     }
 }
 

@@ -1,4 +1,19 @@
 //! The NetBT client's state, input handling and deadlines.
+//!
+//! The client has no timer queue. Each local name, query and pending request has its own timer, in
+//! which [`SimTime::MAX`] means "not set". An input often only sets a timer to the current time,
+//! and leaves the sending to `run_due_timers`.
+//!
+//! A change must keep these invariants:
+//!
+//! - Every input ends with `run_due_timers`, the only place that updates the cached deadline.
+//! - Names are addressed by their index in the table, and a release can remove its name at once. A
+//!   loop that releases names therefore runs backward.
+//! - Servers are addressed by their index in `server_list`, which depends on both the configured
+//!   servers and the profile. A change to either must reset the `ServerChoice` and restart the
+//!   requests in progress.
+//! - The order of simultaneous timers (`first_due`) decides the order of packets and their
+//!   transaction IDs.
 
 use super::cache::Cache;
 use super::identity::{Identity, StartupName};
@@ -60,9 +75,12 @@ pub struct NbtClient {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum NbtLifecycle {
+    /// The client has not booted yet. Names can be added, but no timer runs.
     Off,
     Running,
+    /// The client is releasing its names, and stops when the name table is empty.
     Stopping,
+    /// The client has emitted [`NbtOutput::Stopped`], and cannot boot again.
     Stopped,
 }
 
@@ -73,6 +91,12 @@ enum NbtTimer {
     Status(usize),
     TagRequest(usize),
     Probe,
+}
+
+/// A timer and the time at which it expires.
+struct DueTimer {
+    at: SimTime,
+    timer: NbtTimer,
 }
 
 impl NbtClient {
@@ -210,6 +234,7 @@ impl NbtClient {
             + self.pending.as_ref().map_or(0, |pending| pending.memory_bytes())
     }
 
+    /// Returns whether the client is running or is still releasing its names.
     pub(super) fn is_up(&self) -> bool {
         matches!(self.lifecycle, NbtLifecycle::Running | NbtLifecycle::Stopping)
     }
@@ -256,6 +281,7 @@ impl NbtClient {
         held.map_or((SimTime::ZERO, SimTime::MAX), |held| (held.granted_at, held.timer))
     }
 
+    /// Returns the index of the first entry for `name` in the name table, on any adapter.
     pub(super) fn find(&self, name: &NetbiosName) -> Option<usize> {
         self.names.iter().position(|held| held.name == *name)
     }
@@ -428,12 +454,15 @@ impl NbtClient {
     }
 
     fn shut_down(&mut self, now: SimTime, out: &mut NbtOut) {
-        if !self.is_running() {
-            if self.lifecycle == NbtLifecycle::Off {
+        match self.lifecycle {
+            NbtLifecycle::Running => {}
+            NbtLifecycle::Off => {
+                // No name has been claimed, so none needs to be released.
                 self.lifecycle = NbtLifecycle::Stopping;
                 self.names.clear();
+                return;
             }
-            return;
+            NbtLifecycle::Stopping | NbtLifecycle::Stopped => return,
         }
         self.lifecycle = NbtLifecycle::Stopping;
         self.choice.probe_at = SimTime::MAX;
@@ -441,12 +470,16 @@ impl NbtClient {
             self.answer(&query, Resolution::NotFound, AnswerSource::NotAsked, now, out);
         }
         self.give_up_statuses(now, out);
-        let releases_all = self.config.profile.releases_all_at_shutdown;
-        let stays = |suffix| {
-            matches!(suffix, Suffix::WORKSTATION | Suffix::MESSENGER | Suffix::DOMAIN_CONTROLLERS)
-        };
-        self.names
-            .retain(|held| releases_all || held.is_being_released() || !stays(held.name.suffix()));
+        if !self.config.profile.releases_all_at_shutdown {
+            // These names leave the table without a release, and so stay registered with WINS.
+            let stays = |suffix| {
+                matches!(
+                    suffix,
+                    Suffix::WORKSTATION | Suffix::MESSENGER | Suffix::DOMAIN_CONTROLLERS
+                )
+            };
+            self.names.retain(|held| held.is_being_released() || !stays(held.name.suffix()));
+        }
         self.release_where(now, out, |_| true);
     }
 
@@ -537,6 +570,38 @@ impl NbtClient {
         self.restart_queries(now, out);
     }
 
+    /// Moves the client to a new first `address`, at which it uses `servers`.
+    fn change_address(
+        &mut self,
+        address: Ipv4Addr,
+        servers: &[Ipv4Addr],
+        now: SimTime,
+        out: &mut NbtOut,
+    ) {
+        // The release must come first, while the client still has the old address.
+        if self.is_up() && self.config.profile.releases_on_address_change {
+            self.release_old_address(out);
+        }
+        self.address = address;
+        self.replace_servers(servers);
+        self.reclaim_all(now, out);
+    }
+
+    /// Replaces the configuration, and claims all names again.
+    fn configure(&mut self, config: Arc<NbtConfig>, now: SimTime, out: &mut NbtOut) {
+        if config.scope != self.config.scope {
+            self.cache.purge();
+        }
+        if let Some(pending) = &mut self.pending {
+            pending.tag_requests.clear();
+        }
+        self.config = config;
+        self.choice = ServerChoice::new();
+        self.reclaim_all(now, out);
+    }
+
+    /// Registers the names with `servers`, if that list is new. Unlike [`Self::reclaim_all`], this
+    /// leaves names in conflict alone.
     fn set_servers(&mut self, servers: &[Ipv4Addr], now: SimTime, out: &mut NbtOut) {
         if *self.servers == *servers {
             return;
@@ -560,6 +625,8 @@ impl NbtClient {
         self.restart_queries(now, out);
     }
 
+    /// Stores `servers` and returns to the first of them. The caller must restart the requests in
+    /// progress.
     fn replace_servers(&mut self, servers: &[Ipv4Addr]) {
         if *self.servers != *servers {
             self.servers = servers.into();
@@ -570,6 +637,7 @@ impl NbtClient {
         self.choice = ServerChoice::new();
     }
 
+    /// Releases all names and claims them again, as `nbtstat -RR` does.
     fn release_refresh(&mut self, now: SimTime, out: &mut NbtOut) {
         // Versions before NT 4.0 SP4 have no `nbtstat -RR`.
         let Some(pause) = self.config.profile.release_refresh else { return };
@@ -593,51 +661,53 @@ impl NbtClient {
     }
 
     /// Returns the earliest timer. Ties go to names in table order, then queries, then status
-    /// requests, then the probe.
-    fn first_due(&self) -> Option<(SimTime, NbtTimer)> {
+    /// requests, then the probe, then tag requests.
+    fn first_due(&self) -> Option<DueTimer> {
         if !self.is_up() {
             return None;
         }
-        let mut first = (self.choice.probe_at, NbtTimer::Probe);
-        if let Some((at, index)) = self.pending.as_ref().and_then(|pending| pending.first_status())
-            && at <= first.0
-        {
-            first = (at, NbtTimer::Status(index));
-        }
-        if let Some((at, index)) =
-            self.pending.as_ref().and_then(|pending| pending.first_tag_request())
-            && at < first.0
-        {
-            first = (at, NbtTimer::TagRequest(index));
+        // With `<=`, the candidate that is examined later wins a tie.
+        let mut first = DueTimer { at: self.choice.probe_at, timer: NbtTimer::Probe };
+        if let Some(pending) = &self.pending {
+            if let Some((at, index)) = pending.first_status()
+                && at <= first.at
+            {
+                first = DueTimer { at, timer: NbtTimer::Status(index) };
+            }
+            if let Some((at, index)) = pending.first_tag_request()
+                && at < first.at
+            {
+                first = DueTimer { at, timer: NbtTimer::TagRequest(index) };
+            }
         }
         for (index, query) in self.queries.iter().enumerate().rev() {
-            if query.timer <= first.0 {
-                first = (query.timer, NbtTimer::Query(index));
+            if query.timer <= first.at {
+                first = DueTimer { at: query.timer, timer: NbtTimer::Query(index) };
             }
         }
         for (index, held) in self.names.iter().enumerate().rev() {
-            if held.timer <= first.0 {
-                first = (held.timer, NbtTimer::Name(index));
+            if held.timer <= first.at {
+                first = DueTimer { at: held.timer, timer: NbtTimer::Name(index) };
             }
         }
-        (first.0 != SimTime::MAX).then_some(first)
+        (first.at != SimTime::MAX).then_some(first)
     }
 
     /// Handles every timer that has expired. The loop always terminates, because handling a timer
     /// uses up one of a limited number of retries, moves the timer, or removes it.
     fn run_due_timers(&mut self, now: SimTime, out: &mut NbtOut) {
         self.next_due = SimTime::MAX;
-        while let Some((at, due)) = self.first_due() {
+        while let Some(DueTimer { at, timer }) = self.first_due() {
             if at > now {
                 self.next_due = at;
                 break;
             }
-            out.cover(|cells| match due {
+            out.cover(|cells| match timer {
                 NbtTimer::Name(index) => self.cover_name_timer(index, cells),
                 NbtTimer::Query(index) => self.cover_lookup_timer(index, cells),
                 NbtTimer::Status(_) | NbtTimer::TagRequest(_) | NbtTimer::Probe => {}
             });
-            match due {
+            match timer {
                 NbtTimer::Name(index) => self.name_due(index, now, out),
                 NbtTimer::Query(index) => self.query_due(index, now, out),
                 NbtTimer::Status(index) => self.status_due(index, now, out),
@@ -661,6 +731,7 @@ impl NbtClient {
             // 5.1.1.4.
             NamePhase::ReleaseBroadcast => self.finish_release(index, now, out),
             NamePhase::Overwrite => self.claimed_by_broadcast(index, now, out),
+            // The phases above are never retried. Those below have used up their tries.
             _ if held.tries < tries => self.send_request(index, now, out),
             NamePhase::ClaimBroadcast => self.claim_unopposed(index, now, out),
             NamePhase::Claim | NamePhase::Refresh => {
@@ -731,25 +802,10 @@ impl Machine for NbtClient {
             }
             NbtInput::LogOff => self.release_where(now, out, |held| held.is_user_name),
             NbtInput::AddressChanged { address, servers } => {
-                if self.is_up() && self.config.profile.releases_on_address_change {
-                    self.release_old_address(out);
-                }
-                self.address = address;
-                self.replace_servers(servers);
-                self.reclaim_all(now, out);
+                self.change_address(address, servers, now, out);
             }
             NbtInput::SetServers { servers } => self.set_servers(servers, now, out),
-            NbtInput::Configure { config } => {
-                if config.scope != self.config.scope {
-                    self.cache.purge();
-                }
-                if let Some(pending) = &mut self.pending {
-                    pending.tag_requests.clear();
-                }
-                self.config = config;
-                self.choice = ServerChoice::new();
-                self.reclaim_all(now, out);
-            }
+            NbtInput::Configure { config } => self.configure(config, now, out),
             NbtInput::Purge => self.cache.purge(),
             NbtInput::Reload => {
                 self.cache.purge();

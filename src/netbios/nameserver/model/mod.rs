@@ -3,6 +3,16 @@
 //! A host has one instance for its own addresses and one for each additional cluster address,
 //! because on Windows each such address has its own NetBT. The WINS server, if any, runs with the
 //! first instance, or with the one at the address of its cluster.
+//!
+//! A change must keep these invariants:
+//!
+//! - Inputs reach a `NameHost` through `act`, which also does the work that follows from them,
+//!   such as scheduling a commit or completing a shutdown.
+//! - An `AddressSlot` is an index, and is valid only until an address is removed. Across events, an
+//!   additional address is identified by its number or its interface.
+//! - Broadcasts are subscribed to by subnet and name. Code that discards a NetBT client, or moves
+//!   it to another subnet, must cancel the client's subscriptions.
+//! - A setting of the host takes precedence over the same option of its DHCP lease.
 
 mod effects;
 pub(crate) mod inspection;
@@ -50,6 +60,7 @@ const INSTANCE_FACTOR: u16 = 0x3D4D;
 /// The service that runs NetBT, and WINS if it is installed, on a simulated host.
 #[derive(Debug, Default)]
 pub(crate) struct NetbiosNameService {
+    /// `None` if the host has no NetBT.
     install: Option<Box<NbtInstall>>,
     /// NetBT's registry values at the time the host was set up.
     keys: Option<Box<NetBtKeys>>,
@@ -57,8 +68,10 @@ pub(crate) struct NetbiosNameService {
     /// The state to continue with, while the host runs without an address or without NetBIOS.
     carried: Option<Box<CarriedState>>,
     switch: switching::NetbiosSwitch,
+    /// The instance for the host's own addresses.
     own: NameHost,
     extra_addresses: Vec<ExtraAddress>,
+    /// The installed WINS server, whether or not it is running.
     wins: Option<Box<WinsPart>>,
 }
 
@@ -189,6 +202,7 @@ impl NetbiosNameService {
         if sets_scope
             && self.netbt().is_some_and(|netbt| netbt.config().scope != ScopeId::default())
         {
+            // The first access creates the marker.
             cx.shared::<ScopesInUse>();
         }
     }
@@ -313,6 +327,57 @@ impl NetbiosNameService {
         }
     }
 
+    /// Passes a broadcast to the NetBT client of each address that it reaches.
+    fn on_broadcast(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
+        let &Received { from, bytes, .. } = received;
+        let input = || NbtInput::Datagram { from, broadcast: true, bytes };
+        if cx.reaches_host(received) {
+            self.handle_netbt(AddressSlot::Own, input(), cx);
+        }
+        for place in 0..self.extra_addresses.len() {
+            if cx.reaches(received, self.extra_addresses[place].interface) {
+                self.handle_netbt(AddressSlot::Extra(place), input(), cx);
+            }
+        }
+    }
+
+    /// Passes a datagram to the instance at its destination address. Returns the work that the
+    /// processor must do before the WINS server handles the datagram, if any.
+    fn on_unicast(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) -> Option<CpuWork> {
+        let &Received { from, bytes, .. } = received;
+        let to = *received.to.ip();
+        let at = self.slot_where(|extra| {
+            let (_, _, address) = cx.adapter_of(extra.interface);
+            address == to
+        });
+        let (_, _, first_address) = cx.adapter();
+        let runs_wins = at == self.wins_slot() && self.wins().is_some();
+        let part = match &mut self.wins {
+            Some(part) if runs_wins && part.listens_at(to, first_address) => part,
+            _ => {
+                let is_ignored = at == AddressSlot::Own && self.is_for_stopped_server(bytes);
+                if !is_ignored {
+                    self.handle_netbt(at, NbtInput::Datagram { from, broadcast: false, bytes }, cx);
+                }
+                return None;
+            }
+        };
+
+        part.note_asked_adapter(from, to, first_address);
+        let waiting = cx.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
+        let mut work = None;
+        self.act(at, cx, |host, now, fx| {
+            work = host.on_datagram(from, bytes, waiting as u32, now, fx);
+        });
+        if work == Some(CpuWork::Registration)
+            && let (Some(wins), Some(name)) = (self.wins(), peek_name(bytes))
+        {
+            // In a large table the lookup is a cache miss, which can overlap with other events.
+            wins.core().names.prefetch(&name, &ScopeId::none());
+        }
+        work
+    }
+
     /// Returns whether `bytes` is a query meant for the host's WINS server while that server is
     /// stopped. Queries for the host's own names do not count.
     ///
@@ -374,9 +439,23 @@ impl NetbiosNameService {
         self.handle_netbt(slot, NbtInput::Boot, cx);
     }
 
+    /// Removes an additional address. Its remaining names are dropped without being released.
+    fn remove_address(&mut self, number: u16, cx: &mut HostContext<'_>) {
+        let Some(place) = self.extra_address_index(number) else { return };
+        self.extra_addresses.remove(place).discard(cx);
+    }
+
     /// Returns the index of the additional address with this number.
     fn extra_address_index(&self, number: u16) -> Option<usize> {
         self.extra_addresses.iter().position(|extra| extra.number == number)
+    }
+}
+
+impl ExtraAddress {
+    /// Drops the instance, and cancels its subscriptions to broadcasts.
+    fn discard(self, cx: &mut HostContext<'_>) {
+        let (_, subnet, _) = cx.adapter_of(self.interface);
+        listen(&self.host, subnet, false, cx);
     }
 }
 
@@ -429,48 +508,11 @@ impl Service for NetbiosNameService {
             }
             return None;
         }
-
-        let input = || NbtInput::Datagram { from, broadcast: received.broadcast, bytes };
         if received.broadcast {
-            if cx.reaches_host(received) {
-                self.handle_netbt(AddressSlot::Own, input(), cx);
-            }
-            for place in 0..self.extra_addresses.len() {
-                if cx.reaches(received, self.extra_addresses[place].interface) {
-                    self.handle_netbt(AddressSlot::Extra(place), input(), cx);
-                }
-            }
+            self.on_broadcast(received, cx);
             return None;
         }
-
-        let to = *received.to.ip();
-        let at = self.slot_where(|extra| {
-            let (_, _, address) = cx.adapter_of(extra.interface);
-            address == to
-        });
-        let (_, _, first) = cx.adapter();
-        let runs = at == self.wins_slot() && self.wins().is_some();
-        let Some(part) = self.wins.as_mut().filter(|part| runs && part.listens_at(to, first))
-        else {
-            if at != AddressSlot::Own || !self.is_for_stopped_server(bytes) {
-                self.handle_netbt(at, input(), cx);
-            }
-            return None;
-        };
-
-        part.note_asked_adapter(from, to, first);
-        let waiting = cx.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
-        let mut work = None;
-        self.act(at, cx, |host, now, fx| {
-            work = host.on_datagram(from, bytes, waiting as u32, now, fx);
-        });
-        if work == Some(CpuWork::Registration)
-            && let (Some(wins), Some(name)) = (self.wins(), peek_name(bytes))
-        {
-            // In a large table the lookup is a cache miss, which can overlap with other events.
-            wins.core().names.prefetch(&name, &ScopeId::none());
-        }
-        work
+        self.on_unicast(received, cx)
     }
 
     fn on_sniffed(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {
@@ -556,9 +598,10 @@ impl Service for NetbiosNameService {
     }
 
     fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
-        // Client and server are one process, which exits with its own names in the database
-        // (measured).
+        // An nmbd that is its own server releases nothing. Client and server are one process, which
+        // exits with its own names in the database (measured).
         if self.own.netbt().is_some() && !self.is_own_nmbd_client() {
+            // `act` stops WINS and completes the shutdown once NetBT has released its names.
             self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, cx);
             return false;
         }
@@ -585,8 +628,7 @@ impl Service for NetbiosNameService {
             part.failure = None;
         }
         for extra in std::mem::take(&mut self.extra_addresses) {
-            let (_, subnet, _) = cx.adapter_of(extra.interface);
-            listen(&extra.host, subnet, false, cx);
+            extra.discard(cx);
         }
         self.own = NameHost::default();
     }
@@ -645,13 +687,7 @@ impl Service for NetbiosNameService {
             HostNotice::AddressUp { number, interface, has_names } => {
                 self.add_address(number, interface, has_names, cx);
             }
-            HostNotice::AddressDown { number, .. } => {
-                let Some(place) = self.extra_address_index(number) else { return };
-                // Any remaining names are dropped without being released.
-                let gone = self.extra_addresses.remove(place);
-                let (_, subnet, _) = cx.adapter_of(gone.interface);
-                listen(&gone.host, subnet, false, cx);
-            }
+            HostNotice::AddressDown { number, .. } => self.remove_address(number, cx),
             HostNotice::Run(ref name, Some(ref place)) if self.has_service_name(name) => {
                 self.run_wins(place.clone(), cx);
             }

@@ -1,4 +1,15 @@
 //! Scenario conditions about WINS servers and their databases.
+//!
+//! Each entry of [`CONDITIONS`] has a function that reads its keys, words a description, and builds
+//! a [`Condition`] from closures that inspect the running world. The attached [`NameCondition`]
+//! lets the investigator explain a failure.
+//!
+//! - Resolving a key reports its errors. Keys are resolved before `?` is applied to them, so that
+//!   one mistake does not hide the next.
+//! - [`affects_records`] and [`affected_names`] select the events after which a condition is
+//!   evaluated again. They must cover every event that can change its value.
+//! - A server is identified by one host, but a clustered server can run on any of its nodes. The
+//!   hosts that a condition watches or blames must therefore come from [`hosts_of`].
 
 use super::RecordChanged;
 use super::agreement::LASTING;
@@ -12,9 +23,10 @@ use crate::nbt::model::client_config::NameScopeKeys;
 use crate::nbt::model::keywords::in_scope;
 use crate::nbt::model::questions::NameCondition;
 use crate::nbt::model::targets::QueriedNameKeys;
-use crate::wins::{NameRecord, Observation, Owner, RecordState, StaticType, WinsServer};
+use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType, WinsServer};
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, keyword_of};
 use winstorm_language::diagnose::{Basis, Diagnostic};
@@ -111,20 +123,20 @@ fn databases_agree(builder: &mut PlanBuilder<'_>, node: &Item) -> Condition {
     let description = format!("the databases of {who} have the same active records");
 
     // The history knows a server by its position among all servers.
-    let all = Vec::from_iter(builder.plan.wins_servers());
-    let place = |server: &HostId| all.binary_search(server).ok();
+    let all_servers = Vec::from_iter(builder.plan.wins_servers());
+    let place = |server: &HostId| all_servers.binary_search(server).ok();
     let places: Vec<usize> = servers.iter().filter_map(place).collect();
-    let now = move |view: &View<'_>| {
+    let holds = move |view: &View<'_>| {
         Some(view.history::<WinsHistory>()?.convergence.agree(places.iter().copied()))
     };
 
     let about = hosts_of(&servers, &builder.plan);
     let compared = servers.clone();
-    let condition = Condition::level(description, about, affects_records, now, |_| None)
+    let condition = Condition::level(description, about, affects_records, holds, |_| None)
         .with_fact(NameCondition::DatabasesAgree(servers.clone()))
         .with_offenders(move |view| disagreeing(&compared, view));
     let final_state = move |view: &View<'_>| {
-        difference(&servers, view)
+        describe_disagreement(&servers, view)
             .unwrap_or_else(|| "the databases agree at the end of the run".to_string())
     };
     Condition { final_state: Some(Box::new(final_state)), must_last: LASTING, ..condition }
@@ -152,11 +164,11 @@ fn server_lacks(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let in_scope = in_scope(&scope);
     let who = describe_servers(&builder.describer(), &servers);
     let description = format!("there is no active record of {name}{in_scope} on {who}");
-    let lacks = |record: Option<&NameRecord>| record.is_none_or(|record| !record.is_active());
-    let all = servers.clone();
     let key = ScopedName { name, scope };
-    let condition = record_condition(builder, description, servers, key, None, lacks);
-    Some(condition.only_while(move |view| all_run(&all, view)))
+    let check = RecordCheck { servers: servers.clone(), key, wanted: None };
+    // A stopped server has no records to inspect, which must not count as lacking the name.
+    let condition = record_condition(builder, description, check);
+    Some(condition.only_while(move |view| all_run(&servers, view)))
 }
 
 #[derive(Keys)]
@@ -280,80 +292,131 @@ fn all_run(servers: &[HostId], view: &View<'_>) -> bool {
     servers.iter().all(|server| running_wins_at(*server, view.plan, view.world).is_some())
 }
 
-/// Builds a condition that holds if the record for `key` satisfies `fits` on every server.
-///
-/// `wanted` is `None` if the record is expected to be absent.
+/// Builds a condition that holds if every server passes `check`.
 fn record_condition(
     builder: &PlanBuilder<'_>,
     description: String,
-    servers: Vec<HostId>,
-    key: ScopedName,
-    wanted: Option<WantedRecord>,
-    fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
+    check: RecordCheck,
 ) -> Condition {
-    let name = key.name;
-    let wants_record = wanted.is_some();
-    let question = NameCondition::Record {
-        servers: servers.clone(),
-        name,
-        scope: key.scope.clone(),
-        fits: Box::new(fits.clone()),
-        addresses: wanted.as_ref().map_or(Vec::new(), |wanted| wanted.addresses.clone()),
-    };
+    let name = check.key.name;
+    let about = hosts_of(&check.servers, &builder.plan);
 
-    // The condition outlives this call, so each of its closures owns a copy of what it needs.
+    // The condition outlives this call, so its closures share the ownership of the check.
+    let check = Arc::new(check);
+    let fits = {
+        let check = Arc::clone(&check);
+        move |record: Option<&NameRecord>| check.fits(record)
+    };
     let holds = {
-        let key = key.clone();
-        move |server, view: &View<'_>| fits(record_at(server, &key, view).as_deref())
+        let check = Arc::clone(&check);
+        move |view: &View<'_>| {
+            Some(check.servers.iter().all(|&server| check.holds_on(server, view)))
+        }
     };
-    let now = {
-        let servers = servers.clone();
-        let holds = holds.clone();
-        move |view: &View<'_>| Some(servers.iter().all(|server| holds(*server, view)))
+    let describe = {
+        let check = Arc::clone(&check);
+        move |view: &View<'_>| Some(describe_record(check.offender(view)?, &check.key, view))
     };
-    let offender = {
-        let servers = servers.clone();
-        move |view: &View<'_>| first_mismatch(&servers, |server| holds(server, view))
+    let offenders = {
+        let check = Arc::clone(&check);
+        move |view: &View<'_>| check.offenders(view)
     };
-    let example = offender.clone();
-    let offending_key = key.clone();
-    let offenders = move |view: &View<'_>| {
-        let Some(server) = offender(view) else { return Offenders::default() };
-        let excuse = wanted.as_ref().and_then(|wanted| wanted.excuse(server, &offending_key, view));
-        Offenders { excuse, ..Offenders::hosts(hosts_of(&[server], view.plan)) }
-    };
-    let found = move |view: &View<'_>| Some(describe_record(example(view)?, &key, view));
-
-    let about = hosts_of(&servers, &builder.plan);
-    let causes = move |change: &RecordChanged| {
-        change.put == wants_record && servers == [change.server] && change.name == name
+    let question = NameCondition::Record {
+        servers: check.servers.clone(),
+        name,
+        scope: check.key.scope.clone(),
+        fits: Box::new(fits),
+        addresses: check
+            .wanted
+            .as_ref()
+            .and_then(|wanted| wanted.addresses.clone())
+            .unwrap_or_default(),
     };
     Condition::level_of_name(
         description,
         about,
         (name, affected_names),
-        Box::new(now),
-        Box::new(found),
+        Box::new(holds),
+        Box::new(describe),
     )
     .with_offenders(offenders)
     .with_fact(question)
-    .echoes(move |step| step.facts.of::<RecordChanged>().any(&causes))
+    .echoes(move |step| step.facts.of::<RecordChanged>().any(|change| check.echoes(change)))
 }
 
-/// The record that `server_knows` asks for.
+/// What `server_knows` or `server_lacks` requires of one record on each of `servers`.
+struct RecordCheck {
+    servers: Vec<HostId>,
+    key: ScopedName,
+    /// `None` if there must be no active record.
+    wanted: Option<WantedRecord>,
+}
+
+impl RecordCheck {
+    fn fits(&self, record: Option<&NameRecord>) -> bool {
+        match &self.wanted {
+            Some(wanted) => record.is_some_and(|record| wanted.matches(record)),
+            None => record.is_none_or(|record| !record.is_active()),
+        }
+    }
+
+    fn holds_on(&self, server: HostId, view: &View<'_>) -> bool {
+        self.fits(record_at(server, &self.key, view).as_deref())
+    }
+
+    /// Returns the server that a verdict gives as its example.
+    fn offender(&self, view: &View<'_>) -> Option<HostId> {
+        first_mismatch(&self.servers, |server| self.holds_on(server, view))
+    }
+
+    fn offenders(&self, view: &View<'_>) -> Offenders {
+        let Some(server) = self.offender(view) else { return Offenders::default() };
+        let excuse = self.wanted.as_ref().and_then(|wanted| wanted.excuse(server, &self.key, view));
+        Offenders { excuse, ..Offenders::hosts(hosts_of(&[server], view.plan)) }
+    }
+
+    /// Returns whether this check merely restates the `change` that a step makes.
+    fn echoes(&self, change: &RecordChanged) -> bool {
+        change.put == self.wanted.is_some()
+            && self.servers == [change.server]
+            && change.name == self.key.name
+    }
+}
+
+/// The record that `server_knows` asks for. An attribute that is `None` matches anything.
 struct WantedRecord {
     state: RecordState,
-    /// Empty if any addresses will do.
-    addresses: Vec<Ipv4Addr>,
+    /// The exact addresses, sorted.
+    addresses: Option<Vec<Ipv4Addr>>,
+    owner: Option<Ipv4Addr>,
+    version: CountRange,
+    kind: Option<NameKind>,
+    is_static: Option<bool>,
+}
+
+fn sorted(mut addresses: Vec<Ipv4Addr>) -> Vec<Ipv4Addr> {
+    addresses.sort();
+    addresses
 }
 
 impl WantedRecord {
-    /// Returns the documented rule because of which `server` lacks this record now, if there is one.
+    fn matches(&self, record: &NameRecord) -> bool {
+        let has_exactly = |wanted: &Vec<Ipv4Addr>| *wanted == sorted(record.addresses().collect());
+        record.state == self.state
+            && self.addresses.as_ref().is_none_or(has_exactly)
+            && self.owner.is_none_or(|owner| record.owner.0 == owner)
+            && self.version.holds(record.version.0)
+            && self.kind.is_none_or(|kind| record.kind == kind)
+            && self.is_static.is_none_or(|is_static| record.is_static() == is_static)
+    }
+
+    /// Returns the documented rule because of which `server` lacks this record now, if there is
+    /// one.
     fn excuse(&self, server: HostId, key: &ScopedName, view: &View<'_>) -> Option<Excuse> {
         if self.state != RecordState::Active || !all_run(&[server], view) {
             return None;
         }
-        let mut missing = self.addresses.clone();
+        let mut missing = self.addresses.clone().unwrap_or_default();
         if let Some(record) = record_at(server, key, view).filter(|record| record.is_active()) {
             missing.retain(|&address| !record.has_address(address));
             if missing.is_empty() {
@@ -365,7 +428,7 @@ impl WantedRecord {
 }
 
 /// Builds a condition that holds if, for every server, the number that `count` returns is in the
-/// range `within`.
+/// range `within`. `describe` words a server's name and its number for a verdict.
 ///
 /// The condition is neither true nor false while any of the servers is not running.
 fn count_condition(
@@ -374,21 +437,24 @@ fn count_condition(
     servers: Vec<HostId>,
     within: CountRange,
     count: impl Fn(&WinsServer) -> u64 + Copy + Send + Sync + 'static,
-    found: impl Fn(String, u64) -> String + Send + Sync + 'static,
+    describe: impl Fn(String, u64) -> String + Send + Sync + 'static,
 ) -> Condition {
     let about = hosts_of(&servers, &builder.plan);
-    let all = servers.clone();
+    let checked = servers.clone();
     let count =
         move |at, view: &View<'_>| running_wins_at(at, view.plan, view.world).map_or(0, count);
-    let now = move |view: &View<'_>| {
-        all_run(&all, view).then(|| all.iter().all(|server| within.holds(count(*server, view))))
+    let holds = move |view: &View<'_>| {
+        if !all_run(&checked, view) {
+            return None;
+        }
+        Some(checked.iter().all(|&server| within.holds(count(server, view))))
     };
     let offender =
         move |view: &View<'_>| first_mismatch(&servers, |server| within.holds(count(server, view)));
     let example = offender.clone();
-    Condition::level(description, about, affects_records, now, move |view| {
+    Condition::level(description, about, affects_records, holds, move |view| {
         let server = example(view)?;
-        Some(found(view.plan.server_name(server), count(server, view)))
+        Some(describe(view.plan.server_name(server), count(server, view)))
     })
     .with_offenders(move |view| Offenders::hosts(hosts_of(offender(view).as_slice(), view.plan)))
 }
@@ -456,26 +522,11 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         description.push_str(&format!(", version {}", amounts::count_range(&version)));
     }
 
-    let sorted = |mut addresses: Vec<Ipv4Addr>| {
-        addresses.sort();
-        addresses
-    };
     let addresses = addresses.map(sorted);
     let owner = owner.map(|owner| builder.plan.server_address(owner));
-    let wanted = Some(WantedRecord { state, addresses: addresses.clone().unwrap_or_default() });
-    // Unspecified attributes match anything, and addresses may be in any order.
-    let fits = move |record: &NameRecord| {
-        record.state == state
-            && addresses.as_ref().is_none_or(|all| *all == sorted(record.addresses().collect()))
-            && owner.is_none_or(|owner| record.owner.0 == owner)
-            && version.holds(record.version.0)
-            && kind.is_none_or(|kind| record.kind == kind)
-            && is_static.is_none_or(|is_static| record.is_static() == is_static)
-    };
+    let wanted = Some(WantedRecord { state, addresses, owner, version, kind, is_static });
     let key = ScopedName { name, scope };
-    Some(record_condition(builder, description, servers, key, wanted, move |record| {
-        record.is_some_and(&fits)
-    }))
+    Some(record_condition(builder, description, RecordCheck { servers, key, wanted }))
 }
 
 fn record_at<'a>(
@@ -486,10 +537,9 @@ fn record_at<'a>(
     running_wins_at(server, view.plan, view.world)?.core().names.get(name, scope)
 }
 
-/// Compares the database of the first server in `servers` with each other server's database, and
-/// describes the first record that differs, in name order. Returns `None` if all the databases
-/// agree.
-fn difference(servers: &[HostId], view: &View<'_>) -> Option<String> {
+/// Describes why `servers` do not agree: a stopped server, or else the first record that differs,
+/// or else a server that no client can reach. Returns `None` if they agree.
+fn describe_disagreement(servers: &[HostId], view: &View<'_>) -> Option<String> {
     let is_stopped = |server: &&HostId| running_wins_at(**server, view.plan, view.world).is_none();
     if let Some(stopped) = servers.iter().find(is_stopped) {
         return Some(format!("WINS is not running on {}", view.plan.server_name(*stopped)));
@@ -519,17 +569,17 @@ fn disagreeing(servers: &[HostId], view: &View<'_>) -> Offenders {
 fn first_difference(servers: &[HostId], view: &View<'_>) -> Option<Difference> {
     let databases = &view.history::<WinsHistory>()?.convergence.databases;
     let fingerprints = |server: HostId| {
-        let mut all = SortedMap::new();
-        let Some(wins) = running_wins_at(server, view.plan, view.world) else { return all };
+        let mut active = SortedMap::new();
+        let Some(wins) = running_wins_at(server, view.plan, view.world) else { return active };
         for record in wins.core().names.iter() {
             if let RecordView::Active(fingerprint) = RecordView::of(&record)
                 && !databases.is_released(&record.name)
             {
                 let key = ScopedName { name: record.name, scope: record.scope.clone() };
-                all.insert(key, fingerprint);
+                active.insert(key, fingerprint);
             }
         }
-        all
+        active
     };
 
     let (&first, others) = servers.split_first()?;
@@ -548,12 +598,12 @@ fn first_difference(servers: &[HostId], view: &View<'_>) -> Option<Difference> {
 /// wins-a)`.
 fn describe_record(server: HostId, name: &ScopedName, view: &View<'_>) -> String {
     let View { plan, world, .. } = view;
-    let own = plan.server_name(server);
+    let server_name = plan.server_name(server);
     if running_wins_at(server, plan, world).is_none() {
-        return format!("WINS is not running on {own}");
+        return format!("WINS is not running on {server_name}");
     }
     let Some(record) = record_at(server, name, view) else {
-        return format!("{own} has no such record");
+        return format!("{server_name} has no such record");
     };
     let NameRecord { state, version, owner, .. } = &*record;
     let addresses: Vec<String> = record.addresses().map(|a| a.to_string()).collect();
@@ -561,5 +611,5 @@ fn describe_record(server: HostId, name: &ScopedName, view: &View<'_>) -> String
     let owner = plan.server_at(owner).map_or(owner.to_string(), |s| plan.server_name(s));
     let state = format!("{state:?}").to_lowercase();
     let addresses = addresses.join(" ");
-    format!("{own} has {addresses} ({state}, version {}, owner {owner})", version.0)
+    format!("{server_name} has {addresses} ({state}, version {}, owner {owner})", version.0)
 }

@@ -1,5 +1,12 @@
 //! Describes a WINS server's decisions for traces and verdicts, taking the previous state of its
 //! records into account.
+//!
+//! A `Record` event names the record but does not carry its contents. [`TracedServer`] therefore
+//! keeps a copy of each record, and compares that with the server's database. An event must be
+//! passed to `describe` before it is passed to `record`, which updates the copy.
+//!
+//! The copies are keyed by name alone. Of a name that exists in several scopes, only the record
+//! that [`record_of`] selects is described.
 
 use super::events::WinsProtocolEvent;
 use crate::nameserver::model::operations::NetbiosHostExt;
@@ -48,12 +55,33 @@ pub(super) fn record_of(wins: &WinsServer, name: NetbiosName) -> Option<Cow<'_, 
     table.get(&name, &Default::default()).or_else(|| table.in_scopes(name).next())
 }
 
+/// Lists the addresses of `record`, each with the name of its host if that is known.
 fn holders(record: &NameRecord, who: AddressNamer<'_>) -> String {
     abbreviate_list(record.addresses().map(|address| match who(address) {
         _ if address.is_broadcast() => "a group".into(),
         name if name == address.to_string() => name,
         name => format!("{address} ({name})"),
     }))
+}
+
+/// Returns "NAME `preposition` HOLDERS", or only the name of a normal group, which has no members.
+fn subject(record: &NameRecord, preposition: &str, who: AddressNamer<'_>) -> String {
+    let name = record.name;
+    if record.addresses().eq([Ipv4Addr::BROADCAST]) {
+        format!("the group name {name}")
+    } else {
+        format!("{name} {preposition} {}", holders(record, who))
+    }
+}
+
+/// Creates an annotation that concerns `name`.
+fn about(name: NetbiosName, kind: IncidentKind, text: String) -> Annotation {
+    Annotation::new(kind, text, vec![name.to_string()])
+}
+
+/// Creates an annotation that is not filed under any name.
+fn unnamed(kind: IncidentKind, text: String) -> Annotation {
+    Annotation::new(kind, text, Vec::new())
 }
 
 impl TracedServer {
@@ -92,20 +120,18 @@ impl TracedServer {
         let wins = view.world.host(host).wins();
         let who = |address| host_name_at(view.plan, view.world, address);
         match *event {
-            WinsProtocolEvent::Up => Some(self.opened(wins?)),
-            WinsProtocolEvent::Down => {
-                Some(Annotation::new(Lifecycle, "stops WINS".into(), vec![]))
+            WinsProtocolEvent::Up => Some(self.describe_start(wins?)),
+            WinsProtocolEvent::Down => Some(unnamed(Lifecycle, "stops WINS".into())),
+            WinsProtocolEvent::Record { name, .. } => self.describe_change(name, wins?, &who),
+            WinsProtocolEvent::Observed(observation) => {
+                self.describe_observation(observation, &who)
             }
-            WinsProtocolEvent::Record { name, .. } => {
-                let (kind, description) = self.changed(name, wins?, &who)?;
-                Some(Annotation::new(kind, description, vec![name.to_string()]))
-            }
-            WinsProtocolEvent::Observed(observation) => self.observed(observation, &who),
             WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Committed => None,
         }
     }
 
-    fn opened(&self, wins: &WinsServer) -> Annotation {
+    /// Describes the start of `wins`, with the records that it has lost since it last ran.
+    fn describe_start(&self, wins: &WinsServer) -> Annotation {
         let is_lost = |old: &&NameRecord| {
             record_of(wins, old.name).is_none_or(|new| new.version != old.version)
         };
@@ -114,94 +140,91 @@ impl TracedServer {
         let names = SortedSet::from_iter(wins.core().names.unsorted().map(|record| record.name));
         let starts = format!("starts WINS with {}", pluralize(names.len() as u64, "record"));
         if lost.is_empty() {
-            return Annotation::new(Lifecycle, starts, lost);
+            return unnamed(Lifecycle, starts);
         }
         let names = abbreviate_list(&lost);
         let text = format!("{starts}; the latest changes to {names} were not saved to disk");
         Annotation::new(Decision, text, lost)
     }
 
-    fn changed(
+    /// Describes how the record of `name` differs from its copy. Returns `None` if the record stays
+    /// absent, released or a tombstone.
+    fn describe_change(
         &self,
         name: NetbiosName,
         wins: &WinsServer,
         who: AddressNamer<'_>,
-    ) -> Option<(IncidentKind, String)> {
-        let found = record_of(wins, name);
-        let Some(new) = found.as_deref() else {
-            self.records.get(&name)?;
-            return Some((Change, format!("deletes the record of {name}")));
-        };
+    ) -> Option<Annotation> {
         let old = self.records.get(&name);
-        let was_challenged = self.challenged == Some(name);
+        let Some(new) = record_of(wins, name) else {
+            return old.map(|_| about(name, Change, format!("deletes the record of {name}")));
+        };
         let is_own = new.owner == wins.core().own;
-        let version = new.version;
-        let holder = holders(new, who);
-        let of = if is_own { String::new() } else { format!(", owner {}", who(new.owner.0)) };
-        let does = if is_own { "registers" } else { "stores a replica of" };
-        // The record of a normal group has no member addresses.
-        let is_group = new.addresses().eq([Ipv4Addr::BROADCAST]);
-        let subject = |preposition| {
-            if is_group {
-                format!("the group name {name}")
-            } else {
-                format!("{name} {preposition} {holder}")
+        let mut version = format!("version {}", new.version);
+        if !is_own {
+            version += &format!(", owner {}", who(new.owner.0));
+        }
+
+        let old_in_same_state = old.filter(|old| old.state == new.state);
+        match new.state {
+            RecordState::Active => {}
+            _ if old_in_same_state.is_some() => return None,
+            RecordState::Released => {
+                let text = format!("marks {} as released", subject(&new, "of", who));
+                return Some(about(name, Decision, text));
             }
-        };
-        let enters = format!("{does} {}, version {version}{of}", subject("for"));
-        let addresses = |record: &NameRecord| SortedSet::from_iter(record.addresses());
-        let moved = |old: &NameRecord| {
-            old.kind.has_single_holder() && !old.addresses().any(|address| new.has_address(address))
-        };
-        let decision = match (new.state, old.filter(|old| old.state == new.state)) {
-            (RecordState::Released, None) => format!("marks {} as released", subject("of")),
-            (RecordState::Tombstone, None) => {
-                format!("tombstones {name}, version {version}{of}")
+            RecordState::Tombstone => {
+                return Some(about(name, Decision, format!("tombstones {name}, {version}")));
             }
-            (RecordState::Released | RecordState::Tombstone, Some(_)) => return None,
-            (_, Some(old)) if moved(old) => {
-                let asked = if was_challenged { "after" } else { "without" };
-                format!("{enters}, replacing {} {asked} a challenge", holders(old, who))
-            }
-            (_, Some(old)) if (old.owner, old.version) == (new.owner, version) => {
-                if addresses(old) == addresses(new) {
-                    return Some((Routine, format!("refreshes {name}")));
-                }
-                format!("changes {name} to {holder} but keeps version {version}{of}")
-            }
-            _ => return Some((Change, enters)),
-        };
-        Some((Decision, decision))
+        }
+
+        let verb = if is_own { "registers" } else { "stores a replica of" };
+        let enters = format!("{verb} {}, {version}", subject(&new, "for", who));
+        let Some(old) = old_in_same_state else { return Some(about(name, Change, enters)) };
+        let has_moved = old.kind.has_single_holder()
+            && !old.addresses().any(|address| new.has_address(address));
+        Some(if has_moved {
+            let asked = if self.challenged == Some(name) { "after" } else { "without" };
+            let text = format!("{enters}, replacing {} {asked} a challenge", holders(old, who));
+            about(name, Decision, text)
+        } else if old.owner != new.owner || old.version != new.version {
+            about(name, Change, enters)
+        } else if SortedSet::from_iter(old.addresses()) == SortedSet::from_iter(new.addresses()) {
+            about(name, Routine, format!("refreshes {name}"))
+        } else {
+            let text = format!("changes {name} to {} but keeps {version}", holders(&new, who));
+            about(name, Decision, text)
+        })
     }
 
-    fn observed(&self, observation: Observation, who: AddressNamer<'_>) -> Option<Annotation> {
-        let unnamed = |kind, description| Some(Annotation::new(kind, description, Vec::new()));
-        let (kind, description, name) = match observation {
-            Observation::Answered { request: RequestKind::Query, name, positive: false } => (
-                Change,
-                format!("sends a negative response: it has no active record of {name}"),
-                name,
-            ),
-            Observation::Answered { request, name, positive: false } => {
-                (Decision, format!("rejects a {} of {name}", request_name(request)), name)
+    fn describe_observation(
+        &self,
+        observation: Observation,
+        who: AddressNamer<'_>,
+    ) -> Option<Annotation> {
+        Some(match observation {
+            Observation::Answered { request: RequestKind::Query, name, positive: false } => {
+                let text = format!("sends a negative response: it has no active record of {name}");
+                about(name, Change, text)
             }
-            Observation::Dropped { request, name } => (
-                Change,
-                format!("drops a {} of {name} without responding", request_name(request)),
-                name,
-            ),
-            Observation::NoVersion { name } => (
-                Change,
-                format!("cannot assign a version ID to {name} until its next commit"),
-                name,
-            ),
-            Observation::BurstAnswered { name, ttl } => (
-                Decision,
-                format!("acknowledges {name} without storing it (burst mode, TTL {ttl} s)"),
-                name,
-            ),
+            Observation::Answered { request, name, positive: false } => {
+                about(name, Decision, format!("rejects a {} of {name}", request_name(request)))
+            }
+            Observation::Dropped { request, name } => {
+                let request = request_name(request);
+                about(name, Change, format!("drops a {request} of {name} without responding"))
+            }
+            Observation::NoVersion { name } => {
+                let text = format!("cannot assign a version ID to {name} until its next commit");
+                about(name, Change, text)
+            }
+            Observation::BurstAnswered { name, ttl } => {
+                let text =
+                    format!("acknowledges {name} without storing it (burst mode, TTL {ttl} s)");
+                about(name, Decision, text)
+            }
             Observation::ChallengeBegan { name } => {
-                (Change, format!("challenges the name owner of {name}"), name)
+                about(name, Change, format!("challenges the name owner of {name}"))
             }
             Observation::ChallengeEnded { name, held } => {
                 let outcome = if held {
@@ -209,55 +232,59 @@ impl TracedServer {
                 } else {
                     "no host defended the name"
                 };
-                (Decision, format!("ends its challenge of {name}: {outcome}"), name)
+                about(name, Decision, format!("ends its challenge of {name}: {outcome}"))
             }
             Observation::ReleaseDemanded { name, address } => {
-                (Decision, format!("demands that {} release {name}", who(address)), name)
+                about(name, Decision, format!("demands that {} release {name}", who(address)))
             }
             Observation::VersionAssigned { name, version, .. } => {
                 let highest = self.version;
-                let description = format!(
+                // Only the reuse of a version ID is reported.
+                if version > highest {
+                    return None;
+                }
+                let text = format!(
                     "assigns version {version} to {name}, although its counter had already \
                      reached {highest}"
                 );
-                (version <= highest).then_some((Decision, description, name))?
+                about(name, Decision, text)
             }
             Observation::Notified { partner, .. } => {
-                return unnamed(Routine, format!("notifies {} of new records", who(partner)));
+                unnamed(Routine, format!("notifies {} of new records", who(partner)))
             }
             Observation::Pulled { from, owner, records } => {
                 let records = pluralize(records.into(), "record");
                 let owner = who(owner.0);
                 let from = who(from);
-                return unnamed(Change, format!("pulls {records} owned by {owner} from {from}"));
+                unnamed(Change, format!("pulls {records} owned by {owner} from {from}"))
             }
             Observation::PullBlocked { partner, name, owner } => {
                 let partner = who(partner);
                 let owner = who(owner.0);
                 let text = format!("aborts its pull from {partner} at {name}, static on {owner}");
-                (Change, text, name)
+                about(name, Change, text)
             }
             Observation::Scavenged { released, tombstoned, deleted, .. } => {
                 let kind = if released + tombstoned + deleted > 0 { Change } else { Routine };
                 let counts =
                     format!("{released} released, {tombstoned} tombstoned, {deleted} deleted");
-                return unnamed(kind, format!("scavenges its database: {counts}"));
+                unnamed(kind, format!("scavenges its database: {counts}"))
             }
             Observation::StaticRefused { error } => {
-                return unnamed(Decision, format!("rejects a static mapping: {error}"));
+                unnamed(Decision, format!("rejects a static mapping: {error}"))
             }
             Observation::NameBlocked { name, .. } => {
-                return unnamed(Decision, format!("accepts only a static mapping for {name}"));
+                unnamed(Decision, format!("accepts only a static mapping for {name}"))
             }
             Observation::StaticsKept { from } => {
                 let text = format!(
                     "withholds its static mappings from {}, which is not a partner",
                     who(from)
                 );
-                return unnamed(Decision, text);
+                unnamed(Decision, text)
             }
             Observation::LmhostsLine { line, .. } => {
-                return unnamed(Decision, format!("cannot import line {line} of an LMHOSTS file"));
+                unnamed(Decision, format!("cannot import line {line} of an LMHOSTS file"))
             }
             // Simulated servers have no security policy.
             Observation::Refused { .. }
@@ -276,8 +303,7 @@ impl TracedServer {
             | Observation::CaughtUp { .. }
             | Observation::RangeScavenged { .. }
             | Observation::Logged(..) => return None,
-        };
-        Some(Annotation::new(kind, description, vec![name.to_string()]))
+        })
     }
 }
 

@@ -1,5 +1,15 @@
 //! The history of the WINS servers: what each did, how long its queue was, and how their databases
 //! replicated.
+//!
+//! [`WinsHistory`] keeps the counters itself, and routes each event to the parts that derive more
+//! from it: convergence, lag, rule effects, the timeline and the charts.
+//!
+//! - Events come from hosts, but the parts count servers, and the nodes of a cluster share one
+//!   server. `index` always means a position in `servers`, as returned by `index_of`.
+//! - When an event is recorded, the world already reflects the whole kernel event. The server that
+//!   emitted the event may have changed further, or have stopped.
+//! - A change to `convergence.databases` must be followed by `on_database_change`, which detects
+//!   the start and the end of an agreement.
 
 use super::agreement::AgreementChange;
 use super::convergence::Convergence;
@@ -42,7 +52,7 @@ pub(crate) struct WinsHistory {
     pub(super) servers: Vec<ServerHistory>,
     /// Each host that can run a server, with the index of that server, in host order. A table
     /// indexed by host would cause a cache miss for each event of a client.
-    indices: Vec<(HostId, usize)>,
+    hosts: Vec<ServerHost>,
     /// The totals over all servers.
     pub(super) counts: Counts,
     /// The number of registrations that all servers have answered in burst mode, over time.
@@ -59,6 +69,14 @@ pub(crate) struct WinsHistory {
     traced: SortedMap<HostId, TracedServer>,
     /// `None` below [`Detail::Answers`].
     pub(crate) details: Option<Box<WinsDetails>>,
+}
+
+/// A host that can run a server.
+#[derive(Copy, Clone)]
+struct ServerHost {
+    host: HostId,
+    /// The index of the server in [`WinsHistory::servers`].
+    index: usize,
 }
 
 /// The history of one WINS server.
@@ -88,9 +106,9 @@ pub(super) struct ServerHistory {
 pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
     let grain = SimDuration(plan.duration.0 / CHART_STEPS);
     let mut servers = Vec::new();
-    let mut indices = Vec::new();
-    for id in plan.wins_servers() {
-        indices.extend(plan.server_hosts(&id).iter().map(|&host| (host, servers.len())));
+    let mut hosts = Vec::new();
+    for (index, id) in plan.wins_servers().enumerate() {
+        hosts.extend(plan.server_hosts(&id).iter().map(|&host| ServerHost { host, index }));
         servers.push(ServerHistory {
             id,
             name: plan.server_name(id),
@@ -109,7 +127,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     if servers.is_empty() {
         return None;
     }
-    indices.sort_unstable();
+    hosts.sort_unstable_by_key(|entry| (entry.host, entry.index));
     Some(Box::new(WinsHistory {
         convergence: Convergence::new(servers.len(), grain),
         differences: None,
@@ -117,7 +135,7 @@ pub(super) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
         lag: ReplicationLag::new(servers.len()),
         rule_effects: RuleEffects::default(),
         servers,
-        indices,
+        hosts,
         counts: Counts::of(METRICS, MetricDefinition::is_counter),
         timeline: ReplicationTimeline::default(),
         sampled: None,
@@ -165,14 +183,15 @@ impl History for WinsHistory {
         for server in &mut self.servers {
             let hosts = run.plan.server_hosts(&server.id).iter();
             let hardware = hosts.filter_map(|host| run.world.host(*host).hardware());
-            let longest = hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max();
+            let longest = hardware.map(|hardware| hardware.cpu().peak_lengths[NAME_CHANGES]).max();
             server.counts.add(&QUEUE_PEAK, longest.unwrap_or(0) as u64);
         }
         lag::record_missing_replicas(&mut self.lag, &self.servers, run);
         if self.convergence.all_agree() {
             self.timeline.on_lasting_agreement_end(|address| name_at(&self.servers, address), run);
         }
-        for &(host, _) in &self.indices {
+        // The fingerprint that was updated with each change must equal one computed afresh.
+        for &ServerHost { host, .. } in &self.hosts {
             let host = run.world.host(host);
             debug_assert_eq!(
                 host.wins_fingerprint(),
@@ -213,14 +232,14 @@ impl WinsHistory {
     /// Returns the index of the server that `host` can run, or `None` if it cannot run one.
     #[inline]
     pub(super) fn index_of(&self, host: HostId) -> Option<usize> {
-        let found = self.indices.binary_search_by_key(&host, |&(host, _)| host).ok()?;
-        Some(self.indices[found].1)
+        let position = self.hosts.binary_search_by_key(&host, |entry| entry.host).ok()?;
+        Some(self.hosts[position].index)
     }
 
     /// Returns the time of the latest start of `server`, or zero if it has never started.
     pub(crate) fn started(&self, server: HostId) -> SimTime {
-        let found = self.servers.binary_search_by_key(&server, |own| own.id);
-        found.map_or(SimTime::ZERO, |index| self.servers[index].started)
+        let index = self.servers.binary_search_by_key(&server, |history| history.id);
+        index.map_or(SimTime::ZERO, |index| self.servers[index].started)
     }
 
     /// Records an event of a host that can run the server `index`.
@@ -372,6 +391,7 @@ impl WinsHistory {
         self.note_change(index, Change::Everything, run);
     }
 
+    /// Passes `change` to the chart of differences, which is created on first use.
     #[inline]
     fn note_change(&mut self, index: usize, change: Change, run: &Recording<'_>) {
         if run.draws_charts && self.servers.len() > 1 {
@@ -380,6 +400,8 @@ impl WinsHistory {
         }
     }
 
+    /// Checks whether the servers agree after a change to the server `index`, and updates the
+    /// timeline.
     #[inline]
     fn on_database_change(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
         match self.convergence.on_change(index, run.now) {
@@ -392,6 +414,7 @@ impl WinsHistory {
         }
     }
 
+    /// Adds the `outcome` of a pull by the server `index` to the timeline.
     fn on_pull(
         &mut self,
         index: usize,
@@ -442,7 +465,8 @@ fn note_conflict(
     if record.is_none_or(|record| record.kind != NameKind::Group) {
         let outcome = if kept { "is kept" } else { "is replaced" };
         let text = format!(
-            "{name}: a replica owned by {incoming} conflicts with the stored record, which {outcome}"
+            "{name}: a replica owned by {incoming} conflicts with the stored record, which \
+             {outcome}"
         );
         run.note_about(host, text, &[&name]);
     }

@@ -1,5 +1,12 @@
 //! Applies the decisions of `conflict` to the database. Every incoming replica passes through here.
 //!
+//! `admit_replica` converts and filters a pulled record, and `apply` carries out the decision about
+//! it. If that decision is a challenge, `apply_challenge_outcome` finishes the work later.
+//! Challenges and release demands are only queued here, not sent.
+//!
+//! A deferred replica is applied again from the start. A path that needs a new version ID must
+//! therefore obtain it before it changes the database or queues a demand.
+//!
 //! Time stamps of replicas are local: the current time plus the verification interval for an active
 //! record, or plus the extinction timeout for a tombstone. A time stamp changes only when the
 //! incoming record replaces the stored one (MS-WINSRA 3.2.5.4).
@@ -32,6 +39,13 @@ pub(in crate::wins) enum ApplyOutcome {
     /// The replica was not applied, because this server needs to assign a version ID and has none
     /// available. The caller should retry later.
     Deferred,
+}
+
+/// When the partners learn of a record's new version.
+#[derive(Copy, Clone, PartialEq)]
+enum Notify {
+    AsUsual,
+    Immediately,
 }
 
 /// Converts `record` to its wire form. The `replica` flag is set unless `own` owns the record.
@@ -165,8 +179,10 @@ pub(super) fn blocking_static(core: &Core, incoming: &NameRecord) -> Option<Owne
         return None;
     }
     let stored = core.names.get(&incoming.name, &incoming.scope);
-    let own = stored.filter(|stored| stored.is_static() && stored.owner == core.own);
-    own.map(|_| core.own).or(incoming.is_static().then_some(incoming.owner))
+    if stored.is_some_and(|stored| stored.is_static() && stored.owner == core.own) {
+        return Some(core.own);
+    }
+    incoming.is_static().then_some(incoming.owner)
 }
 
 /// Resolves any conflict between the received replica `incoming` and the stored record of the same
@@ -210,18 +226,14 @@ pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOu
             ctx.log_about(WinsEvent::StaticClash, EventSubject::record(&incoming));
             keep(&incoming, ctx)
         }
-        Decision::KeepNewVersion => keep_with_new_version(stored, &incoming, false, ctx),
-        Decision::KeepNewVersionPush => keep_with_new_version(stored, &incoming, true, ctx),
-        Decision::Challenge
-            if ctx
-                .core
-                .profile
-                .injected_bugs
-                .contains(&WinsInjectedBug::ReplicaOverwritesOwner) =>
-        {
-            store(Some(&stored), incoming, ctx)
+        Decision::KeepNewVersion => keep_with_new_version(stored, &incoming, Notify::AsUsual, ctx),
+        Decision::KeepNewVersionPush => {
+            keep_with_new_version(stored, &incoming, Notify::Immediately, ctx)
         }
         Decision::Challenge => {
+            if ctx.core.profile.injected_bugs.contains(&WinsInjectedBug::ReplicaOverwritesOwner) {
+                return store(Some(&stored), incoming, ctx);
+            }
             let addresses = super::conflict::challenge_targets(&rules, &stored, &incoming);
             ctx.core.mark_undecided(&incoming);
             ctx.core.challenges_wanted.push_back(ReplicaChallenge { incoming, addresses });
@@ -287,10 +299,11 @@ pub(super) fn apply_challenge_outcome(
 ) -> ApplyOutcome {
     let incoming = challenge.incoming;
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope).map(Cow::into_owned);
-    let (Some(stored), false) = (stored, outcome == ChallengeOutcome::Changed) else {
+    let stored = match stored {
+        Some(stored) if outcome != ChallengeOutcome::Changed => stored,
         // The stored record has changed in the meantime. Decide again, because the replica will not
         // be sent a second time.
-        return apply(incoming, ctx);
+        _ => return apply(incoming, ctx),
     };
     let answer = match &outcome {
         ChallengeOutcome::Held { addresses } => Some(addresses.as_slice()),
@@ -310,26 +323,7 @@ pub(super) fn apply_challenge_outcome(
             }
             store(Some(&stored), incoming, ctx)
         }
-        ChallengeVerdict::KeepNewVersion => {
-            let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
-                return ApplyOutcome::Deferred;
-            };
-            let mut kept = stored;
-            let own = ctx.core.own;
-            let covered = |member: &Member| {
-                incoming.has_address(member.address) || member.owner == incoming.owner
-            };
-            if !kept.members.iter().all(covered) {
-                kept.members.retain(|member| !covered(member));
-            }
-            kept.version = version;
-            let mut elsewhere = kept.clone();
-            elsewhere.members.retain(|member| member.owner != own);
-            demand_release(ctx.core, &elsewhere, None);
-            ctx.core.put(kept, ctx.out);
-            keep(&incoming, ctx);
-            ApplyOutcome::Stored
-        }
+        ChallengeVerdict::KeepNewVersion => keep_defended(stored, &incoming, ctx),
         ChallengeVerdict::Keep { demand } => {
             if demand {
                 // The holder keeps the name. The other addresses in its response must release it.
@@ -346,6 +340,29 @@ pub(super) fn apply_challenge_outcome(
             store(Some(&stored), joined, ctx)
         }
     }
+}
+
+/// Gives a new version ID to the record `kept`, whose holder has defended it against `incoming`.
+///
+/// The members that `incoming` lists, or that were registered at its owner, are removed unless none
+/// would remain. Remaining members that were registered elsewhere get a release demand.
+fn keep_defended(mut kept: NameRecord, incoming: &NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
+    let Some(version) = ctx.core.assign_version(kept.name, ctx.out) else {
+        return ApplyOutcome::Deferred;
+    };
+    let own = ctx.core.own;
+    let covered =
+        |member: &Member| incoming.has_address(member.address) || member.owner == incoming.owner;
+    if !kept.members.iter().all(covered) {
+        kept.members.retain(|member| !covered(member));
+    }
+    kept.version = version;
+    let mut elsewhere = kept.clone();
+    elsewhere.members.retain(|member| member.owner != own);
+    demand_release(ctx.core, &elsewhere, None);
+    ctx.core.put(kept, ctx.out);
+    keep(incoming, ctx);
+    ApplyOutcome::Stored
 }
 
 /// Replaces `stored`, if there is such a record, with the replica `incoming`.
@@ -379,11 +396,11 @@ fn refuse(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
 }
 
 /// Keeps `stored` and gives it a new version ID, so that it overrides the tombstone `incoming` on
-/// other servers. If `push` is `true`, partners are notified immediately.
+/// other servers.
 fn keep_with_new_version(
     mut stored: NameRecord,
     incoming: &NameRecord,
-    push: bool,
+    notify: Notify,
     ctx: &mut Ctx<'_>,
 ) -> ApplyOutcome {
     let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
@@ -401,11 +418,57 @@ fn keep_with_new_version(
         stored.members.retain(|member| !gone(member));
     }
     ctx.core.put(stored, ctx.out);
-    if push {
+    if notify == Notify::Immediately {
         ctx.core.changes.urgent = ctx.core.changes.urgent.saturating_add(1);
     }
     keep(incoming, ctx);
     ApplyOutcome::Stored
+}
+
+/// Returns the result of merging two special groups, with the deviations of the server's profile.
+/// The first deviation that applies takes precedence.
+fn merge_for_profile(
+    core: &Core,
+    rules: &ConflictRules,
+    stored: &NameRecord,
+    incoming: &NameRecord,
+) -> Merge {
+    let profile = &core.profile;
+    let overflows = |members: &Members| {
+        profile.full_merge_takes_version
+            && incoming.addresses().any(|address| members.find(address).is_none())
+    };
+    let take_over = |members| Merge::Joined { members, owner: MergedOwner::Own };
+    match merge(rules.merge_takes_over, core.own, stored, incoming) {
+        Merge::Keep if overflows(&stored.members) => take_over(stored.members.clone()),
+        Merge::Joined { members, .. } if overflows(&members) => take_over(members),
+        // The bug of Q190506: the record is taken over with a new version although the list did not
+        // grow.
+        Merge::Keep if profile.merge_always_takes_ownership => take_over(stored.members.clone()),
+        // The bug of Q140978: the list grows but keeps the version that partners already have.
+        Merge::Joined { members, .. }
+            if profile.merge_keeps_version && stored.owner == core.own =>
+        {
+            Merge::Joined { members, owner: MergedOwner::Stored }
+        }
+        merged => merged,
+    }
+}
+
+/// Returns the time stamp for a special group that has just been `merged`.
+fn merged_stamp(core: &Core, merged: &NameRecord, wall: WallTime) -> WallTime {
+    if merged.members.is_empty() {
+        return wall + core.profile.extinction_timeout;
+    }
+    if merged.is_static() || core.profile.merged_groups_never_age {
+        return WallTime::NEVER;
+    }
+    // A group that this server owns expires with the last member that was registered here.
+    let own_members = merged.members.iter().filter(|member| member.owner == core.own);
+    match own_members.map(|member| member.stamp).max() {
+        Some(newest) if merged.owner == core.own => newest,
+        _ => wall + core.profile.verification_interval,
+    }
 }
 
 /// Merges the members of the special group `incoming` into `stored`, and stores the result.
@@ -415,25 +478,8 @@ fn merge_groups(
     incoming: NameRecord,
     ctx: &mut Ctx<'_>,
 ) -> ApplyOutcome {
-    let is_own = stored.owner == ctx.core.own;
-    let merged = merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming);
-    let overflows = |members: &Members| {
-        ctx.core.profile.full_merge_takes_version
-            && incoming.addresses().any(|address| members.find(address).is_none())
-    };
-    let (mut members, merged_owner) = match merged {
-        Merge::Keep if overflows(&stored.members) => (stored.members.clone(), MergedOwner::Own),
-        Merge::Joined { members, .. } if overflows(&members) => (members, MergedOwner::Own),
-        // The bug of Q190506: the record is taken over with a new version although the list did not
-        // grow.
-        Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
-            (stored.members.clone(), MergedOwner::Own)
-        }
+    let (mut members, merged_owner) = match merge_for_profile(ctx.core, rules, &stored, &incoming) {
         Merge::Keep => return keep(&incoming, ctx),
-        // The bug of Q140978: the list grows but keeps the version that partners already have.
-        Merge::Joined { members, .. } if ctx.core.profile.merge_keeps_version && is_own => {
-            (members, MergedOwner::Stored)
-        }
         Merge::Replace => return store(Some(&stored), incoming, ctx),
         Merge::Joined { members, owner } => (members, owner),
     };
@@ -451,23 +497,14 @@ fn merge_groups(
     if stored.is_static() || incoming.is_static() {
         stored.origin = Origin::Static;
     }
-    let own_stamp = |m: &&Member| m.owner == ctx.core.own;
-    let newest = members.iter().filter(own_stamp).map(|m| m.stamp).max();
-    let verify = ctx.now.wall + ctx.core.profile.verification_interval;
-    stored.stamp = match (stored.origin, newest) {
-        (Origin::Static, _) => WallTime::NEVER,
-        _ if ctx.core.profile.merged_groups_never_age => WallTime::NEVER,
-        (_, Some(newest)) if owner == ctx.core.own => newest,
-        _ => verify,
-    };
     if members.is_empty() {
         stored.state = RecordState::Tombstone;
-        stored.stamp = ctx.now.wall + ctx.core.profile.extinction_timeout;
     }
     let name = stored.name;
     stored.members = members;
     stored.owner = owner;
     stored.version = version;
+    stored.stamp = merged_stamp(ctx.core, &stored, ctx.now.wall);
     ctx.core.put(stored, ctx.out);
     if merged_owner == MergedOwner::Incoming {
         ctx.observe(Observation::ReplicaApplied { name, owner, version });

@@ -10,6 +10,15 @@
 //! Gaps in a version range are not an error. A partner that fails is skipped for the rest of the
 //! pull. If an association that worked before is lost on its next use, it is reopened once, because
 //! the peer may only have restarted.
+//!
+//! `advance` drives the current `Job` through its stages: request the maps (`to_ask`), make the
+//! `plan`, request its ranges, and finish. A change must keep these invariants:
+//!
+//! - At most one request is outstanding. It stays at the front of `to_ask` or `plan` until its
+//!   response arrives, so clearing `waiting` is enough to send it again.
+//! - Each step of `advance` either sets `waiting` or moves the job on, or the loop would not end.
+//! - The end of a range is noted as known only once the whole range has been handled, because
+//!   later pulls request only higher versions.
 
 use super::apply::{ApplyOutcome, admit_replica, apply, blocking_static, from_wire};
 use super::job::{Fetch, Job, JobKind, Offer, PullWait};
@@ -18,7 +27,7 @@ use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
 use super::{Association, BACKOFF_INTERVALS, Ctx, Purpose, REQUEST_TIMEOUT, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
-use crate::wins::partners::{PULL_INTERVAL, owner_wanted};
+use crate::wins::partners::{PULL_INTERVAL, ReplicationScope, owner_wanted};
 use crate::wins::record::{NameRecord, VersionId};
 use crate::wins::security::policy::ChangeSource;
 use crate::wire::replication::{Message, OwnerRecord, ReplicaRecord};
@@ -31,6 +40,16 @@ use winstorm_base::{SimDuration, SimTime};
 pub const NAME_LEN_MAX: usize = 255;
 /// The time after a request from which the loss of its connection indicates silence, not a refusal.
 const SILENCE_MIN: SimDuration = SimDuration::from_secs(10);
+/// How many records ahead the database entry of a replica is prefetched.
+const PREFETCH_DISTANCE: usize = 8;
+
+/// How far the replicas in one response were handled.
+#[derive(Copy, Clone, PartialEq)]
+enum BatchOutcome {
+    Complete,
+    /// A static record or an invalid replica made the server discard the rest of the response.
+    Aborted,
+}
 
 impl Replication {
     /// Returns each pull partner with the time at which the last pull from it finished, whether or
@@ -84,12 +103,13 @@ impl Replication {
         }
         let reversed = job.reversed_stream;
         let purpose = if job.is_verification() { Purpose::Verify } else { Purpose::Pull };
-        let found = match reversed {
+        let existing = match reversed {
             Some(stream) => self.associations.get(&stream),
             None => self.associations.values().find(|a| a.peer == partner && a.purpose == purpose),
         };
-        let (stream, open) = match found {
+        let (stream, open) = match existing {
             Some(association) => (association.stream, association.is_open()),
+            // The notifier opened that connection, so this server cannot open it again.
             None if reversed.is_some() => return self.current_job().drop_partner(partner),
             None => (self.connect(partner, purpose, ctx), false),
         };
@@ -119,13 +139,14 @@ impl Replication {
             self.current_job().plan = Some(plan);
             return;
         }
-        let empty = recovers_own_records(ctx);
-        let lost = self.recovery.source(job);
-        let mut ours = None;
-        let mut owners = ctx.core.owner_versions().count();
+        let recovers_all = recovers_own_records(ctx);
+        let recovery_offer = self.recovery.source(job);
+        let mut own_offer = None;
+        let mut owner_count = ctx.core.owner_versions().count();
         for (&owner, &offer @ Offer { version, from }) in &job.offers {
             if owner == ctx.core.own && ctx.core.has_exact_counter() {
-                // The counter rises only when the records arrive, so that a failed pull is repeated.
+                // The counter rises only when the records arrive, so that a failed pull is
+                // repeated.
                 let min = ctx.core.own_maximum().next();
                 if version >= min {
                     plan.push_back(Fetch { from, owner, min, max: version, refill: true });
@@ -133,9 +154,13 @@ impl Replication {
                 continue;
             }
             if owner == ctx.core.own {
-                ours = Some(offer);
-                let all = empty && version > VersionId::ZERO;
-                if let Some(Offer { version: max, from }) = if all { Some(offer) } else { lost } {
+                own_offer = Some(offer);
+                let refill = if recovers_all && version > VersionId::ZERO {
+                    Some(offer)
+                } else {
+                    recovery_offer
+                };
+                if let Some(Offer { version: max, from }) = refill {
                     plan.push_back(Fetch { from, owner, min: VersionId::FIRST, max, refill: true });
                 }
                 continue;
@@ -145,8 +170,9 @@ impl Replication {
                 continue;
             }
             if known == VersionId::ZERO {
-                owners += 1;
-                if owners > ctx.core.profile.owners_max {
+                // A new owner needs room in the owner-version map.
+                owner_count += 1;
+                if owner_count > ctx.core.profile.owners_max {
                     continue;
                 }
             }
@@ -154,7 +180,7 @@ impl Replication {
         }
         let refills = plan.iter().any(|fetch| fetch.refill);
         job.plan = Some(plan);
-        if let Some(offer) = ours {
+        if let Some(offer) = own_offer {
             self.compare_counter(offer, refills, ctx);
         }
     }
@@ -188,6 +214,7 @@ impl Replication {
         let too_long = |record: &ReplicaRecord| record.name_len() > NAME_LEN_MAX;
         if ctx.core.profile.long_names_refused && records.iter().any(too_long) {
             if let Some(association) = self.associations.get_mut(&stream) {
+                // This keeps `job_lost` from reopening the association and repeating the request.
                 association.proven = false;
             }
             return self.abort(stream, ctx);
@@ -203,6 +230,7 @@ impl Replication {
         self.advance(ctx);
     }
 
+    /// Records that `partner` has answered the outstanding request, which ends the pull's wait.
     fn mark_answered(&mut self, stream: StreamId, partner: Ipv4Addr, ctx: &Ctx<'_>) {
         if let Some(association) = self.associations.get_mut(&stream) {
             association.proven = true;
@@ -221,6 +249,7 @@ impl Replication {
         job.answered += 1;
     }
 
+    /// Applies the response `records` to `fetch`, and notes how much of the range it has covered.
     fn apply_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
         let partner = self.partner(fetch.from);
         let scope = ctx.scope(partner);
@@ -242,50 +271,62 @@ impl Replication {
             self.current_job().stored += stored;
             return;
         }
-        let mut stored = 0;
-        let mut stopped = false;
+
         let is_retry = ctx.core.unmark_missed(fetch.owner, fetch.min);
-        for (n, wire) in records.iter().enumerate() {
+        if self.apply_replicas(fetch, records, scope, ctx) == BatchOutcome::Aborted {
+            if is_retry {
+                ctx.core.mark_missed(fetch.owner, fetch.min);
+            }
+            return;
+        }
+        let cut_short_at = self.fetch_rest(fetch, records);
+        let upto = cut_short_at.unwrap_or(fetch.max);
+        if is_retry && upto < ctx.core.names.maximum(fetch.owner) {
+            // This response may not have covered every replica that was refused earlier.
+            ctx.core.mark_missed(fetch.owner, upto.next());
+        }
+        if cut_short_at.is_none() {
+            ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
+            ctx.observe(Observation::CaughtUp { from, owner: fetch.owner, version: fetch.max });
+        }
+    }
+
+    /// Applies the `records` of another owner in order, and counts those that are stored.
+    fn apply_replicas(
+        &mut self,
+        fetch: Fetch,
+        records: &[ReplicaRecord],
+        scope: ReplicationScope,
+        ctx: &mut Ctx<'_>,
+    ) -> BatchOutcome {
+        let from = fetch.from;
+        for (index, wire) in records.iter().enumerate() {
             // In a large table every lookup is a cache miss. Prefetching lets the misses overlap.
-            if let Some(soon) = records.get(n + 8) {
+            if let Some(soon) = records.get(index + PREFETCH_DISTANCE) {
                 ctx.core.names.prefetch(&soon.name, &soon.scope);
             }
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
             if let Some(owner) = blocking_static(ctx.core, &record) {
                 ctx.observe(Observation::PullBlocked { partner: from, name: record.name, owner });
                 self.give_up_on(from, ctx.now.time, ctx);
-                stopped = true;
-                break;
+                return BatchOutcome::Aborted;
             }
-            let again = (ctx.core.versions_available() == 0).then(|| record.clone());
+            // `apply` consumes the record, so keep a copy, but only if it can be deferred.
+            let copy = (ctx.core.versions_available() == 0).then(|| record.clone());
             match apply(record, ctx) {
-                ApplyOutcome::Stored => stored += 1,
+                ApplyOutcome::Stored => self.current_job().stored += 1,
                 ApplyOutcome::Deferred => {
-                    self.defer(again.expect("only a lack of versions defers a replica"), ctx.core);
+                    self.defer(copy.expect("only a lack of versions defers a replica"), ctx.core);
                 }
                 ApplyOutcome::Refused if ctx.core.profile.bad_replica_stops_pull => {
                     let about = EventSubject::name(wire.name, fetch.from);
                     ctx.log_about(WinsEvent::GroupReplicaFailed, about);
-                    stopped = true;
-                    break;
+                    return BatchOutcome::Aborted;
                 }
                 ApplyOutcome::Unchanged | ApplyOutcome::Refused => {}
             }
         }
-        self.current_job().stored += stored;
-        let partial = if stopped { None } else { self.fetch_rest(fetch, records) };
-        let upto = partial.unwrap_or(fetch.max);
-        if is_retry && (stopped || upto < ctx.core.names.maximum(fetch.owner)) {
-            // This response may not have covered every replica that was refused earlier.
-            ctx.core.mark_missed(fetch.owner, if stopped { fetch.min } else { upto.next() });
-        }
-        if stopped || partial.is_some() {
-            return;
-        }
-        ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
-        let owner = fetch.owner;
-        let version = fetch.max;
-        ctx.observe(Observation::CaughtUp { from: fetch.from, owner, version });
+        BatchOutcome::Complete
     }
 
     /// Queues another request for the rest of the version range in `fetch` if the response
@@ -348,12 +389,8 @@ impl Replication {
                     }
                 }
                 self.reschedule_drifting(ctx);
-                let retries = ctx.core.profile.pull_retries;
-                let mut pulled_from =
-                    self.partners.iter().zip(&self.states).filter(|(p, _)| p.pull.is_some());
-                let gave_up =
-                    pulled_from.all(|(_, s)| s.failures > retries || s.intervals_to_skip > 0);
-                if job.answered > 0 || gave_up {
+                // A server that is paused until its first pull does not wait forever.
+                if job.answered > 0 || self.has_exhausted_retries(ctx.core.profile.pull_retries) {
                     ctx.core.paused = false;
                 }
             }
@@ -370,6 +407,13 @@ impl Replication {
                 self.owner_verified(owner, job.compared, ctx);
             }
         }
+    }
+
+    /// Returns whether every pull partner has failed more than `retries` times, or is suspended.
+    fn has_exhausted_retries(&self, retries: u32) -> bool {
+        self.partners.iter().zip(&self.states).all(|(partner, state)| {
+            partner.pull.is_none() || state.failures > retries || state.intervals_to_skip > 0
+        })
     }
 
     /// Closes the open pull and verification associations that are not persistent.
@@ -391,8 +435,8 @@ impl Replication {
         }
     }
 
-    /// Handles the loss of an association if the current pull is waiting on it, by retrying or by giving
-    /// up on the partner.
+    /// Handles the loss of an association if the current pull is waiting on it, by retrying or by
+    /// giving up on the partner.
     ///
     /// Only a connection that had worked before is retried, and only once.
     pub(super) fn job_lost(&mut self, lost: &Association, ctx: &mut Ctx<'_>) {
@@ -401,15 +445,20 @@ impl Replication {
         let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
         // A server with `pull_retry_step` repeats the whole pull at once instead.
         let repeats = job.kind == JobKind::Standard && ctx.core.profile.pull_retry_step.is_some();
-        if proven && !repeats && !job.reopened && job.reversed_stream.is_none() {
+        let may_reopen = proven && !job.reopened && job.reversed_stream.is_none();
+        if may_reopen && !repeats {
             job.reopened = true;
             job.waiting = None;
             return;
         }
         // The simulated TCP is that of Windows, which gives up on a silent peer before the request
         // times out. Linux does not, so Samba's retries count from the timeout.
-        let was_silent = |at: &SimTime| *at + SILENCE_MIN <= ctx.now.time + REQUEST_TIMEOUT;
-        let failed_at = deadline.filter(was_silent).unwrap_or_default().max(ctx.now.time);
+        let now = ctx.now.time;
+        let failed_at = match deadline {
+            // The request was sent at `deadline - REQUEST_TIMEOUT`.
+            Some(deadline) if deadline + SILENCE_MIN <= now + REQUEST_TIMEOUT => deadline.max(now),
+            _ => now,
+        };
         self.give_up_on(waiting.partner, failed_at, ctx);
     }
 
@@ -435,6 +484,7 @@ impl Replication {
         let mut suspended_until = None;
         state.failures += 1;
         if let Some(step) = ctx.core.profile.pull_retry_step {
+            // The first retry is immediate, and the later ones wait for 2, 3, ... steps.
             let steps = if retries == 0 { 0 } else { u64::from(state.failures) };
             let wait =
                 SimDuration(step.0.saturating_mul(steps)).min(period.unwrap_or(PULL_INTERVAL));

@@ -4,6 +4,13 @@
 //! record, the requested type and whether the address is already known. [`decide`] implements only
 //! that table; the methods of `Ctx` carry out the decision. Refreshing an unknown name registers
 //! it.
+//!
+//! A change must keep this order of steps:
+//!
+//! 1. Obtain the version ID. If none is available, the request is postponed, so the database must
+//!    not have changed yet.
+//! 2. Store the record.
+//! 3. Respond. A response waits only for the commit of the operations that precede it.
 
 use super::burst::early_ttl;
 use super::reply::NameRequest;
@@ -60,55 +67,56 @@ fn decide(
     wall: WallTime,
 ) -> Decision {
     let Some(stored) = stored else { return Decision::Insert };
-    let same = stored.live_members(core.own, wall).find(|member| member.address == address);
+    let known_member = stored.live_members(core.own, wall).find(|member| member.address == address);
     if stored.is_static() {
-        return decide_static(core, stored, kind, address, same.is_some());
+        return decide_static(core, stored, kind, address, known_member);
     }
-    let active = core.is_active(stored, wall);
-    let ours = stored.owner == core.own;
-    let renew = if ours { Decision::Restamp } else { Decision::TakeOver };
+    let is_active = core.is_active(stored, wall);
+    let is_own = stored.owner == core.own;
+    let renew = if is_own { Decision::Restamp } else { Decision::TakeOver };
     match stored.kind {
-        NameKind::Group => match (kind, active) {
-            (NameKind::Group, true) => renew,
-            (NameKind::Group, false) => Decision::Insert,
-            _ => Decision::Refuse,
-        },
+        // A normal group blocks other kinds of registration even while it is inactive.
+        NameKind::Group if kind != NameKind::Group => Decision::Refuse,
         // MS-WINSRA figure 2: an inactive record is replaced without a challenge.
-        _ if !active => Decision::Insert,
-        NameKind::InternetGroup => match (kind, same) {
-            (NameKind::InternetGroup, Some(member)) if ours && member.owner == core.own => {
-                Decision::Restamp
-            }
-            (NameKind::InternetGroup, Some(_)) => Decision::TakeOver,
-            (NameKind::InternetGroup, None) => Decision::AddMember,
-            _ => Decision::Refuse,
+        _ if !is_active => Decision::Insert,
+        NameKind::Group => renew,
+        NameKind::InternetGroup if kind != NameKind::InternetGroup => Decision::Refuse,
+        NameKind::InternetGroup => match known_member {
+            Some(member) if is_own && member.owner == core.own => Decision::Restamp,
+            Some(_) => Decision::TakeOver,
+            None => Decision::AddMember,
         },
-        NameKind::Unique | NameKind::Multihomed => match kind.has_single_holder() {
-            true if same.is_some() => renew,
-            // nmbd adds a new address of its own host, and keeps the old one (measured).
-            true if core.profile.multihomed_needs_holder
-                && stored.kind == NameKind::Multihomed
-                && address == core.own.address()
-                && !stored.name.suffix().is_domain_suffix() =>
-            {
+        NameKind::Unique | NameKind::Multihomed => {
+            if kind.has_single_holder() && known_member.is_some() {
+                renew
+            } else if kind.has_single_holder() && adds_own_address(core, stored, address) {
                 Decision::AddMember
-            }
-            _ if core.profile.injected_bugs.contains(&WinsInjectedBug::NoChallenge) => {
+            } else if core.profile.injected_bugs.contains(&WinsInjectedBug::NoChallenge) {
                 Decision::Insert
+            } else {
+                Decision::Challenge
             }
-            _ => Decision::Challenge,
-        },
+        }
     }
 }
 
-/// Decides how to handle a registration request for a name whose stored record is static. `same` is
-/// `true` if the record already has `address` as a valid member.
+/// Returns whether `address` joins `stored` without a challenge. nmbd adds a new address of its own
+/// host, and keeps the old one (measured).
+fn adds_own_address(core: &Core, stored: &NameRecord, address: Ipv4Addr) -> bool {
+    core.profile.multihomed_needs_holder
+        && stored.kind == NameKind::Multihomed
+        && address == core.own.address()
+        && !stored.name.suffix().is_domain_suffix()
+}
+
+/// Decides how to handle a registration request for a name whose stored record is static.
+/// `known_member` is the record's unexpired member with `address`, if it has one.
 fn decide_static(
     core: &Core,
     stored: &NameRecord,
     kind: NameKind,
     address: Ipv4Addr,
-    same: bool,
+    known_member: Option<&Member>,
 ) -> Decision {
     let profile = &core.profile;
     match stored.kind {
@@ -142,11 +150,22 @@ fn decide_static(
             }
         }
         // A user-defined group accepts dynamic members (4.0 and later).
-        NameKind::InternetGroup => match (kind.is_group(), same) {
-            (true, true) => Decision::Restamp,
-            (true, false) => Decision::AddMember,
-            (false, _) => Decision::Refuse,
-        },
+        NameKind::InternetGroup if !kind.is_group() => Decision::Refuse,
+        NameKind::InternetGroup if known_member.is_some() => Decision::Restamp,
+        NameKind::InternetGroup => Decision::AddMember,
+    }
+}
+
+/// Returns the response code for a request that is answered without consulting the database.
+fn fixed_response(request: &NameRequest) -> Option<Rcode> {
+    let group = request.nb_flags.is_group();
+    match request.name.suffix() {
+        // Local master browser names are acknowledged but never stored.
+        Suffix::LOCAL_MASTER if !group => Some(Rcode::Ok),
+        Suffix::DOMAIN_MASTER if group => Some(Rcode::Refused),
+        Suffix::DOMAIN_CONTROLLERS | Suffix::BROWSER_ELECTIONS if !group => Some(Rcode::Refused),
+        _ if request.scope.as_bytes().len() > ScopeId::STORED_MAX => Some(Rcode::ServerFailure),
+        _ => None,
     }
 }
 
@@ -161,21 +180,11 @@ impl Ctx<'_> {
         request: NameRequest,
         is_waiting: bool,
     ) -> Option<NameRequest> {
-        let group = request.nb_flags.is_group();
-        let immediate = match request.name.suffix() {
-            _ if self.core.blocks(request.name, *request.from.ip(), self.out) => {
-                Some(Rcode::Refused)
-            }
-            // Local master browser names are acknowledged but never stored.
-            Suffix::LOCAL_MASTER if !group => Some(Rcode::Ok),
-            Suffix::DOMAIN_MASTER if group => Some(Rcode::Refused),
-            Suffix::DOMAIN_CONTROLLERS | Suffix::BROWSER_ELECTIONS if !group => {
-                Some(Rcode::Refused)
-            }
-            _ if request.scope.as_bytes().len() > ScopeId::STORED_MAX => Some(Rcode::ServerFailure),
-            _ => None,
-        };
-        if let Some(code) = immediate {
+        if self.core.blocks(request.name, *request.from.ip(), self.out) {
+            self.answer(&request, Rcode::Refused);
+            return None;
+        }
+        if let Some(code) = fixed_response(&request) {
             self.answer(&request, code);
             return None;
         }
@@ -191,7 +200,7 @@ impl Ctx<'_> {
         let kind = request.kind(&self.core.profile);
         let decision = decide(self.core, stored.as_deref(), kind, request.address, self.now.wall);
         if matches!(decision, Decision::Refuse | Decision::Challenge) {
-            self.core.counters.conflicts.add(group);
+            self.core.counters.conflicts.add(request.nb_flags.is_group());
         }
         match decision {
             Decision::Challenge => return Some(request),
@@ -253,6 +262,7 @@ impl Ctx<'_> {
         if profile.newest_member_first
             && let Some(place) = record.members.iter().position(|member| member.address == address)
         {
+            // A refreshed member moves to the end of the list, and a new one to the front.
             match decision {
                 Decision::Restamp | Decision::TakeOver => record.members[place..].rotate_left(1),
                 _ => record.members[..=place].rotate_right(1),
@@ -301,6 +311,7 @@ impl Ctx<'_> {
             stored.stamp = stamp;
         }
         match stored.members.find_mut(address) {
+            // A static member of a group must not start to age.
             Some(member) if member.stamp == WallTime::NEVER => {}
             Some(member) => *member = Member { address, owner: own, stamp },
             // A normal group pulled from a partner may carry some address of its own.

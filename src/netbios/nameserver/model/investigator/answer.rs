@@ -1,14 +1,20 @@
 //! Explains a lookup that found a name, but with unsuitable addresses or too slowly.
+//!
+//! `Case::failed_lookup` tries `wrong_address`, `unexpected_answer`, `waited_for_server` and `slow`
+//! in that order, so the content of an answer takes precedence over its delay.
+//!
+//! An answer from the name cache first came from somewhere else. The LMHOSTS file and the server's
+//! record are therefore examined before the cache, which is blamed only if neither still gives that
+//! answer.
 
-use super::case::{Case, clock, reason};
+use super::case::{Case, Holder, Reason, clock, reason};
 use super::lookup::Attempt;
-use crate::nbt::NameState;
-use crate::nbt::NbtProfile;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::questions::ExpectedAnswer;
+use crate::nbt::{NameState, NbtProfile};
 use crate::wins::model::plan::WinsPlanExt;
-use crate::wins::{NameKind, WinsProfile};
+use crate::wins::{NameKind, NameRecord, WinsProfile};
 use std::net::Ipv4Addr;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::lookups::LookupResult;
@@ -28,13 +34,10 @@ impl<'a> Case<'a, '_> {
     ) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
         let who = self.inquiry.name(client);
-        let profile = &nbt.config().profile;
         let holders = self.holders(name);
         let scope = &nbt.config().scope;
-        let foreign = holders
-            .iter()
-            .find(|holder| holder.nbt.has_address(address) && holder.nbt.config().scope != *scope);
-        if let Some(other) = foreign
+        let holder_at_address = holders.iter().find(|holder| holder.nbt.has_address(address));
+        if let Some(other) = holder_at_address
             && holders.iter().all(|holder| holder.nbt.config().scope != *scope)
         {
             return self.other_scope(
@@ -49,48 +52,30 @@ impl<'a> Case<'a, '_> {
             return true;
         }
 
-        let owner = holders.iter().find(|holder| holder.state != NameState::Conflict);
+        let owner = holders.iter().copied().find(|holder| holder.state != NameState::Conflict);
         if let Some(owner) = owner
             && method == LookupOutcome::Lmhosts
             && name.suffix() == Suffix::DOMAIN_CONTROLLERS
         {
             return self.controller_omitted(attempt, owner.nbt.address());
         }
-        let is = owner.map_or(String::new(), |owner| {
-            format!(", but {} has {}", self.inquiry.name(owner.host), owner.nbt.address())
-        });
         if matches!(method, LookupOutcome::Lmhosts | LookupOutcome::Cache)
             && self.in_lmhosts(attempt, Some(address))
-            && !holders.iter().any(|holder| holder.nbt.has_address(address))
+            && holder_at_address.is_none()
         {
-            let summary = format!(
-                "The LMHOSTS file of {who} maps {name} to {}{is}.",
-                self.describe([address])
-            );
-            let cause = reason(client, Setting, "nbt.lmhosts-wrong-address", summary);
-            let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
-            let mut corrected = None;
-            // Only lines that the scenario lists can be corrected, and not those of a file.
-            if let Some(lines) = &setting.value
-                && lines.starts_with('[')
-                && let Some(owner) = owner
-            {
-                let right = owner.nbt.address();
-                corrected = Some(lines.replace(&format!("{address} "), &format!("{right} ")));
-            }
-            return self.report(cause.fix(setting, corrected));
+            return self.report(self.wrong_lmhosts_line(attempt, address, owner));
         }
 
-        if let Some(owner) = holders.iter().find(|holder| holder.nbt.has_address(address))
-            && self.world.adapters(owner.host).count() > 1
+        if let Some(holder) = holder_at_address
+            && self.world.adapters(holder.host).count() > 1
             && !connects(client, address, self.at, self.world)
         {
-            let other = self.inquiry.name(owner.host);
+            let other = self.inquiry.name(holder.host);
             let summary = format!(
                 "{other} is multihomed, and {who} uses its address {address} for {name}, which \
                  it cannot reach."
             );
-            return self.report(reason(owner.host, Setting, "nbt.unreachable-adapter", summary));
+            return self.report(reason(holder.host, Setting, "nbt.unreachable-adapter", summary));
         }
 
         if matches!(method, LookupOutcome::Wins | LookupOutcome::Cache)
@@ -103,15 +88,14 @@ impl<'a> Case<'a, '_> {
         if method == LookupOutcome::Cache
             && let Some((.., expires)) = nbt.cached().find(|&(cached, ..)| cached == name)
         {
-            let life = profile.cache_life;
+            let life = nbt.config().profile.cache_life;
+            let contrast = self.right_address_clause(owner);
             let until = clock(self.sim_time(client, expires));
             let summary = format!(
                 "{who} keeps the old address {address} of {name} in its name cache for {life}, \
-                 until {until}{is}."
+                 until {until}{contrast}."
             );
-            let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
-            let cause = reason(client, Timer, "nbt.cached-address", summary);
-            return self.report(cause.fix(setting, ["0s"]));
+            return self.report(self.stale_cache(attempt, summary));
         }
 
         if self.duplicate(name) {
@@ -125,6 +109,47 @@ impl<'a> Case<'a, '_> {
             return self.wrong_address(relayed, LookupOutcome::Cache, address);
         }
         false
+    }
+
+    /// Returns the clause ", but HOST has ADDRESS", or nothing if the name has no `owner`.
+    fn right_address_clause(&self, owner: Option<Holder<'_>>) -> String {
+        let Some(owner) = owner else { return String::new() };
+        format!(", but {} has {}", self.inquiry.name(owner.host), owner.nbt.address())
+    }
+
+    /// Returns the cause that the client's LMHOSTS file has `address` instead of that of `owner`.
+    fn wrong_lmhosts_line(
+        &self,
+        Attempt { client, name, .. }: Attempt<'_>,
+        address: Ipv4Addr,
+        owner: Option<Holder<'_>>,
+    ) -> Reason {
+        let who = self.inquiry.name(client);
+        let contrast = self.right_address_clause(owner);
+        let summary = format!(
+            "The LMHOSTS file of {who} maps {name} to {}{contrast}.",
+            self.describe([address])
+        );
+        let cause = reason(client, Setting, "nbt.lmhosts-wrong-address", summary);
+        let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
+        let mut corrected = None;
+        // Only lines that the scenario lists can be corrected, and not those of a file.
+        if let Some(lines) = &setting.value
+            && lines.starts_with('[')
+            && let Some(owner) = owner
+        {
+            let right = owner.nbt.address();
+            // The space keeps 10.0.0.1 from matching the start of 10.0.0.10.
+            corrected = Some(lines.replace(&format!("{address} "), &format!("{right} ")));
+        }
+        cause.fix(setting, corrected)
+    }
+
+    /// Returns a cause that blames the lifetime of the client's name cache.
+    fn stale_cache(&self, Attempt { client, nbt, .. }: Attempt<'_>, summary: String) -> Reason {
+        let life = nbt.config().profile.cache_life;
+        let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
+        reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"])
     }
 
     /// Reports that an address that `lookup` returned has passed to another computer, if it has.
@@ -151,41 +176,39 @@ impl<'a> Case<'a, '_> {
         let Attempt { client, nbt, name, .. } = attempt;
         let who = self.inquiry.name(client);
         let missing = self.describe([address]);
-        let cause = |code, why| {
-            reason(
-                client,
-                Setting,
-                code,
-                format!("{who} takes {name} from its LMHOSTS file, {why} {missing}."),
-            )
-        };
-        self.report(if self.in_lmhosts(attempt, Some(address)) {
+        let opening = format!("{who} takes {name} from its LMHOSTS file");
+        let cause = if self.in_lmhosts(attempt, Some(address)) {
             let most = nbt.config().profile.domain_lines_max;
-            cause(
-                "nbt.lmhosts-line-unused",
-                format!("but uses at most {most} #DOM lines, preloaded ones first, and so omits"),
-            )
-            .fix(self.nbt_setting(client, NbtProfile::DOMAIN_LINES_MAX, Some(&most)), [25])
+            let summary = format!(
+                "{opening}, but uses at most {most} #DOM lines, preloaded ones first, and so omits \
+                 {missing}."
+            );
+            let setting = self.nbt_setting(client, NbtProfile::DOMAIN_LINES_MAX, Some(&most));
+            reason(client, Setting, "nbt.lmhosts-line-unused", summary).fix(setting, [25])
         } else {
-            cause("nbt.no-lmhosts-entry", "which has no #DOM line for".into())
-                .blame(self.nbt_setting(client, ClientKeys::LMHOSTS, None))
-        })
+            let summary = format!("{opening}, which has no #DOM line for {missing}.");
+            let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
+            reason(client, Setting, "nbt.no-lmhosts-entry", summary).blame(setting)
+        };
+        self.report(cause)
     }
 
-    /// Reports why the addresses `found` are not those that an expectation lists.
+    /// Reports why the addresses `found` are not those that an expectation lists: a forbidden
+    /// address, or else a missing one, or else their order. `found` must not be empty.
     pub(super) fn unexpected_answer(
         &mut self,
         attempt: Attempt<'a>,
         method: LookupOutcome,
         found: &[Ipv4Addr],
     ) -> bool {
-        let Attempt { client, name, .. } = attempt;
-        let mut all = self
+        let name = attempt.name;
+        let mut answers = self
             .plan
             .expects
             .iter()
             .flat_map(|expectation| expectation.condition.facts.of::<ExpectedAnswer>());
-        let Some(expected) = all.find(|expected| expected.name == name && !expected.matches(found))
+        let Some(expected) =
+            answers.find(|expected| expected.name == name && !expected.matches(found))
         else {
             return false;
         };
@@ -204,51 +227,75 @@ impl<'a> Case<'a, '_> {
             LookupOutcome::Wins | LookupOutcome::Cache => self.answering_record(attempt),
             _ => None,
         };
-        let Some((server, record)) = source else {
-            return match (missing, method) {
-                (None, _) => false,
-                (Some(_), LookupOutcome::Broadcast) if !self.servers_of(attempt).is_empty() => {
-                    self.servers_failed(attempt)
-                }
-                (Some(_), LookupOutcome::Broadcast) => {
-                    let consequence =
-                        format!("it gets only the first answer to its broadcast for {name}");
-                    self.not_using_wins(client, attempt.nbt, &consequence, None)
-                }
-                (Some(address), LookupOutcome::Lmhosts) if name.suffix().is_domain_suffix() => {
-                    self.controller_omitted(attempt, address)
-                }
-                (Some(_), _) => self.wrong_address(attempt, method, found[0]),
-            };
-        };
-        let Some(address) = missing else {
-            return name.suffix() == Suffix::DOMAIN_CONTROLLERS
-                && !found.starts_with(&expected.starts_with)
-                && self.controller_order(server, name);
-        };
+        match (missing, source) {
+            (Some(address), Some((server, record))) => {
+                self.omitted_by_server(attempt, method, address, server, &record)
+            }
+            (Some(address), None) => self.omitted_without_server(attempt, method, address, found),
+            (None, Some((server, _))) => {
+                name.suffix() == Suffix::DOMAIN_CONTROLLERS
+                    && !found.starts_with(&expected.starts_with)
+                    && self.controller_order(server, name)
+            }
+            (None, None) => false,
+        }
+    }
 
+    /// Reports why `found` lacks `address`, for an answer that no server's record accounts for.
+    fn omitted_without_server(
+        &mut self,
+        attempt: Attempt<'a>,
+        method: LookupOutcome,
+        address: Ipv4Addr,
+        found: &[Ipv4Addr],
+    ) -> bool {
+        let Attempt { client, name, .. } = attempt;
+        match method {
+            LookupOutcome::Broadcast if !self.servers_of(attempt).is_empty() => {
+                self.servers_failed(attempt)
+            }
+            LookupOutcome::Broadcast => {
+                let consequence =
+                    format!("it gets only the first answer to its broadcast for {name}");
+                self.not_using_wins(client, attempt.nbt, &consequence, None)
+            }
+            LookupOutcome::Lmhosts if name.suffix().is_domain_suffix() => {
+                self.controller_omitted(attempt, address)
+            }
+            _ => self.wrong_address(attempt, method, found[0]),
+        }
+    }
+
+    /// Reports why an answer from `server`, which now has `record`, lacks `address`.
+    fn omitted_by_server(
+        &mut self,
+        attempt: Attempt<'_>,
+        method: LookupOutcome,
+        address: Ipv4Addr,
+        server: HostId,
+        record: &NameRecord,
+    ) -> bool {
+        let Attempt { client, name, .. } = attempt;
         let who = self.inquiry.name(client);
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         if record.kind == NameKind::Group {
             let summary = format!(
-                "{name} is a normal group on {own}, which stores no members and answers with \
-                 255.255.255.255."
+                "{name} is a normal group on {server_name}, which stores no members and answers \
+                 with 255.255.255.255."
             );
             return self.report(reason(server, Setting, "wins.normal-group", summary));
-        } else if record.has_address(address) {
-            if method != LookupOutcome::Cache {
-                return false;
-            }
-            let life = attempt.nbt.config().profile.cache_life;
-            let summary = format!(
-                "{who} keeps an answer for {name} without {address} in its name cache for \
-                 {life}."
-            );
-            let setting = self.nbt_setting(client, NbtProfile::CACHE_LIFE, Some(&life));
-            let cause = reason(client, Timer, "nbt.cached-address", summary);
-            return self.report(cause.fix(setting, ["0s"]));
         }
-        self.missing_address(server, &record, address)
+        if !record.has_address(address) {
+            return self.missing_address(server, record, address);
+        }
+        if method != LookupOutcome::Cache {
+            return false;
+        }
+        let life = attempt.nbt.config().profile.cache_life;
+        let summary = format!(
+            "{who} keeps an answer for {name} without {address} in its name cache for {life}."
+        );
+        self.report(self.stale_cache(attempt, summary))
     }
 
     /// Reports the setting that decides the order in which `server` lists the `<1C>` group `name`.
@@ -263,8 +310,8 @@ impl<'a> Case<'a, '_> {
         } else {
             (WinsProfile::PREPEND_1B, false, "does not put the primary domain controller first")
         };
-        let own = self.plan.server_name(server);
-        let summary = format!("{own} {why} when it answers a query for {name}.");
+        let server_name = self.plan.server_name(server);
+        let summary = format!("{server_name} {why} when it answers a query for {name}.");
         let cause = reason(server, Setting, "wins.answer-order", summary);
         self.report(cause.fix(self.wins_setting(server, key, Some(&value)), [!value]))
     }
@@ -275,20 +322,18 @@ impl<'a> Case<'a, '_> {
         let profile = &nbt.config().profile;
         let since = started.unwrap_or(self.at);
         let patience = profile.server_timeout * u64::from(profile.server_tries);
-        let has_answered = |address| {
-            let query =
-                self.server_at(address).and_then(|server| self.past(server)?.queries.get(&name));
-            query.is_some_and(|&(at, _)| at >= since)
-        };
         let Some(&address) = nbt.server_list().first() else { return false };
+        let query =
+            self.server_at(address).and_then(|server| self.past(server)?.queries.get(&name));
+        let has_answered = query.is_some_and(|query| query.at >= since);
+        if has_answered || self.at.since(since) < patience || self.servers_of(attempt).is_empty() {
+            return false;
+        }
         let who = self.inquiry.name(client);
-        let own = self.server_label(address);
+        let server_name = self.server_label(address);
         let consequence =
-            format!("{who} waits {patience} for {own} before it tries another source.");
-        self.at.since(since) >= patience
-            && !self.servers_of(attempt).is_empty()
-            && !has_answered(address)
-            && self.query_unanswered(attempt, address, &consequence)
+            format!("{who} waits {patience} for {server_name} before it tries another source.");
+        self.query_unanswered(attempt, address, &consequence)
     }
 
     /// Reports any other reason why a lookup that ended now was slow.
@@ -297,29 +342,12 @@ impl<'a> Case<'a, '_> {
         let who = self.inquiry.name(client);
         let profile = &nbt.config().profile;
         let since = started.unwrap_or(self.at);
+        // A lookup counts as slow only if at least one try can have timed out.
         if self.at.since(since) < profile.server_timeout.min(profile.broadcast_timeout) {
             return false;
         }
         if method == LookupOutcome::Lmhosts {
-            let mut lines =
-                Vec::from_iter(nbt.config().lmhosts.iter().flat_map(|lmhosts| lmhosts.mappings()));
-            lines.retain(|line| line.keywords.preload);
-            let why = if nbt.can_preload(name) {
-                "is in an #INCLUDE file that could not be read when the #PRE lines were loaded"
-                    .into()
-            } else if !lines.iter().any(|line| line.name.base() == name.base()) {
-                "lacks #PRE".into()
-            } else if lines.len() > profile.preloads_max as usize {
-                format!("is beyond the limit of {} #PRE lines", profile.preloads_max)
-            } else {
-                return false;
-            };
-            let summary = format!(
-                "The LMHOSTS entry for {name} on {who} {why}, so {who} reads it only after the \
-                 network lookup has failed."
-            );
-            let cause = reason(client, Setting, "nbt.lmhosts-not-preloaded", summary);
-            return self.report(cause.blame(self.nbt_setting(client, ClientKeys::LMHOSTS, None)));
+            return self.not_preloaded(attempt);
         } else if method == LookupOutcome::Wins && nbt.node_type() == NodeType::M {
             let wait = profile.broadcast_timeout * u64::from(profile.broadcast_tries);
             let summary = format!(
@@ -333,5 +361,29 @@ impl<'a> Case<'a, '_> {
             LookupOutcome::Wins => self.query_unanswered(attempt, address, &consequence),
             _ => self.servers_failed(attempt),
         }
+    }
+
+    /// Reports why the client has not preloaded its LMHOSTS entry for the name, if that is so.
+    fn not_preloaded(&mut self, Attempt { client, nbt, name, .. }: Attempt<'_>) -> bool {
+        let who = self.inquiry.name(client);
+        let profile = &nbt.config().profile;
+        let mut lines =
+            Vec::from_iter(nbt.config().lmhosts.iter().flat_map(|lmhosts| lmhosts.mappings()));
+        lines.retain(|line| line.keywords.preload);
+        let why = if nbt.can_preload(name) {
+            "is in an #INCLUDE file that could not be read when the #PRE lines were loaded".into()
+        } else if !lines.iter().any(|line| line.name.base() == name.base()) {
+            "lacks #PRE".into()
+        } else if lines.len() > profile.preloads_max as usize {
+            format!("is beyond the limit of {} #PRE lines", profile.preloads_max)
+        } else {
+            return false;
+        };
+        let summary = format!(
+            "The LMHOSTS entry for {name} on {who} {why}, so {who} reads it only after the network \
+             lookup has failed."
+        );
+        let cause = reason(client, Setting, "nbt.lmhosts-not-preloaded", summary);
+        self.report(cause.blame(self.nbt_setting(client, ClientKeys::LMHOSTS, None)))
     }
 }

@@ -1,4 +1,12 @@
 //! Reduces a failed condition or metric to one name whose path can be followed.
+//!
+//! `failed_condition` and `failed_metric` dispatch to a method that picks a representative record
+//! or holder, and passes it to `holder`, `records` or `replication`. Hosts and servers are tried in
+//! the order given, and the first cause ends the search. Where the choice is free, a `<20>` (Server
+//! service) name is preferred.
+//!
+//! `Inquiry::is_wanted` is `false` if the condition was expected not to hold. Only a condition on a
+//! record is explained in that case.
 
 use super::case::{Case, Holder, clock, reason};
 use crate::nameserver::model::operations::NetbiosHostExt;
@@ -24,6 +32,56 @@ use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
+/// A record that one server has, and that the server `to` has not received.
+pub(super) struct Difference {
+    pub record: NameRecord,
+    pub to: HostId,
+    rank: Rank,
+}
+
+/// The order in which differences are explained, lowest first. The fields are compared in the order
+/// of their declaration, and `false` comes before `true`.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// Whether the target has already seen the version, which is then less likely to be the one
+    /// that should win.
+    is_seen: bool,
+    /// Whether the target has merely added members. The question is then why the source lacks
+    /// those.
+    is_merged: bool,
+    /// Since when the source has had the record.
+    since: Option<SimTime>,
+    /// Whether the suffix is any other than `<20>`.
+    is_minor: bool,
+    name: NetbiosName,
+}
+
+/// Returns whether `record` has every address of `other`.
+fn covers(record: &NameRecord, other: &NameRecord) -> bool {
+    other.addresses().all(|address| record.has_address(address))
+}
+
+/// Returns whether a server that has `stored` has yet to receive another server's `record`.
+fn needs_replica(stored: Option<&NameRecord>, record: &NameRecord) -> bool {
+    let is_superseded = stored
+        .is_some_and(|stored| stored.owner == record.owner && stored.version > record.version);
+    // A released record does not replicate.
+    if record.state == RecordState::Released || is_superseded {
+        return false;
+    }
+    // A tombstone is equivalent to no record.
+    let Some(stored) = stored.filter(|stored| stored.state != RecordState::Tombstone) else {
+        return record.state != RecordState::Tombstone;
+    };
+    if record.state == RecordState::Tombstone || record.kind != stored.kind {
+        return true;
+    }
+    // A normal group has no members to compare.
+    let is_alike =
+        record.kind == NameKind::Group || (covers(record, stored) && covers(stored, record));
+    !is_alike
+}
+
 impl<'a> Case<'a, '_> {
     /// Reports why `condition` does not have the wanted value.
     pub(super) fn failed_condition(&mut self, condition: &NameCondition) -> bool {
@@ -31,17 +89,9 @@ impl<'a> Case<'a, '_> {
             NameCondition::Record { servers, name, scope, fits, addresses } => servers
                 .iter()
                 .any(|&server| self.unexpected_record(server, *name, scope, fits, addresses)),
+            // The arms below explain only why a condition does not hold.
             _ if !self.inquiry.is_wanted => false,
-            NameCondition::DatabasesAgree(servers) => {
-                servers.iter().any(|&server| {
-                    self.server_down(server, "Its database cannot agree with the others.")
-                }) || self
-                    .differences(servers)
-                    .iter()
-                    .any(|(record, to)| self.not_replicated(record, *to))
-                    || servers.iter().any(|&server| self.lost_by_registrar(server))
-                    || servers.iter().any(|&server| self.mostly_cut_off(server, self.at, self.at))
-            }
+            NameCondition::DatabasesAgree(servers) => self.databases_differ(servers),
             NameCondition::RecordCount { servers, owner, state, within } => {
                 servers.iter().any(|&server| self.wrong_count(server, *owner, *state, within))
             }
@@ -49,16 +99,7 @@ impl<'a> Case<'a, '_> {
                 servers.iter().any(|&server| self.owner_behind(server, Owner(*owner), within))
             }
             NameCondition::OneHolder(Some(name)) => self.duplicate(*name),
-            NameCondition::OneHolder(None) => {
-                let mut holders: SortedMap<NetbiosName, u32> = SortedMap::new();
-                for holder in self.all_names().filter(|holder| holder.kind == NameUse::Unique) {
-                    *holders.entry(holder.name).or_default() += 1;
-                }
-                let mut shared = holders
-                    .iter()
-                    .filter(|(name, count)| **count > 1 && name.suffix() != Suffix::LOCAL_MASTER);
-                shared.any(|(name, _)| self.duplicate(*name))
-            }
+            NameCondition::OneHolder(None) => self.any_duplicate(),
             NameCondition::CurrentServer { hosts, server } => {
                 hosts.iter().any(|&host| self.other_server(host, *server))
             }
@@ -76,7 +117,6 @@ impl<'a> Case<'a, '_> {
 
     /// Reports why a metric of replication or registration is too high.
     pub(super) fn failed_metric(&mut self, metric: &str) -> bool {
-        let mut servers = self.plan.wins_servers();
         if let Some(parts) = DETECTION_TIME.parts(metric) {
             self.late_detection(parts[0])
         } else if metric == FAILOVER.name || FAILOVER_TIME.parts(metric).is_some() {
@@ -90,30 +130,74 @@ impl<'a> Case<'a, '_> {
         } else if metric == LAG.name {
             self.longest_wait((SimTime::ZERO, None))
         } else if metric == LOST_REGISTRATIONS.name {
-            self.lost_registration()
-                || servers.any(|server| {
-                    let consequence = "Names stay lost until their hosts refresh them.";
-                    self.wiped(server, SimTime::ZERO, consequence)
-                        || self.restored(server, (SimTime::ZERO, self.at), consequence)
-                })
-                || self.history.found.was_any_overdue(self.at, self.world) && self.found_late()
+            self.registrations_lost()
         } else if metric == NAMES_IN_CONFLICT.name {
             let clients = self.clients;
             clients.conflicts.keys().any(|&(host, name)| self.refused(host, name))
         } else {
             let counts_drops =
                 |server: &HostId| QUEUE_DROPPED.named(&[&self.plan.server_name(*server)]) == metric;
-            servers.find(counts_drops).is_some_and(|server| self.overloaded(server))
+            self.plan
+                .wins_servers()
+                .find(counts_drops)
+                .is_some_and(|server| self.overloaded(server))
         }
     }
 
+    /// Reports why the databases of `servers` do not agree.
+    fn databases_differ(&mut self, servers: &[HostId]) -> bool {
+        for &server in servers {
+            if self.server_down(server, "Its database cannot agree with the others.") {
+                return true;
+            }
+        }
+        for Difference { record, to, .. } in self.differences(servers) {
+            if self.not_replicated(&record, to) {
+                return true;
+            }
+        }
+        servers.iter().any(|&server| self.lost_by_registrar(server))
+            || servers.iter().any(|&server| self.mostly_cut_off(server, self.at, self.at))
+    }
+
+    /// Reports why two hosts hold the same unique name, if any do. Each subnet may have its own
+    /// holder of a `<1D>` name.
+    fn any_duplicate(&mut self) -> bool {
+        let mut holders: SortedMap<NetbiosName, u32> = SortedMap::new();
+        for holder in self.all_names().filter(|holder| holder.kind == NameUse::Unique) {
+            *holders.entry(holder.name).or_default() += 1;
+        }
+        let mut shared = holders
+            .iter()
+            .filter(|(name, count)| **count > 1 && name.suffix() != Suffix::LOCAL_MASTER);
+        shared.any(|(name, _)| self.duplicate(*name))
+    }
+
+    /// Reports why registrations were lost, preferably by one that is still missing.
+    fn registrations_lost(&mut self) -> bool {
+        if self.unrecorded_name() {
+            return true;
+        }
+        let consequence = "Names stay lost until their hosts refresh them.";
+        for server in self.plan.wins_servers() {
+            if self.wiped(server, SimTime::ZERO, consequence)
+                || self.restored(server, (SimTime::ZERO, self.at), consequence)
+            {
+                return true;
+            }
+        }
+        self.history.found.was_any_overdue(self.at, self.world) && self.found_late()
+    }
+
+    /// Returns the entries of the name tables of all hosts.
     fn all_names(&self) -> impl Iterator<Item = Holder<'a>> {
         self.plan.host_refs().flat_map(|host| self.names_of(host))
     }
 
+    /// Returns the records of `server` in any state, or none if the server is not running.
     fn records(&self, server: HostId) -> Vec<NameRecord> {
-        let all = self.wins(server).into_iter().flat_map(|wins| wins.core().names.iter());
-        all.map(|record| record.into_owned()).collect()
+        let Some(wins) = self.wins(server) else { return Vec::new() };
+        wins.core().names.iter().map(|record| record.into_owned()).collect()
     }
 
     /// Reports why the record of `name` on `server` does not have the wanted value of `fits`.
@@ -132,49 +216,52 @@ impl<'a> Case<'a, '_> {
         if is_good(stored.as_ref()) {
             return false;
         }
-        let with_state =
-            |record: &NameRecord, state| is_good(Some(&NameRecord { state, ..record.clone() }));
-        let Some(record) = stored.filter(|record| {
-            record.is_active() || with_state(record, RecordState::Tombstone) || is_good(None)
-        }) else {
-            return self.missing_record(server, name, scope);
-        };
-        let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
+        let Some(record) = stored else { return self.missing_record(server, name, scope) };
+
+        // The filter is opaque, so find out what it wants by trying it on variants of the record.
+        let is_good_as = |state| is_good(Some(&NameRecord { state, ..record.clone() }));
+        let should_be_gone = is_good(None) || is_good_as(RecordState::Tombstone);
         if !record.is_active() {
-            return self.lingering(server, &record);
-        } else if is_good(None)
-            || [RecordState::Released, RecordState::Tombstone]
-                .into_iter()
-                .any(|state| with_state(&record, state))
-        {
+            return if should_be_gone {
+                self.lingering(server, &record)
+            } else {
+                self.missing_record(server, name, scope)
+            };
+        }
+        if should_be_gone || is_good_as(RecordState::Released) {
+            let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
             return self.wrong_record(server, &record, first);
-        } else if let Some(&address) =
-            addresses.iter().find(|address| !record.has_address(**address))
-        {
+        }
+
+        if let Some(&address) = addresses.iter().find(|address| !record.has_address(**address)) {
             return self.missing_address(server, &record, address);
-        } else if let Some(address) =
-            record.addresses().find(|address| !addresses.is_empty() && !addresses.contains(address))
+        }
+        if !addresses.is_empty()
+            && let Some(address) = record.addresses().find(|address| !addresses.contains(address))
         {
             return self.wrong_record(server, &record, address);
         }
         let mut elsewhere =
             self.plan.wins_servers().filter_map(|server| self.record(server, name, scope));
-        let own = self.plan.server_name(server);
-        let owner = self.server_label(record.owner.0);
         if let Some(better) = elsewhere.find(|record| is_good(Some(record))) {
-            self.not_replicated(&better, server)
-        } else if self.static_mapping(server, &record, "") {
-            true
-        } else {
-            let kind = keyword_of(record.kind);
-            let addresses = self.describe(record.addresses());
-            let summary = format!(
-                "{addresses} registered {name} with {owner}, so {own} has a dynamic {kind} record \
-                 that {owner} owns, with version {}.",
-                record.version
-            );
-            self.report(reason(server, Event, "wins.registered-differently", summary))
+            return self.not_replicated(&better, server);
         }
+        self.static_mapping(server, &record, "") || self.registered_differently(server, &record)
+    }
+
+    /// Reports how the dynamic `record` of `server` was registered. Always reports a cause.
+    fn registered_differently(&mut self, server: HostId, record: &NameRecord) -> bool {
+        let name = record.name;
+        let server_name = self.plan.server_name(server);
+        let owner = self.server_label(record.owner.0);
+        let kind = keyword_of(record.kind);
+        let addresses = self.describe(record.addresses());
+        let summary = format!(
+            "{addresses} registered {name} with {owner}, so {server_name} has a dynamic {kind} \
+             record that {owner} owns, with version {}.",
+            record.version
+        );
+        self.report(reason(server, Event, "wins.registered-differently", summary))
     }
 
     /// Reports why the active `record` of `server` lacks `address`.
@@ -184,9 +271,9 @@ impl<'a> Case<'a, '_> {
         record: &NameRecord,
         address: Ipv4Addr,
     ) -> bool {
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let name = record.name;
-        if self.static_mapping(server, record, &format!("{own} lacks {address}")) {
+        if self.static_mapping(server, record, &format!("{server_name} lacks {address}")) {
             return true;
         } else if let Some(holder) =
             self.holders(name).into_iter().find(|holder| holder.nbt.has_address(address))
@@ -216,55 +303,45 @@ impl<'a> Case<'a, '_> {
         self.netbt_down(host, &format!("It does not register {name}.")) || self.report(cause)
     }
 
-    /// Returns, for each of `servers` that differs from another, the oldest record that it has not
-    /// received. The oldest record comes first.
-    pub(super) fn differences(&self, servers: &[HostId]) -> Vec<(NameRecord, HostId)> {
-        let is_visible = |record: &NameRecord| record.state != RecordState::Tombstone;
-        let covers =
-            |a: &NameRecord, b: &NameRecord| b.addresses().all(|address| a.has_address(address));
-        let is_alike = |a: &NameRecord, b: Option<&NameRecord>| match b.filter(|b| is_visible(b)) {
-            Some(b) if is_visible(a) && a.kind == b.kind => {
-                a.kind == NameKind::Group || covers(a, b) && covers(b, a)
-            }
-            other => other.is_none() && !is_visible(a),
-        };
+    /// Compares the first of `servers` with each of the others in both directions, and returns at
+    /// most one difference for each direction, ordered by [`Rank`].
+    pub(super) fn differences(&self, servers: &[HostId]) -> Vec<Difference> {
         // If any two servers differ, one of them differs from the first.
-        let pairs =
-            servers.iter().skip(1).flat_map(|&other| [(servers[0], other), (other, servers[0])]);
-        let oldest = pairs.filter_map(|(from, to)| {
-            let target = self.wins(to)?.core();
-            let missing = self.wins(from)?.core().names.unsorted().filter(|record| {
-                let stored = target.names.get(&record.name, &record.scope);
-                let is_older = stored.as_ref().is_some_and(|copy| {
-                    copy.owner == record.owner && copy.version > record.version
+        let Some((&first, others)) = servers.split_first() else { return Vec::new() };
+        let mut differences = Vec::new();
+        for &other in others {
+            differences.extend(self.first_difference(first, other));
+            differences.extend(self.first_difference(other, first));
+        }
+        winstorm_base::sorted_by_key(differences, |difference| difference.rank)
+    }
+
+    /// Returns the record of the lowest [`Rank`] that `from` has and `to` has not received. Returns
+    /// `None` if there is none, or if either server is not running.
+    fn first_difference(&self, from: HostId, to: HostId) -> Option<Difference> {
+        let target = self.wins(to)?.core();
+        let mut first: Option<Difference> = None;
+        for record in self.wins(from)?.core().names.unsorted() {
+            let stored = target.names.get(&record.name, &record.scope);
+            if !needs_replica(stored.as_deref(), &record) {
+                continue;
+            }
+            let is_seen =
+                record.owner == target.own || target.names.maximum(record.owner) >= record.version;
+            let is_merged = is_seen
+                && stored.is_some_and(|stored| {
+                    stored.kind.has_member_list()
+                        && covers(&stored, &record)
+                        && self.fate_of_replica(from, to, &record, &stored).is_none()
                 });
-                record.state != RecordState::Released
-                    && !is_older
-                    && !is_alike(record, stored.as_deref())
-            });
-            // A version that `to` has already seen is less likely to be the one that should win.
-            let ranked = missing.map(|record| {
-                let is_seen = record.owner == target.own
-                    || target.names.maximum(record.owner) >= record.version;
-                // If `to` has merely added members, the question is why `from` lacks those.
-                let is_merged = is_seen
-                    && target.names.get(&record.name, &record.scope).is_some_and(|stored| {
-                        stored.kind.has_member_list()
-                            && covers(&stored, &record)
-                            && self.fate_of_replica(from, to, &record, &stored).is_none()
-                    });
-                let since = self.had_since(from, &record);
-                let is_minor = record.name.suffix() != Suffix::SERVER;
-                ((is_seen, is_merged, since, is_minor, record.name), record)
-            });
-            ranked
-                .min_by_key(|&(rank, _)| rank)
-                .map(|(rank, record)| (rank, record.into_owned(), to))
-        });
-        winstorm_base::sorted_by_key(oldest, |&(rank, ..)| rank)
-            .into_iter()
-            .map(|(_, record, to)| (record, to))
-            .collect()
+            let since = self.had_since(from, &record);
+            let is_minor = record.name.suffix() != Suffix::SERVER;
+            let rank = Rank { is_seen, is_merged, since, is_minor, name: record.name };
+            if first.as_ref().is_none_or(|first| rank < first.rank) {
+                first = Some(Difference { record: record.into_owned(), to, rank });
+            }
+        }
+        first
     }
 
     /// Reports why `server` has released a name that it has granted to a host, if it has.
@@ -282,7 +359,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports a server name that its host has registered but that no running server has.
-    fn lost_registration(&mut self) -> bool {
+    fn unrecorded_name(&mut self) -> bool {
         let is_lost = |holder: &Holder<'_>| {
             let name = holder.name;
             let scope = &holder.nbt.config().scope;
@@ -309,30 +386,38 @@ impl<'a> Case<'a, '_> {
         state: Option<RecordState>,
         within: &CountRange,
     ) -> bool {
+        if self.server_down(server, "") {
+            return true;
+        }
         let matches = |record: &NameRecord| {
             owner.is_none_or(|owner| record.owner.0 == owner)
                 && state.is_none_or(|state| record.state == state)
         };
         let (counted, others): (Vec<_>, Vec<_>) =
             self.records(server).into_iter().partition(matches);
+        let count = counted.len() as u64;
+        if within.holds(count) {
+            return false;
+        }
+
+        let candidates = if within.at_most.is_some_and(|most| count > most) {
+            // A counted record should have left its state by now.
+            counted
+        } else if state.is_some_and(|state| state != RecordState::Active) {
+            // Another record should have aged into the counted state by now.
+            others
+        } else {
+            return self.too_few_records(server, matches);
+        };
         let held = SortedSet::from_iter(self.all_names().map(|holder| holder.name));
         let is_abandoned =
             |record: &&NameRecord| !record.is_static() && !held.contains(&record.name);
-        if self.server_down(server, "") {
-            return true;
-        } else if within.holds(counted.len() as u64) {
-            return false;
-        } else if within.at_most.is_some_and(|most| counted.len() as u64 > most) {
-            return counted
-                .iter()
-                .find(is_abandoned)
-                .is_some_and(|record| self.lingering(server, record));
-        } else if state.is_some_and(|state| state != RecordState::Active) {
-            return others
-                .iter()
-                .find(is_abandoned)
-                .is_some_and(|record| self.lingering(server, record));
-        }
+        candidates.iter().find(is_abandoned).is_some_and(|record| self.lingering(server, record))
+    }
+
+    /// Reports why `server` lacks an active record: a matching one that another server has, or else
+    /// that of a running host, or else that of a host that is down.
+    fn too_few_records(&mut self, server: HostId, matches: impl Fn(&NameRecord) -> bool) -> bool {
         let is_missing = |name, scope: &ScopeId| self.active_record(server, name, scope).is_none();
         let mut elsewhere = self.plan.wins_servers().flat_map(|server| self.records(server));
         let record = elsewhere.find(|record| {
@@ -360,17 +445,20 @@ impl<'a> Case<'a, '_> {
             .owner_versions()
             .find(|&(other, _)| other == owner)
             .map_or(0, |(_, version)| version.0);
+        let is_behind = within.at_least.is_some_and(|least| known < least);
+        if !is_behind {
+            return false;
+        }
         let mut elsewhere = self.plan.wins_servers().flat_map(|server| self.records(server));
         let newer = elsewhere.find(|record| {
             record.owner == owner
                 && record.version.0 > known
                 && record.state != RecordState::Released
         });
-        within.at_least.is_some_and(|least| known < least)
-            && match newer {
-                Some(record) => self.not_replicated(&record, server),
-                None => self.server_at(owner.0).is_some_and(|server| self.server_down(server, "")),
-            }
+        match newer {
+            Some(record) => self.not_replicated(&record, server),
+            None => self.server_at(owner.0).is_some_and(|server| self.server_down(server, "")),
+        }
     }
 
     /// Reports why `host` has not registered all its names.
@@ -379,6 +467,7 @@ impl<'a> Case<'a, '_> {
             return true;
         }
         let mut names = self.names_of(host);
+        // Names in conflict come first, and `<20>` names first among equals.
         names.sort_by_key(|holder| {
             (holder.state != NameState::Conflict, holder.name.suffix() != Suffix::SERVER)
         });
@@ -401,18 +490,24 @@ impl<'a> Case<'a, '_> {
     fn other_server(&mut self, host: HostId, server: HostId) -> bool {
         let Some(nbt) = self.world.host(host).nbt() else { return self.netbt_down(host, "") };
         let who = self.inquiry.name(host);
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let address = self.plan.server_address(server);
         let list = nbt.server_list();
         let Some(current) = nbt.current_server() else {
-            return self.not_using_wins(host, nbt, &format!("it cannot use {own}"), Some(server));
+            return self.not_using_wins(
+                host,
+                nbt,
+                &format!("it cannot use {server_name}"),
+                Some(server),
+            );
         };
         let used = self.server_label(current);
         let place = |address| list.iter().position(|&listed| listed == address);
         if current == address {
             false
         } else if place(address).is_none() {
-            let summary = format!("{who} uses {used}, and {own} is not among its WINS servers.");
+            let summary =
+                format!("{who} uses {used}, and {server_name} is not among its WINS servers.");
             self.wrong_servers(host, "nbt.server-not-listed", summary, Some(server))
         } else if self.server_silent(host, address, self.at, &format!("{who} uses {used} instead."))
         {
@@ -420,19 +515,20 @@ impl<'a> Case<'a, '_> {
         } else if place(address) < place(current) {
             let at = self.clients.server_changes.get(&host).map_or(clock(self.at), |&at| clock(at));
             let summary = format!(
-                "{who} switched to {used} at {at}, when {own} did not answer, and has not tried \
-                 {own} again since it came back."
+                "{who} switched to {used} at {at}, when {server_name} did not answer, and has not \
+                 tried {server_name} again since it came back."
             );
             self.report(reason(host, Timer, "nbt.not-switched-back", summary))
         } else if self.server_at(current).and_then(|server| self.wins(server)).is_none() {
             let summary = format!(
                 "{who} has sent no request since {used} stopped, so it has not yet switched to \
-                 {own}."
+                 {server_name}."
             );
             self.report(reason(host, Timer, "nbt.not-switched-yet", summary))
         } else {
-            let summary =
-                format!("{who} lists {used} before {own}, and has had no reason to switch.");
+            let summary = format!(
+                "{who} lists {used} before {server_name}, and has had no reason to switch."
+            );
             self.wrong_servers(host, "nbt.server-order", summary, Some(server))
         }
     }

@@ -1,6 +1,7 @@
 //! Explains a period in which the WINS servers did not agree, by what took most of that period.
 
 use super::case::{Case, clock, reason};
+use super::conditions::Difference;
 use super::server_details::Wait;
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::SimTime;
@@ -52,7 +53,7 @@ impl Case<'_, '_> {
         // The present state of the servers says nothing about a period that is over.
         if until.is_none() {
             let servers = Vec::from_iter(self.plan.wins_servers());
-            if let Some((record, to)) = self.differences(&servers).first() {
+            if let Some(Difference { record, to, .. }) = self.differences(&servers).first() {
                 let owner = self.server_at(record.owner.0);
                 let since = owner.and_then(|owner| self.had_since(owner, record));
                 let waited = now.since(since.unwrap_or(from).max(from));

@@ -1,6 +1,20 @@
 //! The first part of a name's path: the host that should hold the name, and its registration.
+//!
+//! | situation | entry point |
+//! | --- | --- |
+//! | no host has the name in its name table | `missing_name`, `no_holder` |
+//! | a host has the name, but has not completed its claim | `not_registered`, `refused` |
+//! | a host has the name, but no WINS server has granted it | `not_at_server` |
+//! | two hosts hold a unique name | `duplicate` |
+//!
+//! `missing_name` answers the question [`MissingName`], which other investigators answer too. The
+//! first cause ends that question, so `missing_name` must report nothing about a name that another
+//! service may register. `no_holder` asks the question, and supplies the fallback.
+//!
+//! The histories do not record each registration attempt. A fault is therefore looked for in the
+//! [`REGISTRATION_TIME`] before the failure became visible.
 
-use super::case::{Case, Holder, clock, reason};
+use super::case::{Case, Holder, Reason, clock, reason};
 use super::queues::Queue;
 use super::settings::OPTION_VENDOR;
 use crate::nameserver::model::NetbiosNameService;
@@ -11,10 +25,11 @@ use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment, NameHoldersExt};
 use crate::nbt::model::targets::nearest_held_name;
-use crate::nbt::{NameState, NameUse, NbtProfile, Registrar};
+use crate::nbt::{Identity, NameState, NameUse, NbtProfile, Registrar};
 use crate::wins::WinsProfile;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
 use winstorm_language::document::quoted_list;
 use winstorm_language::tables::HostKeys;
@@ -85,20 +100,7 @@ impl Case<'_, '_> {
         let identities =
             self.plan.host_refs().filter_map(|host| Some((host, self.plan.identity(host).ok()?)));
         let identities = Vec::from_iter(identities);
-        let mut claimants = Vec::new();
-        for (host, identity) in &identities {
-            if identity.startup_names().iter().any(|own| own.name == name) {
-                claimants.push(Claimant { host: *host, from: SimTime::ZERO });
-            }
-        }
-        for (from, assignment) in self.plan.facts::<NameAssignment>() {
-            if assignment.name == name
-                && let Assignee::Host(host) = assignment.holder
-            {
-                claimants.push(Claimant { host, from });
-            }
-        }
-
+        let claimants = self.claimants(name, &identities);
         for &Claimant { host, from } in &claimants {
             let who = self.inquiry.name(host);
             if self.netbt_down(host, &format!("No other host holds {name}.")) {
@@ -111,13 +113,39 @@ impl Case<'_, '_> {
                 return self.report(reason(host, Timer, "nbt.registered-later", summary));
             }
         }
-        let others = self.plan.holders(&SortedSet::from([name]));
-        if !claimants.is_empty() || others.values().any(|possible| !possible.hosts.is_empty()) {
+        if !claimants.is_empty() || self.has_possible_holder(name) {
             return false;
         }
+        self.never_registered(name, &identities)
+    }
 
-        // No host ever registers the name, so look for one that has it with another suffix.
-        let is_named = |own: NetbiosName| own.base() == name.base();
+    /// Returns the hosts that claim `name` at startup, followed by those that are assigned it.
+    fn claimants(&self, name: NetbiosName, identities: &[(HostId, Identity)]) -> Vec<Claimant> {
+        let mut claimants = Vec::new();
+        for (host, identity) in identities {
+            if identity.startup_names().iter().any(|startup| startup.name == name) {
+                claimants.push(Claimant { host: *host, from: SimTime::ZERO });
+            }
+        }
+        for (from, assignment) in self.plan.facts::<NameAssignment>() {
+            if assignment.name == name
+                && let Assignee::Host(host) = assignment.holder
+            {
+                claimants.push(Claimant { host, from });
+            }
+        }
+        claimants
+    }
+
+    /// Returns whether the plan lets any host hold `name` at some time.
+    fn has_possible_holder(&self, name: NetbiosName) -> bool {
+        let holders = self.plan.holders(&SortedSet::from([name]));
+        holders.values().any(|possible| !possible.hosts.is_empty())
+    }
+
+    /// Reports why no host ever registers `name`, if a host has the name with another suffix.
+    fn never_registered(&mut self, name: NetbiosName, identities: &[(HostId, Identity)]) -> bool {
+        let is_named = |other: NetbiosName| other.base() == name.base();
         if let Some(&(host, _)) =
             identities.iter().find(|(_, identity)| is_named(identity.computer))
             && !name.suffix().is_domain_suffix()
@@ -145,10 +173,10 @@ impl Case<'_, '_> {
             reason(host, Setting, "nbt.suffix-not-registered", summary)
         };
         self.report(if let Some(suffixes) = &nbt.suffixes {
-            let all = suffixes.iter().copied().chain([name.suffix()]);
+            let extended = suffixes.iter().copied().chain([name.suffix()]);
             cause("its `suffixes` omit that suffix").fix(
                 self.nbt_setting(host, ClientKeys::SUFFIXES, None),
-                [quoted_list(all.map(|suffix| format!("{:02X}", suffix.0)))],
+                [quoted_list(extended.map(|suffix| format!("{:02X}", suffix.0)))],
             )
         } else if name.suffix() == Suffix::SERVER {
             cause("its role is `no-sharing`")
@@ -164,15 +192,14 @@ impl Case<'_, '_> {
         if self.ask(&MissingName(name), "") {
             return true;
         }
-        let holders = self.plan.holders(&SortedSet::from([name]));
-        if holders.values().any(|possible| !possible.hosts.is_empty())
+        let is_known_name = self.has_possible_holder(name)
             || self.plan.virtual_server_named(&name).is_some()
             || self
                 .plan
                 .facts::<NameAssignment>()
                 .any(|(at, assignment)| assignment.name == name && at <= self.at)
-            || self.pasts().any(|(_, past)| past.removals.contains_key(&name))
-        {
+            || self.pasts().any(|(_, past)| past.removals.contains_key(&name));
+        if is_known_name {
             return self.passed(asker, "nbt.name-free", format!("no host currently holds {name}"));
         }
         let mut held = self.plan.held_names();
@@ -235,10 +262,10 @@ impl Case<'_, '_> {
             self.plan.runs_program(other)
                 || self.world.host(other).nbt().is_some_and(|nbt| nbt.holds_on(&name, None))
         });
-        let own = self.world.host(host);
-        let server = own.nbt().and_then(|nbt| host_at(nbt.current_server()?, self.world));
+        let state = self.world.host(host);
+        let server = state.nbt().and_then(|nbt| host_at(nbt.current_server()?, self.world));
         let has_record = |&server: &HostId| {
-            let record = self.active_record(server, name, &own.netbios_scope());
+            let record = self.active_record(server, name, &state.netbios_scope());
             record.is_some_and(|record| record.addresses().any(|stored| stored == address))
         };
         let Some(server) = server.filter(|server| has_record(server) && !may_be_held) else {
@@ -289,7 +316,8 @@ impl Case<'_, '_> {
         {
             let summary = format!(
                 "{refusal}, because the record changed while the server was challenging the \
-                 previous address (rule challenge/frozen-record): at {}, it became {}, owned by {}.",
+                 previous address (rule challenge/frozen-record): at {}, it became {}, owned by \
+                 {}.",
                 clock(overtaken.change.at),
                 self.describe(record.addresses()),
                 self.server_label(overtaken.change.owner.0)
@@ -323,56 +351,92 @@ impl Case<'_, '_> {
         if servers.iter().any(|&server| self.server_silent(host, server, self.at, &consequence)) {
             return true;
         }
+        // The list is not empty, or `not_using_wins` would have reported a cause.
+        self.registration_unanswered(holder, servers[0], &consequence)
+    }
 
+    /// Reports why the server at `primary` has not answered the registration of `holder`, although
+    /// nothing prevents an answer now. `consequence` is a sentence. Always reports a cause.
+    fn registration_unanswered(
+        &mut self,
+        holder: Holder<'_>,
+        primary: Ipv4Addr,
+        consequence: &str,
+    ) -> bool {
+        let Holder { host, nbt, name, .. } = holder;
         let fallback = self.clients.fallbacks.get(&host).copied();
         let until = fallback.unwrap_or(self.at);
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
-        let mut question = Unreachable { until, ..self.unreachable(host, servers[0], since) };
-        let (_, next) = nbt.timers_of(&name);
-        let next = self.sim_time(host, next);
-        let is_waiting = next > self.at + REGISTRATION_TIME && next != SimTime::MAX;
-        let profile = &nbt.config().profile;
-        let patience = profile.server_timeout * u64::from(profile.server_tries);
-        let delayed = |case: &Self, consequence: &str| {
-            case.long_queue(
-                host,
-                servers[0],
-                Queue::NameChanges,
-                since..=until,
-                patience,
-                consequence,
-            )
-        };
-        if fallback.is_none() && !is_waiting {
-            return self.ask(&question, &consequence)
-                || delayed(self, &consequence).is_some_and(|cause| self.report(cause))
-                || self.still_registering(holder);
+        let mut question = Unreachable { until, ..self.unreachable(host, primary, since) };
+        let (_, next_try) = nbt.timers_of(&name);
+        let next_try = self.sim_time(host, next_try);
+        // A timer that is further away than a registration takes belongs to a later attempt.
+        let awaits_retry = next_try > self.at + REGISTRATION_TIME && next_try != SimTime::MAX;
+        if fallback.is_none() && !awaits_retry {
+            if self.ask(&question, consequence) {
+                return true;
+            }
+            return match self.registration_queued(holder, primary, since..=until, consequence) {
+                Some(cause) => self.report(cause),
+                None => self.still_registering(holder),
+            };
         }
 
-        let past = self.server_at(servers[0]).and_then(|server| self.past(server));
-        // The attempt may be older than `since`, because the time of each attempt is not recorded.
-        if let Some(at) =
-            past.and_then(|past| past.queue_full).filter(|&at| at + OVERLOAD_MEMORY >= since)
-        {
-            question.since = since.min(at);
+        let mut late_start = String::new();
+        if let Some(server) = self.server_at(primary) {
+            // The attempt may be older than `since`, because the time of each attempt is not
+            // recorded.
+            if let Some(at) = self.past(server).and_then(|past| past.queue_full)
+                && at + OVERLOAD_MEMORY >= since
+            {
+                question.since = since.min(at);
+            }
+            let started = self.started(server);
+            if started > since {
+                let server_name = self.plan.server_name(server);
+                late_start = format!(" (WINS started on {server_name} at {})", clock(started));
+            }
         }
-        let started = self.server_at(servers[0]).map(|server| self.started(server));
-        let late = started.filter(|&at| at > since).map_or(String::new(), |at| {
-            format!(" (WINS started on {} at {})", self.server_label(servers[0]), clock(at))
-        });
+
+        let who = self.inquiry.name(host);
+        let next_try = clock(next_try);
         let summary = format!(
-            "No WINS server answered when {who} registered {name}{late}, and {who} does not try \
-             again until {}.",
-            clock(next)
+            "No WINS server answered when {who} registered {name}{late_start}, and {who} does not \
+             try again until {next_try}."
         );
         let retry = format!("{}=1min", self.nbt_path(host, NbtProfile::INITIAL_REFRESH));
-        let gave_up = format!(
-            "{who} gave up registering {name}, and does not try again until {}.",
-            clock(next)
-        );
-        let cause = delayed(self, &gave_up)
+        let gave_up =
+            format!("{who} gave up registering {name}, and does not try again until {next_try}.");
+        let cause = self
+            .registration_queued(holder, primary, since..=until, &gave_up)
             .unwrap_or_else(|| reason(host, Timer, "nbt.retry-not-due", summary));
         self.ask_or_report(&question, cause.suggest([retry]))
+    }
+
+    /// Returns the cause if, during `period`, registrations were queued at `server` for longer than
+    /// `holder` waits. `consequence` is a sentence.
+    fn registration_queued(
+        &self,
+        holder: Holder<'_>,
+        server: Ipv4Addr,
+        period: RangeInclusive<SimTime>,
+        consequence: &str,
+    ) -> Option<Reason> {
+        let profile = &holder.nbt.config().profile;
+        let patience = profile.server_timeout * u64::from(profile.server_tries);
+        self.long_queue(holder.host, server, Queue::NameChanges, period, patience, consequence)
+    }
+
+    /// Returns the WINS server that has granted the name to `holder`, or may have done so.
+    fn registrar_of(&self, holder: Holder<'_>) -> Option<HostId> {
+        match holder.state {
+            NameState::Registered { by: Registrar::Wins(address) } => self.server_at(address),
+            // The server may have granted the name while its response is still on the way.
+            NameState::Registering if holder.nbt.resolves_as(&holder.name) != NodeType::B => {
+                self.server_at(holder.nbt.current_server()?)
+            }
+            _ => None,
+        }
     }
 
     /// Reports why two running hosts hold the unique `name`, if they do.
@@ -391,15 +455,7 @@ impl Case<'_, '_> {
             self.inquiry.name(second.host)
         );
 
-        let registrar = |holder: Holder<'_>| match holder.state {
-            NameState::Registered { by: Registrar::Wins(address) } => self.server_at(address),
-            // The server may have granted the name while its response is still on the way.
-            NameState::Registering if holder.nbt.resolves_as(&name) != NodeType::B => {
-                self.server_at(holder.nbt.current_server()?)
-            }
-            _ => None,
-        };
-        let (code, why) = match [first, second].map(registrar) {
+        let (code, why) = match [self.registrar_of(first), self.registrar_of(second)] {
             [Some(a), Some(b)] if a != b => {
                 let [a, b] = [a, b].map(|server| self.plan.server_name(server));
                 let why =
@@ -413,8 +469,9 @@ impl Case<'_, '_> {
                 let question = self.unreachable(second.host, first.nbt.address(), SimTime::ZERO);
                 return self.ask(&question, &format!("{both}."));
             }
-            [by, _] => {
-                let who = self.inquiry.name(if by.is_none() { first.host } else { second.host });
+            [first_registrar, _] => {
+                let broadcaster = if first_registrar.is_none() { first } else { second };
+                let who = self.inquiry.name(broadcaster.host);
                 let why = format!(
                     "{who} registered it by broadcast instead of with WINS, and the other host did \
                      not take part in that broadcast"
@@ -442,7 +499,7 @@ impl Case<'_, '_> {
             return false;
         };
         let who = self.inquiry.name(loser.host);
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
         let question = Unreachable {
             until,
@@ -452,8 +509,8 @@ impl Case<'_, '_> {
         let every = wins.core().profile.challenge_interval;
         let setting = self.wins_setting(server, WinsProfile::CHALLENGE_INTERVAL, Some(&every));
         let summary = format!(
-            "{both}: the challenge by {own} ({tries} tries, {every} apart at first) ended at {} \
-             before {who} had answered.",
+            "{both}: the challenge by {server_name} ({tries} tries, {every} apart at first) ended \
+             at {} before {who} had answered.",
             clock(until)
         );
         let cause = reason(server, Timer, "nbt.duplicate-undefended", summary);

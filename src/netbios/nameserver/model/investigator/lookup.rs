@@ -1,7 +1,23 @@
 //! The last part of a name's path: the sources that a client consults, and why none has the name.
+//!
+//! `failed_lookup` explains a lookup that took place, from the servers' histories.
+//! `unresolved_name` explains one that would take place now, from the current state. Both describe
+//! the lookup as an [`Attempt`], and leave unsuitable answers to the `answer` module.
+//!
+//! If there is no answer, `not_found` examines these in order:
+//!
+//! 1. the client itself, and its LMHOSTS file;
+//! 2. whether any server or host has the name in the client's scope;
+//! 3. a broadcast, if a holder is on the client's subnet;
+//! 4. the client's WINS servers (`servers_failed`) or, if it asks none, its other ways to reach
+//!    another subnet (`beyond_router`).
+//!
+//! A client has several sources, so one lookup can have several causes. Where the result of a
+//! reporting method is ignored, its cause is reported in addition to another one.
 
 use super::case::{Case, Holder, Reason, clock, reason};
 use super::queues::Queue;
+use super::server_details::AnsweredQuery;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::keywords::ClientKeys;
@@ -21,6 +37,10 @@ use winstorm_sim::HostId;
 use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
+
+/// A client that waits less than this for a server is blamed for its timeout even if no positive
+/// response is known to have been sent.
+const PATIENCE_MIN: SimDuration = SimDuration::from_secs(1);
 
 /// A client's attempt to resolve a name.
 #[derive(Copy, Clone)]
@@ -48,7 +68,13 @@ fn suspension(nbt: &NbtClient, at: SimTime) -> Option<Range<SimTime>> {
     (start < at && at < end).then_some(start..end)
 }
 
+/// Returns whether `nbt` has stopped using its servers for good.
+fn has_abandoned_servers(nbt: &NbtClient) -> bool {
+    nbt.servers_suspended_until() == SimTime::MAX
+}
+
 impl<'a> Case<'a, '_> {
+    /// Describes a lookup of `name` by `client`. Returns `None` if NetBT is not running there.
     pub(super) fn attempt(
         &self,
         client: HostId,
@@ -104,10 +130,11 @@ impl<'a> Case<'a, '_> {
             || self.waited_for_server(attempt)
             || is_direct && self.slow(attempt, method);
         // The resolver's own explanation must still be asked for if there is none yet.
-        if is_explained || is_direct {
-            return self.reused_address(lookup) || is_explained;
+        if !is_explained && !is_direct {
+            return false;
         }
-        false
+        // A reused address is reported in addition to any cause above.
+        self.reused_address(lookup) || is_explained
     }
 
     /// Reports why `client` would not get the right address for `name` now.
@@ -178,7 +205,7 @@ impl<'a> Case<'a, '_> {
     /// Records the hop in which the client asks `server`, unless it had suspended its servers.
     fn asks(&mut self, Attempt { client, nbt, name, started }: Attempt<'_>, server: Ipv4Addr) {
         let since = started.unwrap_or(self.at);
-        if nbt.servers_suspended_until() != SimTime::MAX && suspension(nbt, since).is_none() {
+        if !has_abandoned_servers(nbt) && suspension(nbt, since).is_none() {
             let hop = format!(
                 "{} asks {} for {name}",
                 self.inquiry.name(client),
@@ -237,45 +264,54 @@ impl<'a> Case<'a, '_> {
         None
     }
 
+    /// Returns any server that has the name, whether or not the client asks that server.
+    fn server_with_name(&self, attempt: Attempt<'_>) -> Option<HostId> {
+        let scope = &attempt.nbt.config().scope;
+        for server in self.plan.wins_servers() {
+            if self.active_record(server, attempt.name, scope).is_some() {
+                return Some(server);
+            }
+        }
+        if self.servers_of(attempt).is_empty() {
+            self.stopped_server_with_mapping(attempt)
+        } else {
+            None
+        }
+    }
+
     /// Reports why neither WINS nor a broadcast yields an address.
     fn not_on_network(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
         let who = self.inquiry.name(client);
-        let config = nbt.config();
-        let all = self.holders(name);
-        let holders = Vec::from_iter(
-            all.iter().copied().filter(|holder| holder.nbt.config().scope == config.scope),
-        );
-        let mut knows = self
-            .plan
-            .wins_servers()
-            .find(|&server| self.active_record(server, name, &config.scope).is_some());
-        let server = self.servers_of(attempt).first().copied();
-        let has_servers = server.is_some();
-        if knows.is_none() && !has_servers {
-            knows = self.stopped_server_with_mapping(attempt);
-        }
+        let scope = &nbt.config().scope;
+        let (holders, in_other_scopes): (Vec<_>, Vec<_>) =
+            self.holders(name).into_iter().partition(|holder| holder.nbt.config().scope == *scope);
+        let server_with_name = self.server_with_name(attempt);
+        let current_server = self.servers_of(attempt).first().copied();
+        let has_servers = current_server.is_some();
 
-        match (holders.first(), all.first()) {
-            _ if knows.is_some() => {}
-            (None, Some(other)) => {
-                if let Some(server) = server {
-                    self.asks(attempt, server);
+        if server_with_name.is_none() {
+            match (holders.first(), in_other_scopes.first()) {
+                (None, Some(other)) => {
+                    if let Some(server) = current_server {
+                        self.asks(attempt, server);
+                    }
+                    return self.other_scope(
+                        name,
+                        (other.host, &other.nbt.config().scope),
+                        (Some(client), scope),
+                    );
                 }
-                return self.other_scope(
-                    name,
-                    (other.host, &other.nbt.config().scope),
-                    (Some(client), &config.scope),
-                );
-            }
-            (None, None) if !has_servers => return self.no_holder(client, name),
-            (Some(&holder), _) if holder.state == NameState::Conflict => {
-                if let Some(server) = server {
-                    self.asks(attempt, server);
+                (None, None) if !has_servers => return self.no_holder(client, name),
+                // Holders in conflict come last, so every holder is in conflict.
+                (Some(&holder), _) if holder.state == NameState::Conflict => {
+                    if let Some(server) = current_server {
+                        self.asks(attempt, server);
+                    }
+                    return self.not_registered(holder);
                 }
-                return self.not_registered(holder);
+                _ => {}
             }
-            _ => {}
         }
 
         let neighbor =
@@ -298,10 +334,10 @@ impl<'a> Case<'a, '_> {
                 );
             }
         }
-        if has_servers && nbt.servers_suspended_until() != SimTime::MAX {
+        if has_servers && !has_abandoned_servers(nbt) {
             return self.servers_failed(attempt);
         }
-        self.beyond_router(attempt, holders.first().copied(), knows)
+        self.beyond_router(attempt, holders.first().copied(), server_with_name)
     }
 
     /// Reports why the server at `address` has not answered the query of `attempt` in time, if
@@ -359,13 +395,12 @@ impl<'a> Case<'a, '_> {
         proxies.find(|&proxy| self.shares_subnet(client, proxy))
     }
 
-    /// Reports why a client that asks no server cannot resolve a name on another subnet. `knows` is
-    /// a server that has the name.
+    /// Reports why a client that asks no server cannot resolve a name on another subnet.
     fn beyond_router(
         &mut self,
         attempt: Attempt<'a>,
         holder: Option<Holder<'_>>,
-        knows: Option<HostId>,
+        server_with_name: Option<HostId>,
     ) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
         let who = self.inquiry.name(client);
@@ -377,6 +412,7 @@ impl<'a> Case<'a, '_> {
                 "nbt.proxy-used",
                 format!("{who} relies on the WINS proxy {agent}"),
             );
+            // The recursion ends here, because `proxy_of` gives a proxy no proxy of its own.
             return self.netbt_down(proxy, &format!("{who} needs {agent} as its WINS proxy."))
                 || self.attempt(proxy, name, None).is_some_and(|attempt| self.not_found(attempt));
         }
@@ -391,12 +427,13 @@ impl<'a> Case<'a, '_> {
         let place = holder.map_or(String::new(), |holder| {
             format!(", which does not reach {} on another subnet", self.inquiry.name(holder.host))
         });
-        let consequence = match (broadcasts, knows.map(|server| self.plan.server_name(server))) {
-            (false, _) => format!("as a P-node it has no way to look up {name}"),
-            (true, Some(server)) => {
-                format!("it never asks {server} for {name} and only sends a broadcast{place}")
-            }
-            (true, None) => format!("it looks up {name} only by broadcast{place}"),
+        let consequence = if !broadcasts {
+            format!("as a P-node it has no way to look up {name}")
+        } else if let Some(server) = server_with_name {
+            let server = self.plan.server_name(server);
+            format!("it never asks {server} for {name} and only sends a broadcast{place}")
+        } else {
+            format!("it looks up {name} only by broadcast{place}")
         };
         let has_wins = self.plan.wins_servers().next().is_some();
         let has_file = nbt.config().lmhosts.is_some() && nbt.current_server().is_none();
@@ -405,7 +442,7 @@ impl<'a> Case<'a, '_> {
         {
             return self.report(self.missing_lmhosts_entry(attempt, holder, &consequence));
         }
-        self.not_using_wins(client, nbt, &consequence, knows)
+        self.not_using_wins(client, nbt, &consequence, server_with_name)
     }
 
     /// Returns the cause if another host sets `proxy`, for a client whose subnet has no WINS proxy.
@@ -416,14 +453,14 @@ impl<'a> Case<'a, '_> {
             if host == client || setting.value.is_none() {
                 continue;
             }
-            let is = if self.shares_subnet(client, host) {
+            let obstacle = if self.shares_subnet(client, host) {
                 "is not enabled as one"
             } else {
                 "is on another subnet"
             };
             let summary = format!(
                 "{who} looks up {name} only by broadcast, and its subnet has no WINS proxy: {} \
-                 {is}.",
+                 {obstacle}.",
                 self.inquiry.name(host)
             );
             return Some(reason(client, Setting, "nbt.no-proxy", summary).fix(setting, [true]));
@@ -445,10 +482,11 @@ impl<'a> Case<'a, '_> {
         let computer = &self.plan.hosts[holder.host.index()].computer;
         let entry =
             if is_list { format!("{computer} #PRE #DOM:{}", name.text()) } else { name.text() };
-        let lines = self.plan.source.get(&setting.path).filter(|value| value.text().is_none());
-        let lines =
-            lines.map_or(&[][..], Item::items).iter().filter_map(Item::text).map(String::from);
-        let lines = quoted_list(lines.chain([format!("{} {entry}", holder.nbt.address())]));
+        // The fix replaces the whole setting, so it repeats the lines that the scenario lists.
+        let list = self.plan.source.get(&setting.path).filter(|value| value.text().is_none());
+        let items = list.map_or(&[][..], Item::items);
+        let old_lines = items.iter().filter_map(Item::text).map(String::from);
+        let lines = quoted_list(old_lines.chain([format!("{} {entry}", holder.nbt.address())]));
         let kind = if is_list { "#DOM entry" } else { "entry" };
         let summary =
             format!("{who} has no WINS server and no LMHOSTS {kind} for {name}, so {consequence}.");
@@ -463,7 +501,7 @@ impl<'a> Case<'a, '_> {
             let Some(server) = self.server_at(address) else { continue };
             if let Some(started) = started {
                 let query = self.past(server).and_then(|past| past.queries.get(&name));
-                if let Some(&(at, is_positive)) = query
+                if let Some(&AnsweredQuery { at, is_positive }) = query
                     && at >= started
                 {
                     return Some(Response { server, index, is_positive });
@@ -477,7 +515,10 @@ impl<'a> Case<'a, '_> {
         None
     }
 
-    /// Reports why none of the client's servers supplied the name.
+    /// Reports why none of the client's servers supplied the name: first the cause of a negative
+    /// response, then one for each server that was silent before it.
+    ///
+    /// The caller must ensure that [`Self::servers_of`] is not empty.
     pub(super) fn servers_failed(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
         let who = self.inquiry.name(client);
@@ -488,30 +529,16 @@ impl<'a> Case<'a, '_> {
 
         let mut is_explained = false;
         if let Some(Response { server, is_positive: false, .. }) = response {
-            let own = self.plan.server_name(server);
             self.asks(attempt, self.plan.server_address(server));
             match self.answering_record(attempt) {
                 Some((other, record)) if other == server => {
-                    let at = self.had_since(server, &record).map_or(clock(self.at), clock);
-                    let summary = format!(
-                        "{name} reached {own} only at {at}, just after {who} had asked for it."
-                    );
-                    return self.report(reason(server, Timer, "wins.registered-too-late", summary));
+                    return self.report(self.record_too_late(attempt, server, &record));
                 }
+                // A lookup made now would go on to the server that has the name.
                 Some(_) if started.is_none() && profile.asks_next_on_negative => return false,
                 Some((other, _)) if !profile.asks_next_on_negative => {
                     self.missing_record(server, name, &config.scope);
-                    let other = self.plan.server_name(other);
-                    let summary = format!(
-                        "{who} accepts the negative response of {own} and does not ask {other}, \
-                         which has {name}."
-                    );
-                    let setting =
-                        self.nbt_setting(client, NbtProfile::ASKS_NEXT_ON_NEGATIVE, Some(&false));
-                    return self.report(
-                        reason(client, Setting, "nbt.negative-is-final", summary)
-                            .fix(setting, [true]),
-                    );
+                    return self.report(self.negative_is_final(attempt, server, other));
                 }
                 _ => is_explained = self.missing_record(server, name, &config.scope),
             }
@@ -540,6 +567,41 @@ impl<'a> Case<'a, '_> {
             self.unused_server(attempt, &servers);
         }
         true
+    }
+
+    /// Returns the cause that `server` got `record` only after its negative response.
+    fn record_too_late(
+        &self,
+        Attempt { client, name, .. }: Attempt<'_>,
+        server: HostId,
+        record: &NameRecord,
+    ) -> Reason {
+        let who = self.inquiry.name(client);
+        let server_name = self.plan.server_name(server);
+        let at = clock(self.had_since(server, record).unwrap_or(self.at));
+        let summary = format!(
+            "{name} reached {server_name} only at {at}, just after {who} had asked for it."
+        );
+        reason(server, Timer, "wins.registered-too-late", summary)
+    }
+
+    /// Returns the cause that the client stops at the negative response of `server`, although
+    /// `other` has the name.
+    fn negative_is_final(
+        &self,
+        Attempt { client, name, .. }: Attempt<'_>,
+        server: HostId,
+        other: HostId,
+    ) -> Reason {
+        let who = self.inquiry.name(client);
+        let server_name = self.plan.server_name(server);
+        let other = self.plan.server_name(other);
+        let summary = format!(
+            "{who} accepts the negative response of {server_name} and does not ask {other}, which \
+             has {name}."
+        );
+        let setting = self.nbt_setting(client, NbtProfile::ASKS_NEXT_ON_NEGATIVE, Some(&false));
+        reason(client, Setting, "nbt.negative-is-final", summary).fix(setting, [true])
     }
 
     /// Reports a reachable server that has the name but is not among the client's `servers`, if the
@@ -607,13 +669,14 @@ impl<'a> Case<'a, '_> {
             );
         }
 
-        let own = self.server_label(servers[response.map_or(0, |response| response.index)]);
+        let server_name = self.server_label(servers[response.map_or(0, |response| response.index)]);
         let patience = profile.server_timeout * u64::from(profile.server_tries);
-        let summary = format!(
-            "{who} waits only {patience} for a WINS server, and {own} did not answer in that time."
-        );
         let was_positive = response.is_some_and(|response| response.is_positive);
-        if started.is_some() && (was_positive || patience < SimDuration::from_secs(1)) {
+        if started.is_some() && (was_positive || patience < PATIENCE_MIN) {
+            let summary = format!(
+                "{who} waits only {patience} for a WINS server, and {server_name} did not answer \
+                 in that time."
+            );
             let setting =
                 self.nbt_setting(client, NbtProfile::SERVER_TIMEOUT, Some(&profile.server_timeout));
             return self.report(
@@ -623,10 +686,13 @@ impl<'a> Case<'a, '_> {
         }
 
         match response {
-            Some(_) => self.passed(client, "nbt.server-reached", format!("{who} reaches {own}")),
+            Some(_) => {
+                self.passed(client, "nbt.server-reached", format!("{who} reaches {server_name}"))
+            }
             None => {
                 let summary = format!(
-                    "The queries of {who} for {name} did not reach the WINS service on {own}."
+                    "The queries of {who} for {name} did not reach the WINS service on \
+                     {server_name}."
                 );
                 self.report(reason(client, Event, "nbt.no-response", summary))
             }

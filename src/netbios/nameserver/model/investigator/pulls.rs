@@ -1,4 +1,16 @@
 //! Explains why a server has not pulled from a partner: the schedule, failures and suspensions.
+//!
+//! A [`Wait`] is a period in which the server `from` (the source) had a record that `to` (the
+//! puller) lacked. `not_pulled` blames the first of these that applies:
+//!
+//! 1. a failed pull that no successful one has followed;
+//! 2. the lack of a periodic pull;
+//! 3. a pull that is still in progress;
+//! 4. the start of the puller, or the start time of its schedule;
+//! 5. the pull interval, which always applies.
+//!
+//! A wait may have ended before the inquiry. The puller's current `PartnerStatus` then says nothing
+//! about it, so that status must be read only through `pull_progress`.
 
 use super::case::{Case, Reason, clock, reason};
 use super::server_details::{PullFailure, Wait};
@@ -6,6 +18,7 @@ use crate::wins::model::keywords::{PartnerDefaultKeys, PullKeys, PushKeys, Serve
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::replication::REQUEST_TIMEOUT;
 use crate::wins::{UPDATE_COUNT, WinsProfile};
+use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::BlamedSetting;
@@ -15,6 +28,19 @@ use winstorm_sim::HostId;
 
 /// The pull intervals that are suggested as fixes, in seconds.
 const INTERVALS: [u64; 5] = [1800, 600, 120, 30, 5];
+
+/// The state of the pulls that could end a [`Wait`], in simulation time.
+struct PullProgress {
+    /// The pull that ended the wait, or else the next scheduled one.
+    next_pull: Option<SimTime>,
+    last_success: Option<SimTime>,
+    is_pulling: bool,
+}
+
+/// Returns " until TIME", or nothing if no pull is scheduled.
+fn until_clause(next_pull: Option<SimTime>) -> String {
+    next_pull.map_or(String::new(), |next| format!(" until {}", clock(next)))
+}
 
 impl Case<'_, '_> {
     /// Returns the interval at which `to` pulls from `from`, if it does so periodically.
@@ -59,103 +85,189 @@ impl Case<'_, '_> {
         Unreachable { from: self.node(to), to: self.plan.server_address(from), port, since, until }
     }
 
-    /// Reports why no pull delivered `subject` during `wait`.
+    /// Reports why no pull delivered `subject` during `wait`. Always reports a cause.
     pub(super) fn not_pulled(&mut self, wait: Wait, subject: &str) -> bool {
-        let Wait { from, to, since, until, failure } = wait;
-        let source = self.plan.server_name(from);
-        let own = self.plan.server_name(to);
-        let address = self.plan.server_address(from);
-        let replication = self.wins(to).map(|wins| wins.replication());
-        let mut statuses =
-            replication.into_iter().flat_map(|replication| replication.partner_statuses());
-        let status = statuses.find(|status| status.partner.address == address && until.is_none());
-        let sim_time = |reading| self.sim_time(self.node(to), reading);
-        let next = until.or(status.and_then(|status| status.next_pull).map(sim_time));
-        let every = self.pull_interval(from, to);
-        let succeeded = status.and_then(|status| status.last_success).map(sim_time);
-        let failure = failure.filter(|failure| succeeded.is_none_or(|at| at < failure.at));
-        if let Some(PullFailure { at, retries, suspended_until }) = failure {
-            let question = self.pull_question(wait, at);
-            let refused = self.past(from).into_iter().flat_map(|past| &past.refused);
-            let mut refused = refused.filter(|(peer, time)| {
-                **time >= question.since && self.server_at(**peer) == Some(to)
-            });
-            if let Some((peer, _)) =
-                refused.find(|&(peer, _)| *peer != self.plan.server_address(to))
-            {
-                let summary = format!(
-                    "{source} refuses the pulls of {own}, because they come from its other address \
-                     {peer}, which is not listed as a partner."
-                );
-                return self.report(reason(from, Setting, "wins.pull-from-other-address", summary));
-            } else if let Some(end) = suspended_until.filter(|&end| end > since) {
-                let summary = format!(
-                    "{own} suspended its pulls from {source} at {} after {retries} failed {}, \
-                     until {}, so {subject} had to wait.",
-                    clock(at),
-                    if retries == 1 { "retry" } else { "retries" },
-                    clock(end)
-                );
-                let cause = reason(to, Timer, "wins.pulls-suspended", summary);
-                let setting = self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries));
-                return self.report(self.shorten(cause.fix(setting, [1000]), wait));
-            } else if at >= since {
-                let backs_off = self.profile(to).pull_retry_step.is_some();
-                let retry = every.zip(next).map_or("is not retried".into(), |(every, next)| {
-                    let when = if backs_off {
-                        "after a growing delay".into()
-                    } else {
-                        format!("only with the next regular pull (every {every})")
-                    };
-                    format!("is retried {when}, at {}", clock(next))
-                });
-                let summary =
-                    format!("The pull by {own} from {source} failed at {} and {retry}.", clock(at));
-                let cause = self.shorten(reason(to, Timer, "wins.retry-not-due", summary), wait);
-                return self.ask_or_report(&question, cause);
-            }
+        let Wait { from, to, since, .. } = wait;
+        let PullProgress { next_pull, last_success, is_pulling } = self.pull_progress(wait);
+        if let Some(failure) = wait.failure
+            && last_success.is_none_or(|at| at < failure.at)
+            && self.failed_pull(wait, failure, next_pull, subject)
+        {
+            return true;
         }
-        let got = format!("{source} got {subject} at {}", clock(since));
-        let push = self.partner(from, to).and_then(|partner| partner.push);
-        let count = push.as_ref().and_then(|push| push.update_count);
-        let period = self.profile(from).update_count_period;
-        let within = period.map_or(String::new(), |period| format!(" within {period}"));
-        let notifies = match count {
-            Some(count) => format!("{source} notifies {own} only after {count} changes{within}"),
-            None => format!("{source} does not notify {own} of changes"),
+
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let arrival = format!("{source} got {subject} at {}", clock(since));
+        let Some(every) = self.pull_interval(from, to) else {
+            return self.report(self.no_periodic_pull(wait, &arrival));
         };
-        let pull = self.partner(to, from).and_then(|partner| partner.pull);
-        let Some(every) = every else {
-            let summary =
-                format!("{own} has no periodic pull from {source}, and {notifies}; {got}.");
-            let cause = reason(to, Setting, "wins.no-periodic-pull", summary);
-            return self.report(match pull {
-                Some(_) => self.shorten(cause, wait),
-                None => cause.blame(self.wins_setting(to, ServerKeys::PULL_FROM, None)).suggest([
-                    self.add_partner(to, ServerKeys::PULL_FROM, from),
-                    format!("{}=1min", self.wins_path(to, PartnerDefaultKeys::PULL_INTERVAL)),
-                ]),
-            });
-        };
-        let started = self.started(to);
-        let is_busy = status.is_some_and(|status| status.is_pulling);
-        let due = next.map_or(String::new(), |next| format!(" until {}", clock(next)));
-        if is_busy {
+        if is_pulling {
             let summary = format!(
-                "{own} is still busy with a pull that has not yet delivered {subject}; {got}."
+                "{puller} is still busy with a pull that has not yet delivered {subject}; \
+                 {arrival}."
             );
             return self.report(reason(to, Timer, "wins.pull-in-progress", summary));
-        } else if until
-            .is_some_and(|end| started > since && started <= end && end.since(started) < every)
+        }
+        self.first_pull_late(wait, every, next_pull, &arrival)
+            || self.report(self.pull_not_due(wait, every, next_pull, &arrival))
+    }
+
+    fn pull_progress(&self, Wait { from, to, until, .. }: Wait) -> PullProgress {
+        let address = self.plan.server_address(from);
+        if until.is_none()
+            && let Some(wins) = self.wins(to)
+            && let Some(status) = wins
+                .replication()
+                .partner_statuses()
+                .find(|status| status.partner.address == address)
         {
-            let summary = format!("WINS was not running on {own} until {}; {got}.", clock(started));
+            let sim_time = |reading| self.sim_time(self.node(to), reading);
+            return PullProgress {
+                next_pull: status.next_pull.map(sim_time),
+                last_success: status.last_success.map(sim_time),
+                is_pulling: status.is_pulling,
+            };
+        }
+        PullProgress { next_pull: until, last_success: None, is_pulling: false }
+    }
+
+    /// Reports how `failure` has delayed `subject`, if it has.
+    fn failed_pull(
+        &mut self,
+        wait: Wait,
+        failure: PullFailure,
+        next_pull: Option<SimTime>,
+        subject: &str,
+    ) -> bool {
+        let Wait { from, to, since, .. } = wait;
+        let PullFailure { at, retries, suspended_until } = failure;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let question = self.pull_question(wait, at);
+        if let Some(peer) = self.refused_other_address(from, to, question.since) {
+            let summary = format!(
+                "{source} refuses the pulls of {puller}, because they come from its other address \
+                 {peer}, which is not listed as a partner."
+            );
+            return self.report(reason(from, Setting, "wins.pull-from-other-address", summary));
+        }
+        // A suspension can reach into the wait even if the failure came before it.
+        if let Some(end) = suspended_until
+            && end > since
+        {
+            let summary = format!(
+                "{puller} suspended its pulls from {source} at {} after {retries} failed {}, until \
+                 {}, so {subject} had to wait.",
+                clock(at),
+                if retries == 1 { "retry" } else { "retries" },
+                clock(end)
+            );
+            let cause = reason(to, Timer, "wins.pulls-suspended", summary);
+            let setting = self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries));
+            return self.report(self.shorten(cause.fix(setting, [1000]), wait));
+        }
+        if at < since {
+            return false;
+        }
+
+        let backs_off = self.profile(to).pull_retry_step.is_some();
+        let retry = match (self.pull_interval(from, to), next_pull.map(clock)) {
+            (Some(_), Some(next)) if backs_off => {
+                format!("is retried after a growing delay, at {next}")
+            }
+            (Some(every), Some(next)) => {
+                format!("is retried only with the next regular pull (every {every}), at {next}")
+            }
+            _ => "is not retried".into(),
+        };
+        let summary =
+            format!("The pull by {puller} from {source} failed at {} and {retry}.", clock(at));
+        let cause = self.shorten(reason(to, Timer, "wins.retry-not-due", summary), wait);
+        self.ask_or_report(&question, cause)
+    }
+
+    /// Returns an address of `to`, other than its server address, whose pull `from` has refused
+    /// since `since`.
+    fn refused_other_address(&self, from: HostId, to: HostId, since: SimTime) -> Option<Ipv4Addr> {
+        for (&peer, &at) in &self.past(from)?.refused {
+            if at >= since
+                && self.server_at(peer) == Some(to)
+                && peer != self.plan.server_address(to)
+            {
+                return Some(peer);
+            }
+        }
+        None
+    }
+
+    /// Returns the number of changes after which `from` notifies `to`, if it does so.
+    fn update_count(&self, from: HostId, to: HostId) -> Option<u32> {
+        self.partner(from, to)?.push?.update_count
+    }
+
+    /// Returns a clause that states when `from` notifies `to` of changes.
+    fn notification_clause(&self, from: HostId, to: HostId) -> String {
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let period = self.profile(from).update_count_period;
+        let within = period.map_or(String::new(), |period| format!(" within {period}"));
+        match self.update_count(from, to) {
+            Some(count) => format!("{source} notifies {puller} only after {count} changes{within}"),
+            None => format!("{source} does not notify {puller} of changes"),
+        }
+    }
+
+    /// Returns the cause that the puller has no pull interval for the source. `arrival` is a clause
+    /// that states when the source got the record.
+    fn no_periodic_pull(&self, wait: Wait, arrival: &str) -> Reason {
+        let Wait { from, to, .. } = wait;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let notifies = self.notification_clause(from, to);
+        let summary =
+            format!("{puller} has no periodic pull from {source}, and {notifies}; {arrival}.");
+        let cause = reason(to, Setting, "wins.no-periodic-pull", summary);
+        match self.partner(to, from).and_then(|partner| partner.pull) {
+            Some(_) => self.shorten(cause, wait),
+            None => cause.blame(self.wins_setting(to, ServerKeys::PULL_FROM, None)).suggest([
+                self.add_partner(to, ServerKeys::PULL_FROM, from),
+                format!("{}=1min", self.wins_path(to, PartnerDefaultKeys::PULL_INTERVAL)),
+            ]),
+        }
+    }
+
+    /// Reports that `wait` is due to the start of the puller or of its schedule, if that is so.
+    /// `every` is the pull interval, and `arrival` is as in [`Self::no_periodic_pull`].
+    fn first_pull_late(
+        &mut self,
+        wait: Wait,
+        every: SimDuration,
+        next_pull: Option<SimTime>,
+        arrival: &str,
+    ) -> bool {
+        let Wait { from, to, since, until, .. } = wait;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let started = self.started(to);
+        let ended_soon_after_start =
+            until.is_some_and(|end| started <= end && end.since(started) < every);
+        if started > since && ended_soon_after_start {
+            let summary =
+                format!("WINS was not running on {puller} until {}; {arrival}.", clock(started));
             let question =
                 Unreachable { since, until: started, ..self.pull_question(wait, started) };
             return self.ask_or_report(&question, reason(to, Event, "wins.started-late", summary));
-        } else if started > since && pull.as_ref().is_some_and(|pull| !pull.at_start) {
+        }
+
+        let Some(pull) = self.partner(to, from).and_then(|partner| partner.pull) else {
+            return false;
+        };
+        let due = until_clause(next_pull);
+        if started > since && !pull.at_start {
             let summary = format!(
-                "{own} started at {} without pulling from {source}, because `on_start` is off, and \
-                 no pull is due{due}; {got}.",
+                "{puller} started at {} without pulling from {source}, because `on_start` is off, \
+                 and no pull is due{due}; {arrival}.",
                 clock(started)
             );
             let setting = self.entry_setting(
@@ -168,28 +280,48 @@ impl Case<'_, '_> {
             return self.report(
                 reason(to, Setting, "wins.no-pull-at-start", summary).fix(setting, [true]),
             );
-        } else if pull.is_some_and(|pull| pull.first_at.is_some())
-            && next.is_some_and(|next| next > since.max(started) + every)
+        }
+        if pull.first_at.is_some()
+            && next_pull.is_some_and(|next| next > since.max(started) + every)
         {
             let summary = format!(
-                "{own} does not pull from {source}{due}, the start time of its pulls; {got}."
+                "{puller} does not pull from {source}{due}, the start time of its pulls; {arrival}."
             );
             let setting =
                 self.entry_setting(to, ServerKeys::PULL_FROM, from, PullKeys::AT, "SpTime");
             let cause = reason(to, Timer, "wins.pull-start-time", summary);
             return self.report(cause.fix(setting, [quoted("00:00")]));
         }
+        false
+    }
+
+    /// Returns the cause that the pull interval `every` had not elapsed. `arrival` is as in
+    /// [`Self::no_periodic_pull`].
+    fn pull_not_due(
+        &self,
+        wait: Wait,
+        every: SimDuration,
+        next_pull: Option<SimTime>,
+        arrival: &str,
+    ) -> Reason {
+        let Wait { from, to, .. } = wait;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let due = until_clause(next_pull);
+        let notifies = self.notification_clause(from, to);
         let summary = format!(
-            "{own} pulls from {source} only every {every}: {got}, and no pull is due{due}. \
+            "{puller} pulls from {source} only every {every}: {arrival}, and no pull is due{due}. \
              {notifies}."
         );
         let mut cause = reason(to, Timer, "wins.pull-not-due", summary);
-        if let Some(count) = count.filter(|&count| count > UPDATE_COUNT) {
+        if let Some(count) = self.update_count(from, to)
+            && count > UPDATE_COUNT
+        {
             let path = self.entry_path(from, ServerKeys::PUSH_TO, to, PushKeys::AFTER_CHANGES);
             let path = path
                 .unwrap_or_else(|| self.wins_path(from, PartnerDefaultKeys::PUSH_AFTER_CHANGES));
             cause = cause.fix(self.setting(path, Some(&count), None), [UPDATE_COUNT]);
         }
-        self.report(self.shorten(cause, wait))
+        self.shorten(cause, wait)
     }
 }

@@ -1,13 +1,24 @@
 //! Explains a WINS server's record of a name: why it is missing, wrong, or still there.
+//!
+//! - `missing_record` finds where the name is instead, and follows it from there. If the server
+//!   that granted the name no longer has it, `lost_record` consults that server's history.
+//! - `wrong_record` compares an unwanted address with the hosts that hold the name.
+//! - `lingering` follows a record that no host holds to its owner, and to the scavenging there.
+//!
+//! Each of these goes from specific causes, such as a step or a static mapping, to general ones,
+//! such as a timer, and stops at the first that applies.
+//!
+//! Three clocks occur here. Histories and `Case::at` use simulation time. A host's timers use its
+//! monotonic clock, and must pass through `Case::sim_time`. A record's time stamp uses the server's
+//! wall clock, and may be compared only with that clock.
 
-use super::case::{Case, Holder, clock, reason};
-use crate::nbt::NbtProfile;
-use crate::nbt::{NameState, Registrar};
-use crate::wins::WinsProfile;
+use super::case::{Case, Holder, Reason, clock, reason};
+use super::server_details::Removal;
+use crate::nbt::{NameState, NbtProfile, Registrar};
 use crate::wins::model::Operation;
 use crate::wins::model::keywords::ServerKeys;
 use crate::wins::model::plan::WinsPlanExt;
-use crate::wins::{MEMBERS_MAX, NameKind, NameRecord, OperatorAction, RecordState};
+use crate::wins::{MEMBERS_MAX, NameKind, NameRecord, OperatorAction, RecordState, WinsProfile};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
@@ -16,6 +27,54 @@ use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
+/// A registration that a running server has granted, but of which it has no active record.
+struct LostRegistration<'a> {
+    holder: Holder<'a>,
+    server: HostId,
+    /// The simulation time at which the server's response arrived.
+    granted: SimTime,
+    /// The simulation time of the holder's next refresh, or [`SimTime::MAX`] if there is none.
+    next_refresh: SimTime,
+    /// The sentence that states `next_refresh`.
+    refresh: &'a str,
+}
+
+/// The interval for which a record stays in its state before scavenging moves it on.
+struct StateTimer {
+    /// The code of the cause that the record is still in this state.
+    code: &'static str,
+    /// The key that sets `interval`.
+    key: &'static str,
+    interval: SimDuration,
+    /// Completes the sentence "The record ... until".
+    predicate: &'static str,
+}
+
+impl StateTimer {
+    fn of(state: RecordState, profile: &WinsProfile) -> StateTimer {
+        match state {
+            RecordState::Active => StateTimer {
+                code: "wins.not-expired",
+                key: WinsProfile::RENEWAL_INTERVAL,
+                interval: profile.renewal_interval,
+                predicate: "was not released by its host, so it stays active",
+            },
+            RecordState::Released => StateTimer {
+                code: "wins.not-tombstoned",
+                key: WinsProfile::EXTINCTION_INTERVAL,
+                interval: profile.extinction_interval,
+                predicate: "is released, which does not replicate, and stays so",
+            },
+            RecordState::Tombstone => StateTimer {
+                code: "wins.not-deleted",
+                key: WinsProfile::EXTINCTION_TIMEOUT,
+                interval: profile.extinction_timeout,
+                predicate: "stays a tombstone",
+            },
+        }
+    }
+}
+
 impl Case<'_, '_> {
     /// Returns the time of the latest step so far that performed a matching action on `server`.
     pub(super) fn operated(
@@ -23,10 +82,13 @@ impl Case<'_, '_> {
         server: HostId,
         matches: impl Fn(&OperatorAction) -> bool,
     ) -> Option<SimTime> {
-        let all = self.plan.facts::<Operation>().filter(|(at, _)| *at <= self.at);
-        all.filter(|(_, operation)| operation.server == server && matches(&operation.action))
-            .map(|(at, _)| at)
-            .max()
+        let mut latest = None;
+        for (at, operation) in self.plan.facts::<Operation>() {
+            if at <= self.at && operation.server == server && matches(&operation.action) {
+                latest = latest.max(Some(at));
+            }
+        }
+        latest
     }
 
     /// Returns since when `server` has had this version of `record`.
@@ -42,14 +104,14 @@ impl Case<'_, '_> {
         scope: &ScopeId,
     ) -> bool {
         let server = self.plan.server_on(server).unwrap_or(server);
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         if self.server_down(server, "") {
             return true;
         } else if self.active_record(server, name, scope).is_some() {
             return self.passed(
                 server,
                 "wins.has-record",
-                format!("{own} has an active record of {name}"),
+                format!("{server_name} has an active record of {name}"),
             );
         } else if name.suffix() == Suffix::LOCAL_MASTER {
             let summary = format!("WINS never stores {name}, which is valid on one subnet only.");
@@ -67,18 +129,7 @@ impl Case<'_, '_> {
             return self.undelivered(holder, server);
         }
 
-        // A record that this server has released may still be active on its partners.
-        let was_removed = self.past(server).is_some_and(|past| past.removals.contains_key(&name));
-        // A step can store a record that has no members, and therefore answers no query.
-        let is_empty =
-            |record: &NameRecord| record.is_active() && record.addresses().next().is_none();
-        let elsewhere =
-            self.plan.wins_servers().filter(|&other| other != server).find_map(|other| {
-                self.active_record(other, name, scope)
-                    .or_else(|| self.record(other, name, scope).filter(is_empty))
-            });
-        let is_own = |record: &NameRecord| record.owner.0 == self.plan.server_address(server);
-        if let Some(record) = elsewhere.filter(|record| !was_removed || !is_own(record)) {
+        if let Some(record) = self.record_to_replicate(server, name, scope) {
             self.not_replicated(&record, server)
         } else if let Some(&holder) = in_scope.next() {
             self.not_at_server(holder, Some(server))
@@ -89,13 +140,34 @@ impl Case<'_, '_> {
         }
     }
 
+    /// Returns another server's record of `name` that `server` should have received.
+    fn record_to_replicate(
+        &self,
+        server: HostId,
+        name: NetbiosName,
+        scope: &ScopeId,
+    ) -> Option<NameRecord> {
+        // A step can store a record that has no members, and therefore answers no query.
+        let is_empty =
+            |record: &NameRecord| record.is_active() && record.addresses().next().is_none();
+        let mut others = self.plan.wins_servers().filter(|&other| other != server);
+        let record = others.find_map(|other| {
+            self.active_record(other, name, scope)
+                .or_else(|| self.record(other, name, scope).filter(is_empty))
+        })?;
+        // A record that this server has released may still be active on its partners.
+        let was_removed = self.past(server).is_some_and(|past| past.removals.contains_key(&name));
+        let is_own = record.owner.0 == self.plan.server_address(server);
+        if was_removed && is_own { None } else { Some(record) }
+    }
+
     /// Reports a static mapping that was meant to provide `name` but does not.
     fn missing_mapping(&mut self, server: HostId, name: NetbiosName, scope: &ScopeId) -> bool {
         let plan = self.plan;
         for other in
             [server].into_iter().chain(plan.wins_servers().filter(|&other| other != server))
         {
-            let own = self.plan.server_name(other);
+            let server_name = self.plan.server_name(other);
             let mut statics = self.plan.wins_of(other).into_iter().flat_map(|wins| &wins.statics);
             let Some(mapping) = statics.find(|mapping| mapping.name.base() == name.base()) else {
                 continue;
@@ -107,12 +179,15 @@ impl Case<'_, '_> {
                 let names = SortedSet::from_iter(mapped.iter().map(|assignment| assignment.name));
                 let names = abbreviate_list(names);
                 format!(
-                    "The static mapping on {own} (kind `{kind}`) creates {names}, but not {name}."
+                    "The static mapping on {server_name} (kind `{kind}`) creates {names}, but not \
+                     {name}."
                 )
             } else if mapping.scope != *scope {
-                format!("The static mapping of {name} on {own} is in a different NetBIOS scope.")
+                format!(
+                    "The static mapping of {name} on {server_name} is in a different NetBIOS scope."
+                )
             } else if other != server && self.wins(other).is_none() {
-                return self.server_down(other, &format!("Only {own} has {name}."));
+                return self.server_down(other, &format!("Only {server_name} has {name}."));
             } else {
                 return self.removed_by_step(other, name);
             };
@@ -130,8 +205,12 @@ impl Case<'_, '_> {
         };
         let Some(registrar) = self.server_at(address) else { return false };
         let who = self.inquiry.name(host);
-        let own = self.plan.server_name(registrar);
-        self.passed(host, "nbt.registered", format!("{who} has registered {name} with {own}"));
+        let registrar_name = self.plan.server_name(registrar);
+        self.passed(
+            host,
+            "nbt.registered",
+            format!("{who} has registered {name} with {registrar_name}"),
+        );
         if self.wins(registrar).is_none() {
             return self.stranded(name, registrar, server);
         }
@@ -144,7 +223,7 @@ impl Case<'_, '_> {
                 registrar != server && self.not_replicated(&record, server)
             }
             Some(record) => {
-                let effect = format!("{own} ignores the registration by {who}");
+                let effect = format!("{registrar_name} ignores the registration by {who}");
                 self.static_mapping(registrar, &record, &effect)
                     || self.list_full(registrar, &record)
                     || self.duplicate(name)
@@ -161,11 +240,11 @@ impl Case<'_, '_> {
         if !record.kind.has_member_list() || record.members.len() < limit {
             return false;
         }
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let name = record.name;
         let summary = format!(
-            "The record of {name} on {own} is full: it holds at most {limit} addresses, and each \
-             further one replaces an older one."
+            "The record of {name} on {server_name} is full: it holds at most {limit} addresses, \
+             and each further one replaces an older one."
         );
         let setting = self.wins_setting(server, WinsProfile::MEMBERS_MAX, Some(&limit));
         let larger = (limit < MEMBERS_MAX).then_some(MEMBERS_MAX);
@@ -189,11 +268,11 @@ impl Case<'_, '_> {
         }
 
         let did = if removal.state.is_none() { "deleted" } else { "deactivated" };
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let time = clock(removal.at);
         let summary = format!(
-            "A step {did} the record of {name} on {own} at {time}, and the name has not been \
-             registered or replicated again since."
+            "A step {did} the record of {name} on {server_name} at {time}, and the name has not \
+             been registered or replicated again since."
         );
         self.report(reason(server, Event, "wins.removed-by-step", summary))
     }
@@ -207,15 +286,16 @@ impl Case<'_, '_> {
         if !is_local || wiped < since {
             return false;
         }
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let at = clock(wiped);
-        let summary =
-            format!("{own} lost its database when its disk was wiped at {at}. {consequence}");
+        let summary = format!(
+            "{server_name} lost its database when its disk was wiped at {at}. {consequence}"
+        );
         self.report(reason(server, Event, "wins.database-lost", summary))
     }
 
-    /// Reports that a restore from an image has undone what `server` stored in `period`, if one has.
-    /// `consequence` is a sentence.
+    /// Reports that a restore from an image has undone what `server` stored in `period`, if one
+    /// has. `consequence` is a sentence.
     pub(super) fn restored(
         &mut self,
         server: HostId,
@@ -227,95 +307,126 @@ impl Case<'_, '_> {
             return false;
         }
         let Some(fault) = self.inquiry.restore_that_undid(server, period) else { return false };
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let by = self.inquiry.describe_fault(fault);
-        let summary = format!("{own} has an outdated database because of {by}. {consequence}");
+        let summary =
+            format!("{server_name} has an outdated database because of {by}. {consequence}");
         self.inquiry.stopped(server, Event, "wins.database-restored", summary).fault =
             Some(self.plan.faults[fault.fault.index()].label.clone());
         true
     }
 
     /// Reports why `server` has no active record of a name that it granted to `holder`.
-    fn lost_record(&mut self, Holder { host, nbt, name, .. }: Holder<'_>, server: HostId) -> bool {
-        let (Some(past), Some(wins)) = (self.past(server), self.wins(server)) else { return false };
+    fn lost_record(&mut self, holder: Holder<'_>, server: HostId) -> bool {
+        let Holder { host, nbt, name, .. } = holder;
+        let (Some(past), Some(_)) = (self.past(server), self.wins(server)) else { return false };
         let who = self.inquiry.name(host);
-        let own = self.plan.server_name(server);
-        let (granted, next) = nbt.timers_of(&name);
+        let (granted, next_refresh) = nbt.timers_of(&name);
         let granted = self.sim_time(host, granted);
-        let next = self.sim_time(host, next);
-        let refresh = match next {
+        let next_refresh = self.sim_time(host, next_refresh);
+        let refresh = match next_refresh {
             SimTime::MAX => format!("{who} will not refresh the name."),
-            _ => format!("{who} does not refresh the name until {}.", clock(next)),
+            _ => format!("{who} does not refresh the name until {}.", clock(next_refresh)),
         };
+        let lost = LostRegistration { holder, server, granted, next_refresh, refresh: &refresh };
 
-        // `granted` is when the response arrived. The server may have stopped while it was in transit.
+        // `granted` is when the response arrived. The server may have stopped while it was in
+        // transit.
         let stopped = past.stopped.filter(|&at| at >= granted || self.started(server) > granted);
         let since = stopped.map_or(granted, |at| at.min(granted));
         if self.removed_by_step(server, name)
             || self.wiped(server, since, &refresh)
             || self.restored(server, (since, granted), &refresh)
+            || self.expired_on_time(&lost)
         {
             return true;
         }
+        if let Some(&removal) = past.removals.get(&name)
+            && removal.at >= granted
+        {
+            return self.removed_after_grant(&lost, removal);
+        }
 
-        // Some servers stop answering for an expired record before they scavenge it.
-        let profile = &wins.core().profile;
-        let client = &nbt.config().profile;
-        let renewal = profile.renewal_interval;
-        let lifetime = profile.lifetime(client.name_ttl);
+        // Nothing has removed the record, so it was either never stored or never committed.
+        let server_name = self.plan.server_name(server);
+        if past.burst.contains(&name) {
+            let summary = format!(
+                "{server_name} was overloaded and acknowledged {name} without storing it (burst \
+                 handling). {refresh}"
+            );
+            let setting = self.wins_setting(server, WinsProfile::BURST_HANDLING, Some(&true));
+            let cause = reason(server, Event, "wins.burst-not-stored", summary);
+            return self.report(cause.fix(setting, [false]));
+        }
+        let Some(at) = stopped.map(clock) else { return false };
+        let summary =
+            format!("{server_name} lost its record of {name} when WINS stopped at {at}. {refresh}");
+        let strict = format!("{}=strict", self.wins_path(server, WinsProfile::COMMIT));
+        self.report(reason(server, Event, "wins.lost-in-restart", summary).suggest([strict]))
+    }
+
+    /// Reports the expiry of the record, if the server is one that stops answering for an expired
+    /// record before scavenging it.
+    fn expired_on_time(&mut self, lost: &LostRegistration<'_>) -> bool {
+        let &LostRegistration { holder, server, granted, next_refresh, refresh } = lost;
+        let Holder { host, nbt, name, .. } = holder;
+        let profile = self.profile(server);
+        let lifetime = profile.lifetime(nbt.config().profile.name_ttl);
         let stored = self.record(server, name, &nbt.config().scope);
         let has_expired = stored.is_some_and(|record| record.state != RecordState::Tombstone)
             && profile.expires_on_time
             && self.at.since(granted) >= lifetime;
-        if has_expired && profile.echoes_ttl && next.since(granted) > lifetime {
+        if !has_expired {
+            return false;
+        }
+
+        let who = self.inquiry.name(host);
+        let server_name = self.plan.server_name(server);
+        if profile.echoes_ttl && next_refresh.since(granted) > lifetime {
             let summary = format!(
-                "{own} kept {name} for only {lifetime}, but confirmed the longer TTL that {who} \
-                 requested. {refresh}"
+                "{server_name} kept {name} for only {lifetime}, but confirmed the longer TTL that \
+                 {who} requested. {refresh}"
             );
             let setting = self.wins_setting(server, WinsProfile::TTL_MAX, Some(&lifetime));
             return self
                 .report(reason(server, Setting, "wins.expired", summary).fix(setting, ["6d"]));
-        } else if has_expired && !past.removals.contains_key(&name) {
-            let summary = format!(
-                "{name} expired on {own}, because no refresh has arrived since {}. {refresh}",
-                clock(granted)
-            );
-            let question = self.unreachable(host, self.plan.server_address(server), granted);
-            return self.ask_or_report(&question, reason(server, Timer, "wins.expired", summary));
         }
+        if self.past(server).is_some_and(|past| past.removals.contains_key(&name)) {
+            return false;
+        }
+        let summary = format!(
+            "{name} expired on {server_name}, because no refresh has arrived since {}. {refresh}",
+            clock(granted)
+        );
+        let question = self.unreachable(host, self.plan.server_address(server), granted);
+        self.ask_or_report(&question, reason(server, Timer, "wins.expired", summary))
+    }
 
-        let removal = past.removals.get(&name).filter(|removal| removal.at >= granted);
+    /// Reports what caused the `removal` of the record: a release request, replication or expiry.
+    fn removed_after_grant(&mut self, lost: &LostRegistration<'_>, removal: Removal) -> bool {
+        let &LostRegistration { holder, server, granted, refresh, .. } = lost;
+        let Holder { host, nbt, name, .. } = holder;
+        let who = self.inquiry.name(host);
+        let server_name = self.plan.server_name(server);
         let cause =
             |kind, code, text: String| reason(server, kind, code, format!("{text}. {refresh}"));
-        let Some(removal) = removal else {
-            return if past.burst.contains(&name) {
-                let text = format!(
-                    "{own} was overloaded and acknowledged {name} without storing it (burst \
-                     handling)"
-                );
-                let setting = self.wins_setting(server, WinsProfile::BURST_HANDLING, Some(&true));
-                self.report(cause(Event, "wins.burst-not-stored", text).fix(setting, [false]))
-            } else if let Some(at) = stopped.map(clock) {
-                let text = format!("{own} lost its record of {name} when WINS stopped at {at}");
-                let strict = format!("{}=strict", self.wins_path(server, WinsProfile::COMMIT));
-                self.report(cause(Event, "wins.lost-in-restart", text).suggest([strict]))
-            } else {
-                false
-            };
-        };
-
         let at = clock(removal.at);
         if removal.is_requested {
-            let text =
-                format!("{own} released {name} at {at} on a request that {who} did not send");
+            let text = format!(
+                "{server_name} released {name} at {at} on a request that {who} did not send"
+            );
             return self.report(cause(Event, "wins.released-by-other", text));
         } else if removal.state != Some(RecordState::Released) {
-            let text = format!("Replication removed the record of {name} from {own} at {at}");
+            let text =
+                format!("Replication removed the record of {name} from {server_name} at {at}");
             return self.report(cause(Event, "wins.removed-by-replication", text));
         }
 
         // The server released the record because no refresh came in time.
-        let expired = format!("{name} expired on {own} at {at} (renewal interval {renewal})");
+        let renewal = self.profile(server).renewal_interval;
+        let client = &nbt.config().profile;
+        let expired =
+            format!("{name} expired on {server_name} at {at} (renewal interval {renewal})");
         let (key, value, every) = match client.refresh_every {
             Some(every) => (NbtProfile::REFRESH_EVERY, every, every),
             None => (NbtProfile::TTL_MIN, client.ttl_min, client.ttl_min / 2),
@@ -331,7 +442,8 @@ impl Case<'_, '_> {
                 );
             return self.report(cause);
         } else if removal.at.since(granted) < renewal / 2 {
-            let text = format!("{expired}, too early, because the clock of {own} moved forward");
+            let text =
+                format!("{expired}, too early, because the clock of {server_name} moved forward");
             return self.report(cause(Event, "wins.expired-early", text));
         }
         let question = self.unreachable(host, self.plan.server_address(server), granted);
@@ -396,11 +508,8 @@ impl Case<'_, '_> {
             }
         }
         if needs_migrate {
-            let all = self
-                .plan
-                .wins_servers()
-                .map(|server| self.wins_path(server, WinsProfile::MIGRATE_ON) + "=true");
-            cause = cause.suggest(all);
+            let enable = |server| self.wins_path(server, WinsProfile::MIGRATE_ON) + "=true";
+            cause = cause.suggest(self.plan.wins_servers().map(enable));
         }
         self.report(cause)
     }
@@ -412,7 +521,7 @@ impl Case<'_, '_> {
         record: &NameRecord,
         address: Ipv4Addr,
     ) -> bool {
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let name = record.name;
         if self.static_mapping(server, record, "") {
             return true;
@@ -420,12 +529,14 @@ impl Case<'_, '_> {
         let mut holders = self.holders(name);
         holders.retain(|holder| holder.nbt.config().scope == record.scope);
         let is_listed = |holder: &Holder<'_>| holder.nbt.has_address(address);
+        let listed = holders.iter().find(|holder| is_listed(holder));
+        // A rival claims the name at another address. The members of a group are not rivals.
         let rival = if record.kind.is_group() {
             None
         } else {
             holders.iter().find(|holder| !is_listed(holder))
         };
-        match (holders.iter().find(|holder| is_listed(holder)), rival) {
+        match (listed, rival) {
             (Some(_), Some(rival)) if rival.state == NameState::Conflict => {
                 self.refused(rival.host, name)
             }
@@ -434,7 +545,7 @@ impl Case<'_, '_> {
                 self.passed(
                     server,
                     "wins.has-old-address",
-                    format!("{own} still has the old address {address} for {name}"),
+                    format!("{server_name} still has the old address {address} for {name}"),
                 );
                 self.undelivered(holder, server)
             }
@@ -455,7 +566,8 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports that a special group keeps `address` because another server registered it, if that is so.
+    /// Reports that a special group keeps `address` because another server registered it, if that
+    /// is so.
     fn foreign_member(&mut self, server: HostId, record: &NameRecord, address: Ipv4Addr) -> bool {
         if record.kind != NameKind::InternetGroup {
             return false;
@@ -466,8 +578,9 @@ impl Case<'_, '_> {
             return false;
         };
         let summary = format!(
-            "{} keeps {address} in {}, because it was registered with {}. Its release or expiry there \
-             creates no new version, and so does not replicate (rule version/same/member-removed).",
+            "{} keeps {address} in {}, because it was registered with {}. Its release or expiry \
+             there creates no new version, and so does not replicate (rule \
+             version/same/member-removed).",
             self.plan.server_name(server),
             record.name,
             self.server_label(member.owner.0)
@@ -486,10 +599,10 @@ impl Case<'_, '_> {
 
     /// Reports why `server` keeps the active replica `record`, which only its owner can remove.
     fn lingering_replica(&mut self, server: HostId, record: &NameRecord) -> bool {
-        let own = self.plan.server_name(server);
+        let server_name = self.plan.server_name(server);
         let name = record.name;
         let source = self.server_label(record.owner.0);
-        let stays = format!("{own} keeps its replica of {name}");
+        let stays = format!("{server_name} keeps its replica of {name}");
         let Some(owner) = self.server_at(record.owner.0) else {
             let summary = format!("{stays}, because its owner {source} no longer exists.");
             return self.report(reason(server, Event, "wins.orphaned-replica", summary));
@@ -505,8 +618,8 @@ impl Case<'_, '_> {
             Some(newer) => self.not_replicated(&newer, server),
             None => {
                 let summary = format!(
-                    "{stays}: {source} deleted the record before {own} had pulled a tombstone, \
-                     and a deletion does not replicate."
+                    "{stays}: {source} deleted the record before {server_name} had pulled a \
+                     tombstone, and a deletion does not replicate."
                 );
                 self.report(reason(server, Event, "wins.deletion-not-replicated", summary))
             }
@@ -520,58 +633,18 @@ impl Case<'_, '_> {
             return true;
         }
 
-        let own = self.plan.server_name(server);
-        let name = record.name;
-        let profile = &wins.core().profile;
-        let (code, key, interval, state) = match record.state {
-            RecordState::Active => (
-                "wins.not-expired",
-                WinsProfile::RENEWAL_INTERVAL,
-                profile.renewal_interval,
-                "was not released by its host, so it stays active",
-            ),
-            RecordState::Released => (
-                "wins.not-tombstoned",
-                WinsProfile::EXTINCTION_INTERVAL,
-                profile.extinction_interval,
-                "is released, which does not replicate, and stays so",
-            ),
-            RecordState::Tombstone => (
-                "wins.not-deleted",
-                WinsProfile::EXTINCTION_TIMEOUT,
-                profile.extinction_timeout,
-                "stays a tombstone",
-            ),
-        };
         let wall = self.world.host(self.node(server)).wall(self.at);
-        let subject = format!("The record of {name} on {own}");
-
         if record.stamp <= wall {
             let overdue = SimDuration(wall.0 - record.stamp.0);
-            let scavenged = self.past(server).and_then(|past| past.scavenged);
-            let survived_pass = scavenged.is_some_and(|at| self.at.since(at) < overdue);
-            if survived_pass {
-                let wait = profile.replica_tombstones_wait;
-                let summary =
-                    format!("{subject} stays a tombstone until {own} has been running for {wait}.");
-                let setting =
-                    self.wins_setting(server, WinsProfile::REPLICA_TOMBSTONES_WAIT, Some(&wait));
-                let is_young =
-                    self.at.since(self.sim_time(self.node(server), wins.core().started)) < wait;
-                return record.state == RecordState::Tombstone
-                    && is_young
-                    && self.report(reason(server, Timer, code, summary).fix(setting, ["0s"]));
-            }
-            let every = profile.scavenge_every.unwrap_or(profile.renewal_interval / 2);
-            let summary = format!(
-                "{subject} has expired, but {own} scavenges only every {every}, counted from the \
-                 start of the service."
-            );
-            let setting = self.wins_setting(server, WinsProfile::SCAVENGE_EVERY, Some(&every));
-            let cause = reason(server, Timer, "wins.scavenging-not-due", summary);
-            return self.report(cause.fix(setting, ["10min", "1min"]));
+            let cause = self.overdue_record(server, record, overdue);
+            return cause.is_some_and(|cause| self.report(cause));
         }
 
+        let server_name = self.plan.server_name(server);
+        let name = record.name;
+        let subject = format!("The record of {name} on {server_name}");
+        let StateTimer { code, key, interval, predicate } =
+            StateTimer::of(record.state, &wins.core().profile);
         let remaining = SimDuration(record.stamp.0 - wall.0);
         if remaining > interval {
             let summary = format!(
@@ -581,7 +654,7 @@ impl Case<'_, '_> {
             return self.report(reason(server, Event, "wins.time-stamp-too-late", summary));
         }
         let until = clock(self.at + remaining);
-        let summary = format!("{subject} {state} until {until} (`{key}` is {interval}).");
+        let summary = format!("{subject} {predicate} until {until} (`{key}` is {interval}).");
         let setting = self.wins_setting(server, key, Some(&interval));
         let cause = reason(server, Timer, code, summary).fix(setting, ["40min"]);
         if record.is_active() {
@@ -589,5 +662,43 @@ impl Case<'_, '_> {
         } else {
             self.report(cause)
         }
+    }
+
+    /// Returns the cause why `record` is unchanged, although its time stamp passed `overdue` ago.
+    fn overdue_record(
+        &self,
+        server: HostId,
+        record: &NameRecord,
+        overdue: SimDuration,
+    ) -> Option<Reason> {
+        let wins = self.wins(server)?;
+        let profile = &wins.core().profile;
+        let server_name = self.plan.server_name(server);
+        let name = record.name;
+        let subject = format!("The record of {name} on {server_name}");
+        let scavenged = self.past(server).and_then(|past| past.scavenged);
+        let survived_pass = scavenged.is_some_and(|at| self.at.since(at) < overdue);
+        if !survived_pass {
+            let every = profile.scavenge_every.unwrap_or(profile.renewal_interval / 2);
+            let summary = format!(
+                "{subject} has expired, but {server_name} scavenges only every {every}, counted \
+                 from the start of the service."
+            );
+            let setting = self.wins_setting(server, WinsProfile::SCAVENGE_EVERY, Some(&every));
+            let cause = reason(server, Timer, "wins.scavenging-not-due", summary);
+            return Some(cause.fix(setting, ["10min", "1min"]));
+        }
+
+        // Scavenging may spare tombstones on a server that has started recently.
+        let wait = profile.replica_tombstones_wait;
+        let uptime = self.at.since(self.sim_time(self.node(server), wins.core().started));
+        if record.state != RecordState::Tombstone || uptime >= wait {
+            return None;
+        }
+        let summary =
+            format!("{subject} stays a tombstone until {server_name} has been running for {wait}.");
+        let setting = self.wins_setting(server, WinsProfile::REPLICA_TOMBSTONES_WAIT, Some(&wait));
+        let code = StateTimer::of(record.state, profile).code;
+        Some(reason(server, Timer, code, summary).fix(setting, ["0s"]))
     }
 }

@@ -1,4 +1,12 @@
 //! Follows a record from server to server, and explains the first hop that it has not made.
+//!
+//! Throughout this file, `from` is the server that has the record and `to` is the server that
+//! should pull it. Messages call them `source` and `puller`. Neither need be the record's owner.
+//!
+//! `not_replicated` chooses the hop and tries the possible causes in order of precedence. The
+//! partner lists come first. Filters and rejections come before an outage of the source or of the
+//! network. The pull schedule (the `pulls` module) must stay last, because it always reports a
+//! cause.
 
 use super::case::{Case, Reason, clock, reason};
 use super::server_details::Wait;
@@ -6,7 +14,8 @@ use crate::wins::model::keywords::{PartnerKeys, PushKeys, ServerKeys};
 use crate::wins::model::plan::{WinsPlanExt, partners_of};
 use crate::wins::replication::apply::in_scope;
 use crate::wins::{
-    NameRecord, OperatorAction, Partner, RecordState, ReplicationScope, WinsProfile, owner_wanted,
+    NameRecord, OperatorAction, Partner, RecordState, ReplicationScope, VersionId, WinsProfile,
+    owner_wanted,
 };
 use std::collections::VecDeque;
 use winstorm_base::figures::pluralize;
@@ -24,7 +33,8 @@ struct Hop {
 }
 
 impl<'a> Case<'a, '_> {
-    /// Returns the entry for `other` in the partner list of `server`.
+    /// Returns the entry for `other` in the partner list of `server`. A running server's own list
+    /// counts, because a step may have replaced the planned one.
     pub(super) fn partner(&self, server: HostId, other: HostId) -> Option<Partner> {
         let is_other = |partner: &&Partner| partner.address == self.plan.server_address(other);
         match self.wins(server) {
@@ -39,6 +49,7 @@ impl<'a> Case<'a, '_> {
         }
     }
 
+    /// Returns the profile of `server`, or the planned one if the server is not running.
     pub(super) fn profile(&self, server: HostId) -> &'a WinsProfile {
         let planned = || &self.plan.wins_of(server).expect("the host is a server").profile;
         self.wins(server).map_or_else(planned, |wins| &wins.core().profile)
@@ -49,17 +60,25 @@ impl<'a> Case<'a, '_> {
         self.partner(server, other).is_some() || !self.profile(server).only_configured_partners
     }
 
-    /// Returns whether the partner lists let records flow from `from` to `to`.
-    fn can_flow(&self, from: HostId, to: HostId) -> bool {
+    /// Returns whether `to` lists `from` as a pull partner.
+    fn is_pulled(&self, from: HostId, to: HostId) -> bool {
         self.partner(to, from).is_some_and(|partner| partner.pull.is_some())
-            && self.admits(from, to)
-            || self.partner(from, to).is_some_and(|partner| partner.push.is_some())
-                && self.admits(to, from)
     }
 
-    /// Returns the first hop of the shortest partner path to `target` from a server for which `has`
-    /// is true. Paths that work are preferred to those that are configured in part.
-    fn first_hop(&self, has: impl Fn(HostId) -> bool, target: HostId) -> Option<Hop> {
+    /// Returns whether `from` lists `to` as a push partner.
+    fn is_pushed(&self, from: HostId, to: HostId) -> bool {
+        self.partner(from, to).is_some_and(|partner| partner.push.is_some())
+    }
+
+    /// Returns whether the partner lists let records flow from `from` to `to`.
+    fn can_flow(&self, from: HostId, to: HostId) -> bool {
+        (self.is_pulled(from, to) && self.admits(from, to))
+            || (self.is_pushed(from, to) && self.admits(to, from))
+    }
+
+    /// Returns the first hop of the shortest partner path to `target` from a server that
+    /// `has_record`. Paths that work are preferred to those that are configured in part.
+    fn first_hop(&self, has_record: impl Fn(HostId) -> bool, target: HostId) -> Option<Hop> {
         let servers = Vec::from_iter(self.plan.wins_servers());
         let is_listed = |a, b| self.partner(a, b).or(self.partner(b, a)).is_some();
         for allows_partial in [false, true] {
@@ -70,7 +89,7 @@ impl<'a> Case<'a, '_> {
                 for &from in &servers {
                     let is_hop = self.can_flow(from, to) || allows_partial && is_listed(from, to);
                     if is_hop && seen.insert(from) {
-                        if has(from) {
+                        if has_record(from) {
                             return Some(Hop { from, to });
                         }
                         queue.push_back(from);
@@ -81,26 +100,36 @@ impl<'a> Case<'a, '_> {
         None
     }
 
+    /// Returns the record on `server` that has the state and all the addresses of `record`. The
+    /// owner and the version may differ.
+    fn copy_on(&self, server: HostId, record: &NameRecord) -> Option<NameRecord> {
+        self.record(server, record.name, &record.scope).filter(|copy| {
+            copy.state == record.state
+                && record.addresses().all(|address| copy.has_address(address))
+        })
+    }
+
+    /// Returns the hop that `record` must make next to reach `target`, or `None` if no other server
+    /// has a copy.
+    fn next_hop(&self, record: &NameRecord, target: HostId) -> Option<Hop> {
+        let has_copy = |server| self.copy_on(server, record).is_some();
+        if let Some(hop) = self.first_hop(has_copy, target) {
+            return Some(hop);
+        }
+        // No chain of partners exists, so blame the direct hop, preferably from the owner.
+        let sources =
+            self.plan.wins_servers().filter(|&server| server != target && has_copy(server));
+        let from =
+            sources.min_by_key(|&server| self.plan.server_address(server) != record.owner.0)?;
+        Some(Hop { from, to: target })
+    }
+
     /// Reports why `target` has not received `record`, which another server has.
     pub(super) fn not_replicated(&mut self, record: &NameRecord, target: HostId) -> bool {
         let name = record.name;
-        let copy = |server| {
-            self.record(server, name, &record.scope).filter(|copy| {
-                copy.state == record.state
-                    && record.addresses().all(|address| copy.has_address(address))
-            })
-        };
-        let others =
-            self.plan.wins_servers().filter(|&server| server != target && copy(server).is_some());
-        // Prefer the owner of the record.
-        let source =
-            others.min_by_key(|&server| self.plan.server_address(server) != record.owner.0);
-        let hop = self.first_hop(|server| copy(server).is_some(), target);
-        let Some(Hop { from, to }) = hop.or(source.map(|from| Hop { from, to: target })) else {
-            return false;
-        };
-
-        let record = copy(from).expect("the hop starts at a server that has the record");
+        let Some(Hop { from, to }) = self.next_hop(record, target) else { return false };
+        let record =
+            self.copy_on(from, record).expect("the hop starts at a server that has the record");
         let since = self.had_since(from, &record);
         let old = self.active_record(to, name, &record.scope);
         let is_move = old.is_some_and(|old| old.kind.has_single_holder());
@@ -110,7 +139,7 @@ impl<'a> Case<'a, '_> {
             _ => name.to_string(),
         };
         let source = self.plan.server_name(from);
-        let own = self.plan.server_name(to);
+        let puller = self.plan.server_name(to);
         let has = match since {
             Some(since) => format!("{source} has had {subject} since {}", clock(since)),
             None => format!("{source} has {subject}"),
@@ -121,7 +150,7 @@ impl<'a> Case<'a, '_> {
         let failure =
             self.past(to).and_then(|past| past.failures.get(&self.plan.server_address(from)));
         let wait = Wait { from, to, since, until: None, failure: failure.copied() };
-        let consequence = format!("{own} cannot pull {subject} from {source}.");
+        let consequence = format!("{puller} cannot pull {subject} from {source}.");
         self.not_partners(from, to, &subject)
             || self.server_down(to, &consequence)
             || self.filtered(from, to, &record)
@@ -146,11 +175,12 @@ impl<'a> Case<'a, '_> {
         let hop = self.first_hop(|server| server == registrar, target);
         let Hop { from, to } = hop.unwrap_or(Hop { from: registrar, to: target });
         let source = self.plan.server_name(from);
-        let own = self.plan.server_name(to);
+        let puller = self.plan.server_name(to);
         let every = self.pull_interval(from, to);
         let pulls = every.map_or(String::new(), |every| format!(", which pulls every {every},"));
-        let consequence =
-            format!("{name} is registered with {source}, and {own}{pulls} had not yet pulled it.");
+        let consequence = format!(
+            "{name} is registered with {source}, and {puller}{pulls} had not yet pulled it."
+        );
         self.not_partners(from, to, &name.to_string()) || self.server_down(from, &consequence)
     }
 
@@ -179,8 +209,7 @@ impl<'a> Case<'a, '_> {
                 let refuses = at == self.at && hosts.contains(&self.node(from));
                 let is_refused = failure.is_some_and(|failure| failure.at == self.at)
                     && hosts.contains(&self.node(to));
-                let pulls = self.partner(to, from).is_some_and(|partner| partner.pull.is_some());
-                if pulls && (refuses || is_refused) {
+                if self.is_pulled(from, to) && (refuses || is_refused) {
                     return Some(Hop { from, to });
                 }
             }
@@ -195,28 +224,30 @@ impl<'a> Case<'a, '_> {
         }
 
         let source = self.plan.server_name(from);
-        let own = self.plan.server_name(to);
-        let there = self.partner(from, to);
-        let here = self.partner(to, from);
-        let pulls = here.as_ref().is_some_and(|partner| partner.pull.is_some());
+        let puller = self.plan.server_name(to);
+        let source_lists_puller = self.partner(from, to).is_some();
+        let puller_lists_source = self.partner(to, from).is_some();
+        let pulls = self.is_pulled(from, to);
+        // `server` is the one whose partner list is at fault.
         let (server, code, summary) = if pulls {
             let summary = format!(
-                "{source} refuses the pulls of {own}, because it does not list {own} as a partner \
-                 and replicates only with partners. {subject} stays on {source}."
+                "{source} refuses the pulls of {puller}, because it does not list {puller} as a \
+                 partner and replicates only with partners. {subject} stays on {source}."
             );
             (from, "wins.pull-refused", summary)
-        } else if here.is_none() && there.is_none() {
+        } else if !puller_lists_source && !source_lists_puller {
             let summary = format!(
-                "{source} has {subject}, but {source} and {own} are not replication partners, and \
-                 no chain of partners connects them."
+                "{source} has {subject}, but {source} and {puller} are not replication partners, \
+                 and no chain of partners connects them."
             );
             (to, "wins.no-partner-path", summary)
         } else {
-            let lists = if here.is_some() { "only as a push partner" } else { "as a partner" };
-            let does = if here.is_some() { "lists" } else { "does not list" };
-            let summary = format!(
-                "{own} {does} {source} {lists}, so it never pulls {subject} from {source}."
-            );
+            let listing = if puller_lists_source {
+                format!("lists {source} only as a push partner")
+            } else {
+                format!("does not list {source} as a partner")
+            };
+            let summary = format!("{puller} {listing}, so it never pulls {subject} from {source}.");
             (to, "wins.no-pull-partner", summary)
         };
 
@@ -228,13 +259,16 @@ impl<'a> Case<'a, '_> {
             return self.report(reason(server, Event, code, summary));
         }
 
-        let key =
-            if here.is_some() && !pulls { ServerKeys::PULL_FROM } else { ServerKeys::PARTNERS };
+        let key = if puller_lists_source && !pulls {
+            ServerKeys::PULL_FROM
+        } else {
+            ServerKeys::PARTNERS
+        };
         let mut fixes = Vec::new();
         if !pulls {
             fixes.push(self.add_partner(to, key, from));
         }
-        if there.is_none() {
+        if !source_lists_puller {
             fixes.push(self.add_partner(from, ServerKeys::PARTNERS, to));
         }
         let setting = self.wins_setting(server, key, None);
@@ -262,6 +296,7 @@ impl<'a> Case<'a, '_> {
             None => return None,
         };
         entries[index].keys().get(key)?;
+        // Paths count the entries of a list from 1.
         Some(format!("{path}.{}.{key}", index + 1))
     }
 
@@ -297,14 +332,15 @@ impl<'a> Case<'a, '_> {
             return None;
         }
         let name = record.name;
-        let own = self.plan.server_name(to);
+        let puller = self.plan.server_name(to);
         let owner = self.server_label(record.owner.0);
         let (key, lists) = match profile.persona_grata {
             Some(_) => ("persona_grata", "omits it from PersonaGrata"),
             None => (ServerKeys::PERSONA_NON_GRATA, "lists it as persona non grata"),
         };
-        let summary =
-            format!("{name} is owned by {owner}, and {own} {lists}, so {own} never pulls it.");
+        let summary = format!(
+            "{name} is owned by {owner}, and {puller} {lists}, so {puller} never pulls it."
+        );
         let setting = self.wins_setting(to, key, None);
         let cause = reason(to, Setting, "wins.persona-non-grata", summary);
         if profile.persona_grata.is_some() {
@@ -321,7 +357,7 @@ impl<'a> Case<'a, '_> {
         }
         let name = record.name;
         let source = self.plan.server_name(from);
-        let own = self.plan.server_name(to);
+        let puller = self.plan.server_name(to);
         let partner = self.partner(from, to);
         let push = partner.as_ref().and_then(|partner| partner.push.as_ref());
 
@@ -331,7 +367,7 @@ impl<'a> Case<'a, '_> {
             Some(reason(from, Setting, "wins.statics-withheld", summary).blame(setting))
         } else if push.is_some_and(|push| push.only_dynamic) {
             let summary = format!(
-                "{name} is a static mapping, and {source} sends only dynamic records to {own}."
+                "{name} is a static mapping, and {source} sends only dynamic records to {puller}."
             );
             let setting = self.entry_setting(
                 from,
@@ -343,8 +379,8 @@ impl<'a> Case<'a, '_> {
             Some(reason(from, Setting, "wins.only-dynamic", summary).fix(setting, [false]))
         } else if partner.is_none() && !self.profile(from).statics_to_non_partners {
             let summary = format!(
-                "{name} is a static mapping, which {source} withholds from {own} because {own} is \
-                 not its partner."
+                "{name} is a static mapping, which {source} withholds from {puller} because \
+                 {puller} is not its partner."
             );
             let fix = self.add_partner(from, ServerKeys::PARTNERS, to);
             Some(reason(from, Setting, "wins.statics-withheld", summary).suggest([fix]))
@@ -385,9 +421,9 @@ impl<'a> Case<'a, '_> {
             return None;
         }
         let source = self.plan.server_name(from);
-        let own = self.plan.server_name(to);
+        let puller = self.plan.server_name(to);
         let summary = format!(
-            "{own} uses only its first {}, and {source} comes later in its list.",
+            "{puller} uses only its first {}, and {source} comes later in its list.",
             pluralize(most as u64, "partner")
         );
         let setting = self.wins_setting(to, WinsProfile::PARTNERS_MAX, Some(&most));
@@ -401,10 +437,10 @@ impl<'a> Case<'a, '_> {
         if owners.contains(&record.owner) || owners.len() < most {
             return None;
         }
-        let own = self.plan.server_name(to);
+        let puller = self.plan.server_name(to);
         let owner = self.server_label(record.owner.0);
         let summary = format!(
-            "{own} can track only {}, so it ignores the records of {owner}.",
+            "{puller} can track only {}, so it ignores the records of {owner}.",
             pluralize(most as u64, "owner")
         );
         let setting = self.wins_setting(to, WinsProfile::OWNERS_MAX, Some(&most));
@@ -432,14 +468,12 @@ impl<'a> Case<'a, '_> {
     fn rejected(&mut self, from: HostId, to: HostId, record: &NameRecord) -> bool {
         let Some(core) = self.wins(to).map(|wins| wins.core()) else { return false };
         let name = record.name;
-        let version = record.version;
         let known = if core.own == record.owner {
             core.own_maximum()
         } else {
             core.names.maximum(record.owner)
         };
-        let past = self.past(to);
-        if let Some(&at) = past.and_then(|past| past.unstored.get(&name)) {
+        if let Some(&at) = self.past(to).and_then(|past| past.unstored.get(&name)) {
             let summary = format!(
                 "{} pulled {name} from {} at {}, but rejected the replica as invalid.",
                 self.plan.server_name(to),
@@ -447,67 +481,94 @@ impl<'a> Case<'a, '_> {
                 clock(at)
             );
             return self.report(reason(to, Event, "wins.replica-invalid", summary));
-        } else if known < version {
+        }
+        if known < record.version {
+            // A later pull will still request this version.
             return false;
         }
-        if self.removed_by_step(to, name) {
-            return true;
+        self.removed_by_step(to, name)
+            || self.version_reused(from, to, record, known)
+            || self.lost_before_commit(from, to, record)
+            || self.version_skipped(from, to, record, known)
+    }
+
+    /// Reports that `to` had seen the version ID of `record` before the owner assigned it to this
+    /// record, if that is so. `known` is the owner's highest version that `to` knows.
+    fn version_reused(
+        &mut self,
+        from: HostId,
+        to: HostId,
+        record: &NameRecord,
+        known: VersionId,
+    ) -> bool {
+        let Some(server) = self.server_at(record.owner.0) else { return false };
+        let Some(assigned) = self.had_since(server, record) else { return false };
+        let Some(seen) = self.had_since(to, record) else { return false };
+        if seen >= assigned {
+            return false;
         }
 
-        let own = self.plan.server_name(to);
+        let NameRecord { name, version, .. } = *record;
+        let puller = self.plan.server_name(to);
         let owner = self.server_label(record.owner.0);
-        // A version ID was reused if `to` had seen it before the owner assigned it to this record.
-        if let Some(server) = self.server_at(record.owner.0)
-            && let Some(assigned) = self.had_since(server, record)
-            && let Some(seen) = self.had_since(to, record)
-            && seen < assigned
-        {
-            let summary = format!(
-                "The version counter of {owner} restarted: {name} has version {version}, but \
-                 {own} already knows versions up to {known} and pulls only higher ones."
-            );
-            if self.restored(server, (seen, assigned), &summary) {
-                return true;
-            }
-            let path = self.wins_path(server, WinsProfile::VERSION_START);
-            let cause = reason(from, Event, "wins.version-reused", summary);
-            return self.report(cause.suggest([format!("{path}={}", known.next())]));
-        }
-        if self.lost_before_commit(from, to, record) {
+        let summary = format!(
+            "The version counter of {owner} restarted: {name} has version {version}, but {puller} \
+             already knows versions up to {known} and pulls only higher ones."
+        );
+        if self.restored(server, (seen, assigned), &summary) {
             return true;
         }
+        let path = self.wins_path(server, WinsProfile::VERSION_START);
+        let cause = reason(from, Event, "wins.version-reused", summary);
+        self.report(cause.suggest([format!("{path}={}", known.next())]))
+    }
 
+    /// Reports what `to` has instead of `record`, which it will not request again. `known` is the
+    /// owner's highest version that `to` knows. Always reports a cause.
+    fn version_skipped(
+        &mut self,
+        from: HostId,
+        to: HostId,
+        record: &NameRecord,
+        known: VersionId,
+    ) -> bool {
+        let NameRecord { name, version, .. } = *record;
+        let puller = self.plan.server_name(to);
+        let owner = self.server_label(record.owner.0);
         let summary = match self.record(to, name, &record.scope) {
             Some(stored) if stored.is_static() => {
-                let effect = format!("{own} rejected the replica from {owner}");
+                let effect = format!("{puller} rejected the replica from {owner}");
                 return self.static_mapping(to, &stored, &effect);
             }
-            Some(stored) if self.list_full(to, &stored) || self.duplicate(name) => return true,
             Some(stored) => {
+                if self.list_full(to, &stored) || self.duplicate(name) {
+                    return true;
+                }
                 if let Some(cause) = self.fate_of_replica(from, to, record, &stored) {
                     return self.report(cause);
                 }
                 format!(
-                    "{own} has another record of {name} ({}) than version {version} of {owner}, \
+                    "{puller} has another record of {name} ({}) than version {version} of {owner}, \
                      but already knows versions up to {known} and pulls only higher ones.",
                     self.describe_record(&stored)
                 )
             }
             None => {
-                let removal = past.and_then(|past| past.removals.get(&name));
+                let removal = self.past(to).and_then(|past| past.removals.get(&name));
                 let lost = removal.map_or(String::new(), |removal| {
                     format!(" Its record ceased to be active at {}.", clock(removal.at))
                 });
                 format!(
-                    "{own} lacks version {version} of {owner} ({name}), but already knows versions \
-                     up to {known} and pulls only higher ones.{lost}"
+                    "{puller} lacks version {version} of {owner} ({name}), but already knows \
+                     versions up to {known} and pulls only higher ones.{lost}"
                 )
             }
         };
         self.report(reason(to, Event, "wins.version-skipped", summary))
     }
 
-    /// Reports that `owner` lost `record` in a restart after `partner` had pulled it, if that is so.
+    /// Reports that `owner` lost `record` in a restart after `partner` had pulled it, if that is
+    /// so.
     fn lost_before_commit(&mut self, partner: HostId, owner: HostId, record: &NameRecord) -> bool {
         let (Some(past), Some(wins)) = (self.past(owner), self.wins(owner)) else { return false };
         let (Some(assigned), Some(stopped)) = (self.had_since(owner, record), past.stopped) else {
@@ -519,21 +580,22 @@ impl<'a> Case<'a, '_> {
         let is_lost = wins.core().own == record.owner
             && assigned <= stopped
             && past.removals.get(&name).is_none_or(|removal| removal.at < assigned)
-            && stored.is_none_or(|own| own.owner == record.owner && own.version < version);
+            && stored.is_none_or(|stored| stored.owner == record.owner && stored.version < version);
         if !is_lost {
             return false;
         }
-        let own = self.plan.server_name(owner);
-        let other = self.plan.server_name(partner);
-        let consequence =
-            format!("{other} has a replica of {name}, which {own} does not pull back.");
+        let owner_name = self.plan.server_name(owner);
+        let partner_name = self.plan.server_name(partner);
+        let consequence = format!(
+            "{partner_name} has a replica of {name}, which {owner_name} does not pull back."
+        );
         if self.wiped(owner, assigned, &consequence)
             || self.restored(owner, (assigned, assigned), &consequence)
         {
             return true;
         }
         let summary = format!(
-            "{own} lost its record of {name} when WINS stopped at {}. {consequence}",
+            "{owner_name} lost its record of {name} when WINS stopped at {}. {consequence}",
             clock(stopped)
         );
         let strict = format!("{}=strict", self.wins_path(owner, WinsProfile::COMMIT));

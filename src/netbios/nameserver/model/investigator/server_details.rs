@@ -41,8 +41,8 @@ pub(super) struct ServerDetails {
     pub rejections: SortedMap<(NetbiosName, Owner), SimTime>,
     challenges: SortedMap<NetbiosName, Challenge>,
     pub overtaken: SortedMap<NetbiosName, Overtaken>,
-    /// The latest query for each name, and whether the response was positive.
-    pub queries: SortedMap<NetbiosName, (SimTime, bool)>,
+    /// The latest query for each name.
+    pub queries: SortedMap<NetbiosName, AnsweredQuery>,
     /// The names that burst handling acknowledged and that have not been stored since.
     pub burst: SortedSet<NetbiosName>,
     /// The times at which burst handling has acknowledged each name.
@@ -57,6 +57,13 @@ pub(super) struct ServerDetails {
     pub failures: SortedMap<Ipv4Addr, PullFailure>,
     /// The partners whose latest records ended at a static record, with its name and owner.
     pub blockers: SortedMap<Ipv4Addr, (NetbiosName, Owner)>,
+}
+
+/// A query to which a server has responded.
+#[derive(Copy, Clone)]
+pub(super) struct AnsweredQuery {
+    pub at: SimTime,
+    pub is_positive: bool,
 }
 
 /// A change to the highest version ID that a server knows of one owner.
@@ -202,7 +209,7 @@ impl ServerDetails {
     fn on_answer(&mut self, request: RequestKind, name: NetbiosName, positive: bool, at: SimTime) {
         match request {
             RequestKind::Query => {
-                self.queries.insert(name, (at, positive));
+                self.queries.insert(name, AnsweredQuery { at, is_positive: positive });
             }
             RequestKind::Release => {
                 if let Some(removal) = self.removals.get_mut(&name) {
