@@ -1,4 +1,4 @@
-//! The NetBT client's state, input handling and deadlines.
+//! The NetBT client's state and input handling.
 //!
 //! The client has no timer queue. Each local name, query and pending request has its own timer, in
 //! which [`SimTime::MAX`] means "not set". An input often only sets a timer to the current time,
@@ -12,8 +12,6 @@
 //! - Servers are addressed by their index in `server_list`, which depends on both the configured
 //!   servers and the profile. A change to either must reset the `ServerChoice` and restart the
 //!   requests in progress.
-//! - The order of simultaneous timers (`first_due`) decides the order of packets and their
-//!   transaction IDs.
 
 use super::cache::Cache;
 use super::identity::{Identity, StartupName};
@@ -56,10 +54,10 @@ pub struct NbtClient {
     /// `nbtstat -RR` is refused before this time.
     release_refresh_at: SimTime,
     /// The time at which the next timer expires, as last computed by [`NbtClient::run_due_timers`].
-    next_due: SimTime,
+    pub(super) next_due: SimTime,
     pub(super) address: Ipv4Addr,
     next_id: u16,
-    lifecycle: NbtLifecycle,
+    pub(super) lifecycle: NbtLifecycle,
     /// Whether a name server has accepted a registration, and so assigned a time to live, since the
     /// client started.
     pub(super) granted: bool,
@@ -74,7 +72,7 @@ pub struct NbtClient {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum NbtLifecycle {
+pub(super) enum NbtLifecycle {
     /// The client has not booted yet. Names can be added, but no timer runs.
     Off,
     Running,
@@ -82,21 +80,6 @@ enum NbtLifecycle {
     Stopping,
     /// The client has emitted [`NbtOutput::Stopped`], and cannot boot again.
     Stopped,
-}
-
-/// The timer that expires next, with the index of its name, query or status request.
-enum NbtTimer {
-    Name(usize),
-    Query(usize),
-    Status(usize),
-    TagRequest(usize),
-    Probe,
-}
-
-/// A timer and the time at which it expires.
-struct DueTimer {
-    at: SimTime,
-    timer: NbtTimer,
 }
 
 impl NbtClient {
@@ -656,102 +639,6 @@ impl NbtClient {
                 self.claim_anew(index, now, out);
             } else if !self.names[index].is_being_released() {
                 self.begin_release(index, AfterRelease::ClaimAgain, now, out);
-            }
-        }
-    }
-
-    /// Returns the earliest timer. Ties go to names in table order, then queries, then status
-    /// requests, then the probe, then tag requests.
-    fn first_due(&self) -> Option<DueTimer> {
-        if !self.is_up() {
-            return None;
-        }
-        // With `<=`, the candidate that is examined later wins a tie.
-        let mut first = DueTimer { at: self.choice.probe_at, timer: NbtTimer::Probe };
-        if let Some(pending) = &self.pending {
-            if let Some((at, index)) = pending.first_status()
-                && at <= first.at
-            {
-                first = DueTimer { at, timer: NbtTimer::Status(index) };
-            }
-            if let Some((at, index)) = pending.first_tag_request()
-                && at < first.at
-            {
-                first = DueTimer { at, timer: NbtTimer::TagRequest(index) };
-            }
-        }
-        for (index, query) in self.queries.iter().enumerate().rev() {
-            if query.timer <= first.at {
-                first = DueTimer { at: query.timer, timer: NbtTimer::Query(index) };
-            }
-        }
-        for (index, held) in self.names.iter().enumerate().rev() {
-            if held.timer <= first.at {
-                first = DueTimer { at: held.timer, timer: NbtTimer::Name(index) };
-            }
-        }
-        (first.at != SimTime::MAX).then_some(first)
-    }
-
-    /// Handles every timer that has expired. The loop always terminates, because handling a timer
-    /// uses up one of a limited number of retries, moves the timer, or removes it.
-    fn run_due_timers(&mut self, now: SimTime, out: &mut NbtOut) {
-        self.next_due = SimTime::MAX;
-        while let Some(DueTimer { at, timer }) = self.first_due() {
-            if at > now {
-                self.next_due = at;
-                break;
-            }
-            out.cover(|cells| match timer {
-                NbtTimer::Name(index) => self.cover_name_timer(index, cells),
-                NbtTimer::Query(index) => self.cover_lookup_timer(index, cells),
-                NbtTimer::Status(_) | NbtTimer::TagRequest(_) | NbtTimer::Probe => {}
-            });
-            match timer {
-                NbtTimer::Name(index) => self.name_due(index, now, out),
-                NbtTimer::Query(index) => self.query_due(index, now, out),
-                NbtTimer::Status(index) => self.status_due(index, now, out),
-                NbtTimer::TagRequest(index) => self.tag_request_due(index, now, out),
-                NbtTimer::Probe => self.probe_due(now, out),
-            }
-        }
-        if self.lifecycle == NbtLifecycle::Stopping && self.names.is_empty() {
-            self.lifecycle = NbtLifecycle::Stopped;
-            out.push(NbtOutput::Stopped);
-        }
-    }
-
-    /// Handles the expiry of the timer of the name at `index`.
-    fn name_due(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
-        let held = &self.names[index];
-        let tries = held.retry_policy().tries(&self.config.profile);
-        match held.phase {
-            NamePhase::Idle => self.begin_due(index, now, out),
-            // Captures show that Windows broadcasts a release once, not three times as in RFC 1002
-            // 5.1.1.4.
-            NamePhase::ReleaseBroadcast => self.finish_release(index, now, out),
-            NamePhase::Overwrite => self.claimed_by_broadcast(index, now, out),
-            // The phases above are never retried. Those below have used up their tries.
-            _ if held.tries < tries => self.send_request(index, now, out),
-            NamePhase::ClaimBroadcast => self.claim_unopposed(index, now, out),
-            NamePhase::Claim | NamePhase::Refresh => {
-                self.report_silence(held.server, held.retry_policy(), out);
-                self.server_failed(index, now, out)
-            }
-            NamePhase::Probe | NamePhase::Release => self.server_failed(index, now, out),
-        }
-    }
-
-    /// Handles the expiry of the timer of the idle name at `index`, by claiming or refreshing the
-    /// name as its state requires.
-    fn begin_due(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
-        let held = &self.names[index];
-        match held.state {
-            NameState::Conflict | NameState::Released => self.names[index].timer = SimTime::MAX,
-            _ if held.is_at_server() && !held.claim_again => self.sweep(now, out),
-            _ if held.is_by_broadcast() => self.reclaim_broadcast_names(now, out),
-            NameState::Registered { .. } | NameState::Registering => {
-                self.begin_claim(index, now, out)
             }
         }
     }

@@ -49,6 +49,7 @@ mod retry;
 mod servers;
 mod status;
 mod tags;
+mod timers;
 mod types;
 
 pub use address_selection::OwnSubnet;
