@@ -1,4 +1,10 @@
 //! The scenario conditions that can be asserted about clusters.
+//!
+//! Each entry of [`CONDITIONS`] reads its keys while the scenario loads, and returns a
+//! [`Condition`] whose closures run during the simulation. Most use [`on_state`], which evaluates a
+//! predicate again only after the events that [`may_change_state`] accepts. A predicate that reads
+//! other state needs its own filter, like that of [`checkpoint_condition`]. The [`Subject`] of a
+//! condition tells the investigator what to explain if the condition fails.
 
 use super::current::{
     self, at_owner, crashed_resource, group_serves, group_state, is_service_exit, name_of,
@@ -65,40 +71,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key("one_owner", Either(ANY_CLUSTER), "No group is owned by two nodes at once."),
         "Two computers must never both believe that they own the same disk, because they would \
          corrupt its data.",
-        |builder, entry| {
-            let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
-            let name = &builder.plan.cluster(cluster).name;
-            let description = format!("no group of {name} has two owners");
-            let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
-            let condition =
-                on_state(builder, cluster, Subject::OneOwner, description, now, |site, view| {
-                    let (group, owners) = contested(site, view.world)?;
-                    let name = &site.spec().config.groups[usize::from(group.0)].name;
-                    Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
-                });
-            Some(condition.only_while(move |view| observed(cluster, view).membership.was_formed))
-        },
+        one_owner,
     ),
     keyword(
         key("cluster_formed", Either(ANY_CLUSTER), "A node has formed the cluster."),
         "At least one node is running and has the quorum, so the cluster exists.",
-        |builder, entry| {
-            let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
-            let description = format!("cluster {} is formed", builder.plan.cluster(cluster).name);
-            let now =
-                |site: &ClusterSite, world: &World| nodes_that_are_up(site, world).next().is_some();
-            let condition = on_state(
-                builder,
-                cluster,
-                Subject::Members(Vec::new(), CountRange { at_least: Some(1), at_most: None }),
-                description,
-                now,
-                |_, _| None,
-            );
-            // List no hosts, because this condition is meaningful even for nodes that never
-            // started.
-            Some(Condition { about: Vec::new(), ..condition })
-        },
+        cluster_formed,
     ),
     keyword(
         key(
@@ -173,6 +151,29 @@ const VIOLATION_ONLY: &[Kind] = &[List(&Text), Table(ViolationOnlyKeys::SPEC)];
 /// The value of `violation_seen`: an article, or a table that also names the cluster.
 const SEEN: &[Kind] = &[Text, Table(ViolationSeenKeys::SPEC)];
 
+fn one_owner(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+    let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
+    let description = format!("no group of {} has two owners", builder.plan.cluster(cluster).name);
+    let holds = |site: &ClusterSite, world: &World| contested(site, world).is_none();
+    let describe = |site: &ClusterSite, view: &View<'_>| {
+        let (group, owners) = contested(site, view.world)?;
+        let name = &site.spec().config.groups[usize::from(group.0)].name;
+        Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
+    };
+    let condition = on_state(builder, cluster, Subject::OneOwner, description, holds, describe);
+    Some(condition.only_while(move |view| observed(cluster, view).membership.was_formed))
+}
+
+fn cluster_formed(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+    let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
+    let description = format!("cluster {} is formed", builder.plan.cluster(cluster).name);
+    let subject = Subject::Members(Vec::new(), CountRange { at_least: Some(1), at_most: None });
+    let holds = |site: &ClusterSite, world: &World| nodes_that_are_up(site, world).next().is_some();
+    let condition = on_state(builder, cluster, subject, description, holds, |_, _| None);
+    // List no hosts, because this condition is meaningful even for nodes that never started.
+    Some(Condition { about: Vec::new(), ..condition })
+}
+
 #[derive(Keys)]
 #[keys(table = "a group owner condition")]
 struct GroupOwnerKeys<'a> {
@@ -190,22 +191,16 @@ fn group_owner(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     let node = read_member(builder, cluster, keys.node?)?;
     let owner = node_names(builder, cluster, &[node]);
     let description = format!("{owner} owns {}", describe_group(builder, cluster, group));
-    let now = move |site: &ClusterSite, world: &World| {
+    let holds = move |site: &ClusterSite, world: &World| {
         site.owner(group) == Some(node)
             && site.host(node).is_some_and(|host| world.host(host).state() != HostState::Paused)
     };
-    Some(on_state(
-        builder,
-        cluster,
-        Subject::Owner(group, node),
-        description,
-        now,
-        move |site, view| {
-            let state = owner_impediment(group, site, view.world);
-            let state = state.map_or(String::new(), |state| format!(", which is {state}"));
-            Some(format!("the owner is {}{state}", node_name(site, site.owner(group), view)))
-        },
-    ))
+    let describe = move |site: &ClusterSite, view: &View<'_>| {
+        let state = owner_impediment(group, site, view.world);
+        let state = state.map_or(String::new(), |state| format!(", which is {state}"));
+        Some(format!("the owner is {}{state}", node_name(site, site.owner(group), view)))
+    };
+    Some(on_state(builder, cluster, Subject::Owner(group, node), description, holds, describe))
 }
 
 #[derive(Keys)]
@@ -225,32 +220,29 @@ fn resource_state(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let wanted = keys.state?;
     let name = describe_resource(builder, cluster, id);
     let description = format!("{name} is {}", describe_state(wanted));
-    let state = move |site: &ClusterSite, world: &World| {
-        let owner = owner_host_of(id, site, world)
-            .filter(|&host| world.host(host).state() != HostState::Paused);
-        match owner.zip(state_of(id, site, world)) {
-            Some((owner, ResourceState::Online)) if is_unreachable(owner, world) => {
-                ResourceState::Offline
-            }
-            Some((_, state)) => state,
-            None => ResourceState::Offline,
-        }
+    let holds = move |site: &ClusterSite, world: &World| usable_state(id, site, world) == wanted;
+    let describe = move |site: &ClusterSite, view: &View<'_>| {
+        let name = name_of(id, site, view.world);
+        Some(match resource(id, site, view.world) {
+            None => format!("{name} has been deleted"),
+            Some(_) => format!("{name} is {}", describe_state(usable_state(id, site, view.world))),
+        })
     };
-    let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
-    Some(on_state(
-        builder,
-        cluster,
-        Subject::State(id, wanted),
-        description,
-        now,
-        move |site, view| {
-            let name = name_of(id, site, view.world);
-            Some(match resource(id, site, view.world) {
-                None => format!("{name} has been deleted"),
-                Some(_) => format!("{name} is {}", describe_state(state(site, view.world))),
-            })
-        },
-    ))
+    Some(on_state(builder, cluster, Subject::State(id, wanted), description, holds, describe))
+}
+
+/// Returns the state of a resource for `resource_state`. A resource counts as offline if its owner
+/// is paused, or if it is online on an owner that is unreachable.
+fn usable_state(id: ResourceId, site: &ClusterSite, world: &World) -> ResourceState {
+    let owner = owner_host_of(id, site, world)
+        .filter(|&host| world.host(host).state() != HostState::Paused);
+    match owner.zip(state_of(id, site, world)) {
+        Some((owner, ResourceState::Online)) if is_unreachable(owner, world) => {
+            ResourceState::Offline
+        }
+        Some((_, state)) => state,
+        None => ResourceState::Offline,
+    }
 }
 
 #[derive(Keys)]
@@ -271,23 +263,19 @@ fn resources_online(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Cond
     let keys = ResourcesOnlineKeys::read(table);
     let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
     let (cluster, group) = group_named(builder, keys.group?)?;
-    let there = move |site: &ClusterSite, world: &World| match at_owner(group, site, world) {
+    let count = move |site: &ClusterSite, world: &World| match at_owner(group, site, world) {
         Some(owner) if owner_impediment(group, site, world).is_none() => {
             owner.online_in(group) as u64
         }
         _ => 0,
     };
-    let many = amounts::limits(range, "resource");
-    let description = format!("{} has {many} online", describe_group(builder, cluster, group));
-    let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
-    Some(on_state(
-        builder,
-        cluster,
-        Subject::Resources(group, range),
-        description,
-        now,
-        move |site, view| Some(format!("{} online", there(site, view.world))),
-    ))
+    let limits = amounts::limits(range, "resource");
+    let description = format!("{} has {limits} online", describe_group(builder, cluster, group));
+    let holds = move |site: &ClusterSite, world: &World| range.holds(count(site, world));
+    let describe = move |site: &ClusterSite, view: &View<'_>| {
+        Some(format!("{} online", count(site, view.world)))
+    };
+    Some(on_state(builder, cluster, Subject::Resources(group, range), description, holds, describe))
 }
 
 #[derive(Keys)]
@@ -314,12 +302,12 @@ fn checkpoint_condition(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<
         key || what.moves_roles()
             || matches!(what, HostEventKind::Registry | HostEventKind::Up | HostEventKind::Down(_))
     };
-    let now = move |view: &View<'_>| {
+    let holds = move |view: &View<'_>| {
         let site = &view.world.clusters()[cluster.index()];
         Some(checkpoint_equals(site, id, key.as_deref(), view.world).unwrap_or(false))
     };
     let subject = Subject::Checkpoint(id);
-    let condition = Condition::level(description, about, concerns, now, |_| None);
+    let condition = Condition::level(description, about, concerns, holds, |_| None);
     let condition = condition.with_objects(subject.objects(builder.plan.cluster(cluster)));
     Some(condition.with_fact(ClusterCheck(cluster, subject)).with_fact(DependsOnHistory))
 }
@@ -364,50 +352,51 @@ fn violation_seen(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
     Some(violation_condition(builder, cluster, description, vec![quirk], true))
 }
 
-/// Builds a condition on the current state of a cluster. `now` returns whether the condition holds,
-/// and `found` describes the observed state.
+/// Builds a condition on the current state of a cluster. `holds` evaluates the condition, and
+/// `describe` words the observed state.
 fn on_state(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
     subject: Subject,
     description: String,
-    now: impl Fn(&ClusterSite, &World) -> bool + Send + Sync + 'static,
-    found: impl Fn(&ClusterSite, &View<'_>) -> Option<String> + Send + Sync + 'static,
+    holds: impl Fn(&ClusterSite, &World) -> bool + Send + Sync + 'static,
+    describe: impl Fn(&ClusterSite, &View<'_>) -> Option<String> + Send + Sync + 'static,
 ) -> Condition {
     let about = builder.plan.cluster(cluster).hosts.clone();
-    let concerns = |what: &HostEventKind| {
-        use ClusterObservation::{Applied, Committed};
-        use ClusterProtocolEvent::{Down, Observed, Up};
-        match what.protocol_event() {
-            Some(Observed(Applied { is_routine, .. } | Committed { is_routine, .. })) => {
-                !is_routine
-            }
-            Some(event) => matches!(event, Up | Down(_) | Observed(_)),
-            None => {
-                what.moves_roles()
-                    || is_service_exit(what)
-                    || what.protocol_event::<Hung>().is_some()
-                    || matches!(what, HostEventKind::Up | HostEventKind::Down(_))
-            }
-        }
-    };
     let site = cluster.index();
-    let now = move |view: &View<'_>| Some(now(&view.world.clusters()[site], view.world));
-    let found = move |view: &View<'_>| found(&view.world.clusters()[site], view);
-    let mut condition = Condition::level(description, about, concerns, now, found);
+    let holds = move |view: &View<'_>| Some(holds(&view.world.clusters()[site], view.world));
+    let describe = move |view: &View<'_>| describe(&view.world.clusters()[site], view);
+    let mut condition = Condition::level(description, about, may_change_state, holds, describe);
     condition.objects = subject.objects(builder.plan.cluster(cluster));
+    // A fault can change these for good, so a search must not expect them to recover.
     if matches!(subject, Subject::Online(_, Some(_)) | Subject::Owner(..) | Subject::State(..)) {
         condition = condition.with_fact(DependsOnHistory);
     }
     condition.with_fact(ClusterCheck(cluster, subject))
 }
 
+/// Returns `true` if `event` may change the outcome of a condition that [`on_state`] built.
+fn may_change_state(event: &HostEventKind) -> bool {
+    use ClusterObservation::{Applied, Committed};
+    use ClusterProtocolEvent::{Down, Observed, Up};
+    match event.protocol_event() {
+        Some(Observed(Applied { is_routine, .. } | Committed { is_routine, .. })) => !is_routine,
+        Some(event) => matches!(event, Up | Down(_) | Observed(_)),
+        None => {
+            event.moves_roles()
+                || is_service_exit(event)
+                || event.protocol_event::<Hung>().is_some()
+                || matches!(event, HostEventKind::Up | HostEventKind::Down(_))
+        }
+    }
+}
+
 /// Parses the number of the Knowledge Base article that documents a fault.
-fn parse_article(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<String> {
-    let text = node.text()?;
+fn parse_article(builder: &mut PlanBuilder<'_>, item: &Item) -> Option<String> {
+    let text = item.text()?;
     if !values::is_article(text) {
         let message = format!("`{text}` is not a Knowledge Base article number");
-        builder.out.refuse(node.span, message, "write an article number such as \"Q289863\"");
+        builder.out.refuse(item.span, message, "write an article number such as \"Q289863\"");
         return None;
     }
     Some(text.to_string())
@@ -450,45 +439,49 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
     let names = Vec::from_iter(groups.iter().map(|group| describe_group(builder, cluster, *group)));
     let where_to =
         on.map_or(String::new(), |on| format!(" on {}", node_names(builder, cluster, &[on])));
-    let is = if names.len() == 1 { "is" } else { "are" };
-    let description = format!("{} {is} online{where_to}", names.join(", "));
-    let there = move |group: GroupId, site: &ClusterSite, world: &World| match on {
+    let verb = if names.len() == 1 { "is" } else { "are" };
+    let description = format!("{} {verb} online{where_to}", names.join(", "));
+    let serves = move |group: GroupId, site: &ClusterSite, world: &World| match on {
         Some(node) => serves_on(group, node, site, world),
         None => group_serves(group, site, world),
     };
     let subject = Subject::Online(groups.clone(), on);
-    let all = SortedSet::from_iter(groups.iter().copied());
-    let now = move |site: &ClusterSite, world: &World| {
+    let wanted = SortedSet::from_iter(groups.iter().copied());
+    let holds = move |site: &ClusterSite, world: &World| {
         // The group that last changed and the one that starts last are most likely offline.
-        let latest = site.changes.last().filter(|group| all.len() > 1 && all.contains(group));
-        latest.iter().chain(all.iter().rev()).all(|group| there(*group, site, world))
+        let latest = site.changes.last().filter(|group| wanted.len() > 1 && wanted.contains(group));
+        latest.iter().chain(wanted.iter().rev()).all(|group| serves(*group, site, world))
     };
-    Some(on_state(builder, cluster, subject, description, now, move |site, view| {
-        let offender = groups.iter().find(|group| !there(**group, site, view.world));
-        let group = *offender.or(groups.first())?;
-        let name = site.spec().config.groups.get(usize::from(group.0))?.name.as_str();
-        let state = group_state(group, site, view.world);
-        let owner = node_name(site, state.owner(), view);
-        if state.server().is_some() {
-            return Some(format!("{name} is online on {owner}"));
-        }
-        if let Some(state) = state.impediment() {
-            return Some(format!("{name} is owned by {owner}, which is {state}"));
-        }
-        if let Some(id) = crashed_resource(group, site, view.world) {
-            return Some(format!(
-                "the service of {} has exited on {owner}",
-                name_of(id, site, view.world)
-            ));
-        }
-        let service = at_owner(group, site, view.world).and_then(ClusterHost::service);
-        let is_empty = service.is_some_and(|service| service.resources_of(group).next().is_none());
-        Some(match state.owner() {
-            _ if is_empty => format!("{name} has no resources, so it counts as offline"),
-            None => format!("{name} is not online and has no owner"),
-            Some(_) => format!("{name} is not online; its owner is {owner}"),
-        })
+    Some(on_state(builder, cluster, subject, description, holds, move |site, view| {
+        let offender = groups.iter().find(|group| !serves(**group, site, view.world));
+        describe_group_state(*offender.or(groups.first())?, site, view)
     }))
+}
+
+/// Says where a group is online, or why it is not.
+fn describe_group_state(group: GroupId, site: &ClusterSite, view: &View<'_>) -> Option<String> {
+    let name = site.spec().config.groups.get(usize::from(group.0))?.name.as_str();
+    let state = group_state(group, site, view.world);
+    let owner = node_name(site, state.owner(), view);
+    if state.server().is_some() {
+        return Some(format!("{name} is online on {owner}"));
+    }
+    if let Some(state) = state.impediment() {
+        return Some(format!("{name} is owned by {owner}, which is {state}"));
+    }
+    if let Some(id) = crashed_resource(group, site, view.world) {
+        return Some(format!(
+            "the service of {} has exited on {owner}",
+            name_of(id, site, view.world)
+        ));
+    }
+    let service = at_owner(group, site, view.world).and_then(ClusterHost::service);
+    let is_empty = service.is_some_and(|service| service.resources_of(group).next().is_none());
+    Some(match state.owner() {
+        _ if is_empty => format!("{name} has no resources, so it counts as offline"),
+        None => format!("{name} is not online and has no owner"),
+        Some(_) => format!("{name} is not online; its owner is {owner}"),
+    })
 }
 
 /// Returns a group that more than one live node owns, together with those nodes.
@@ -568,24 +561,35 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
         let down = candidates.iter().filter(|node| !up.contains(node));
         Offenders::hosts(down.filter_map(|&node| site.host(node)))
     };
-    let now = move |site: &ClusterSite, world: &World| {
-        let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
-        nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
+    let holds = move |site: &ClusterSite, world: &World| {
+        let up: Vec<NodeId> = nodes_that_are_up(site, world).collect();
+        nodes.iter().all(|node| up.contains(node)) && range.holds(up.len() as u64)
     };
-    let condition = on_state(builder, cluster, subject, description, now, move |site, view| {
-        let up = Vec::from_iter(nodes_that_are_up(site, view.world));
-        let down = Vec::from_iter(wanted.iter().copied().filter(|node| !up.contains(node)));
-        let is_too_few = down.is_empty() && !range.holds(up.len() as u64) && range.holds(u64::MAX);
-        let only = if is_too_few { "only " } else { "" };
-        let (nodes, state) = if down.is_empty() { (up, "up") } else { (down, "down") };
-        let hosts = Vec::from_iter(nodes.into_iter().filter_map(|node| site.host(node)));
-        Some(match hosts.len() {
-            0 => "no node is up".to_string(),
-            1 => format!("{only}{} is {state}", hosts_by_name(view.plan, &hosts)),
-            _ => format!("{only}{} are {state}", hosts_by_name(view.plan, &hosts)),
-        })
+    let condition = on_state(builder, cluster, subject, description, holds, move |site, view| {
+        Some(describe_nodes(&wanted, range, site, view))
     });
     Some(Condition { about: Vec::new(), ..condition.with_offenders(missing) })
+}
+
+/// Names the `wanted` nodes that are down or, if there are none, all nodes that are up.
+fn describe_nodes(
+    wanted: &[NodeId],
+    range: CountRange,
+    site: &ClusterSite,
+    view: &View<'_>,
+) -> String {
+    let up = Vec::from_iter(nodes_that_are_up(site, view.world));
+    let down = Vec::from_iter(wanted.iter().copied().filter(|node| !up.contains(node)));
+    // A range that admits any large count can fail only by its minimum.
+    let is_too_few = down.is_empty() && !range.holds(up.len() as u64) && range.holds(u64::MAX);
+    let only = if is_too_few { "only " } else { "" };
+    let (nodes, state) = if down.is_empty() { (up, "up") } else { (down, "down") };
+    let hosts = Vec::from_iter(nodes.into_iter().filter_map(|node| site.host(node)));
+    match hosts.len() {
+        0 => "no node is up".to_string(),
+        1 => format!("{only}{} is {state}", hosts_by_name(view.plan, &hosts)),
+        _ => format!("{only}{} are {state}", hosts_by_name(view.plan, &hosts)),
+    }
 }
 
 /// Returns whether a resource's checkpoint files match the registry keys on the node that owns the
@@ -603,12 +607,14 @@ fn checkpoint_equals(
     let system = host.system()?;
     let database = service.database();
     let wanted = key.and_then(|key| KeyPath::parse(key).ok());
-    let all = database.checkpoints(id);
-    let mut all =
-        all.iter().filter(|(_, key)| wanted.as_ref().is_none_or(|wanted| wanted == key)).peekable();
+    let checkpoints = database.checkpoints(id);
+    let mut compared = checkpoints
+        .iter()
+        .filter(|(_, key)| wanted.as_ref().is_none_or(|wanted| wanted == key))
+        .peekable();
     let caller = Caller { process: "", account: EVERYONE };
-    all.peek()?;
-    Some(all.all(|(number, key)| {
+    compared.peek()?;
+    Some(compared.all(|(number, key)| {
         let file = database.checkpoint_file(id, *number);
         system.registry().save(key, caller).is_ok_and(|bytes| is_stored(site, &file, &bytes, world))
     }))

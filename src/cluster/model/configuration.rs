@@ -1,12 +1,17 @@
 //! Scenario steps that change a cluster's configuration: new resources, properties and values in
 //! the cluster registry.
+//!
+//! Each function checks its keys against the plan while the scenario loads, and returns a [`Step`].
+//! The step's closure runs during the simulation, and sends an administrator's request to a node.
+//! Some results are unwrapped with `?` only after other keys have been read, so that one error does
+//! not hide the next.
 
 use super::current::service;
 use super::explain::{describe_group, describe_resource};
 use super::grammar::SelectorKeys;
 use super::lowering::refs::{cluster_named, group_named, resource_named};
 use super::lowering::resources::ResourceType;
-use super::plan::{ClusterPlanExt, ClusterRef};
+use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::steps::{Recipient, RecipientKeys, request};
 use crate::{
     ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
@@ -103,14 +108,33 @@ struct SetPropertyKeys<'a> {
     value: Spanned<'a, Option<&'a Item>>,
 }
 
-fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
-    /// A cluster object that has properties.
-    #[derive(Copy, Clone)]
-    enum Object {
-        Group(GroupId),
-        Resource(ResourceId),
+/// A cluster object that has properties.
+#[derive(Copy, Clone)]
+enum Object {
+    Group(GroupId),
+    Resource(ResourceId),
+}
+
+impl Object {
+    fn noun(self) -> &'static str {
+        match self {
+            Object::Group(_) => "group",
+            Object::Resource(_) => "resource",
+        }
     }
 
+    /// Returns the names of the object's settable properties.
+    fn properties(self, cluster: &ClusterPlan) -> Vec<&'static str> {
+        let Object::Resource(id) = self else { return GROUP_PROPERTIES.to_vec() };
+        let mut names = RESOURCE_PROPERTIES.to_vec();
+        if matches!(cluster.kind(id), ResourceKind::IpAddress { .. }) {
+            names.extend(ADDRESS_PROPERTIES);
+        }
+        names
+    }
+}
+
+fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
     let keys = SetPropertyKeys::read(table);
     if keys.resource.is_some() == keys.group.is_some() {
         builder.out.refuse(
@@ -120,22 +144,20 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         );
         return None;
     }
-    let (cluster, object, what, known) = if let Some(node) = keys.resource {
-        let (cluster, id) = resource_named(builder, node)?;
-        let is_ip =
-            matches!(builder.plan.cluster(cluster).kind(id), ResourceKind::IpAddress { .. });
-        let own: &[&str] = if is_ip { &ADDRESS_PROPERTIES } else { &[] };
-        (cluster, Object::Resource(id), "resource", [&RESOURCE_PROPERTIES, own].concat())
+    let (cluster, object) = if let Some(item) = keys.resource {
+        let (cluster, id) = resource_named(builder, item)?;
+        (cluster, Object::Resource(id))
     } else {
         let (cluster, group) = group_named(builder, keys.group?)?;
-        (cluster, Object::Group(group), "group", GROUP_PROPERTIES.to_vec())
+        (cluster, Object::Group(group))
     };
 
     let name = keys.property?;
     let property = name.text()?.to_string();
+    let known = object.properties(builder.plan.cluster(cluster));
     if !known.contains(&property.as_str()) {
         let diagnostic =
-            Diagnostic::new(name.span, format!("a {what} has no property `{property}`"));
+            Diagnostic::new(name.span, format!("a {} has no property `{property}`", object.noun()));
         builder.out.add(diagnostic.suggest_among(&property, "properties", &known));
     }
 
@@ -209,36 +231,39 @@ fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) ->
     let cluster = cluster_named(builder, keys.selector.cluster, span);
     let path = keys.key.and_then(|key| builder.registry_key(key));
     let name = keys.value.unwrap_or_default().to_string();
-    let data = keys.data.map(|node| (node, builder.registry_data(node)));
+    let data = keys.data.map(|item| (item, builder.registry_data(item)));
     let cluster = cluster?;
     let path = path?;
     let key = path.as_str().to_string();
-    let of = format!("{} of {key}", value_name(&name));
-    let (what, change) = match data {
-        None => (format!("{of} deleted"), DbChange::DeleteValue { key, name }),
-        Some((node, data)) => {
+    let subject = format!("{} of {key}", value_name(&name));
+    let (description, change) = match data {
+        None => (format!("{subject} deleted"), DbChange::DeleteValue { key, name }),
+        Some((item, data)) => {
             let data = data?;
-            let what = format!("{of} set to {}", data_of(&data));
-            let data = match data {
-                Data::Dword(n) => DbData::Number(n),
-                Data::Sz(text) => DbData::Text(text.to_string()),
-                Data::MultiSz(list) => {
-                    DbData::Texts(list.iter().map(|text| text.to_string()).collect())
-                }
-                Data::Binary(bytes) => DbData::Bytes(bytes.to_vec()),
-                _ => {
-                    let message = "the cluster registry does not support this type of value";
-                    let hint = "write an integer, a string, an array or { hex = .. }";
-                    builder.out.refuse(node.span, message, hint);
-                    return None;
-                }
+            let description = format!("{subject} set to {}", data_of(&data));
+            let Some(data) = database_data(data) else {
+                let message = "the cluster registry does not support this type of value";
+                let hint = "write an integer, a string, an array or { hex = .. }";
+                builder.out.refuse(item.span, message, hint);
+                return None;
             };
-            (what, DbChange::SetValue { key, name, data })
+            (description, DbChange::SetValue { key, name, data })
         }
     };
-    let what = format!("the cluster registry is changed: {what}");
+    let description = format!("the cluster registry is changed: {description}");
     let control = Control::ChangeDatabase([change].into());
-    Some(Recipient::read(builder, cluster, &keys.recipient).step(what, control, |_| None))
+    Some(Recipient::read(builder, cluster, &keys.recipient).step(description, control, |_| None))
+}
+
+/// Converts registry data, or returns `None` if the cluster database has no such type.
+fn database_data(data: Data) -> Option<DbData> {
+    Some(match data {
+        Data::Dword(number) => DbData::Number(number),
+        Data::Sz(text) => DbData::Text(text.to_string()),
+        Data::MultiSz(list) => DbData::Texts(list.iter().map(|text| text.to_string()).collect()),
+        Data::Binary(bytes) => DbData::Bytes(bytes.to_vec()),
+        _ => return None,
+    })
 }
 
 /// Resolves the dependencies of a new resource in `group`. Returns `None` if one is invalid.
@@ -248,18 +273,18 @@ fn dependencies(
     group: GroupId,
     depends_on: &[Item],
 ) -> Option<Vec<ResourceId>> {
-    let mut found = Vec::new();
-    for node in depends_on {
-        let text = node.text()?;
-        let (other, resource) = resource_named(builder, node)?;
+    let mut resolved = Vec::new();
+    for item in depends_on {
+        let text = item.text()?;
+        let (other, resource) = resource_named(builder, item)?;
         if other != cluster || builder.plan.cluster(other).resource(resource).group != group {
             let hint = "a resource can depend only on resources in its own group (Q171791)";
-            builder.out.refuse(node.span, format!("`{text}` is in another group"), hint);
+            builder.out.refuse(item.span, format!("`{text}` is in another group"), hint);
             return None;
         }
-        found.push(resource);
+        resolved.push(resource);
     }
-    Some(found)
+    Some(resolved)
 }
 
 /// Reports an error if a file share on NT 4.0 does not depend on a network name (Q171791).
@@ -315,10 +340,10 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
     let (cluster, group) = group_named(builder, keys.group?)?;
     let depends_on = dependencies(builder, cluster, group, keys.depends_on.value);
     let resource_type = keys.r#type?;
-    let word = keyword_of(resource_type);
+    let type_name = keyword_of(resource_type);
     for key in resource_type.required() {
         if table.get(key).is_none() {
-            builder.report_error(span, format!("a {word} resource requires the key `{key}`"));
+            builder.report_error(span, format!("a {type_name} resource requires the key `{key}`"));
         }
     }
     let kind = match resource_type {
@@ -336,8 +361,8 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
         // The grammar check has reported any other type.
         _ => return None,
     };
-    if let (ResourceKind::FileShare { .. }, Some(on)) = (&kind, &depends_on) {
-        check_share_has_network_name(builder, cluster, on, keys.depends_on.span_or(span));
+    if let (ResourceKind::FileShare { .. }, Some(depends_on)) = (&kind, &depends_on) {
+        check_share_has_network_name(builder, cluster, depends_on, keys.depends_on.span_or(span));
     }
     if let ResourceKind::GenericService { service, .. } = &kind {
         let hosts = builder.plan.cluster(cluster).hosts.clone();

@@ -1,4 +1,11 @@
 //! Text descriptions of the packets that cluster nodes exchange.
+//!
+//! [`describe_packet`] gives a packet a short label and a noun phrase, and [`fields`] lists its
+//! fields. Triggers and message faults select packets by label, so the labels are part of the
+//! scenario language, and each must be listed in [`KINDS`].
+//!
+//! Each packet is described on its own. An RPC message that spans several segments is not
+//! reassembled, and the traffic of quorum shares is described only by its length.
 
 use super::plan::ClusterPlanExt;
 use crate::PORT;
@@ -13,9 +20,10 @@ use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::PacketHeader;
 
-pub(super) const FORMAT: PacketFormat = PacketFormat { kinds: KINDS, describe: packet, fields };
+pub(super) const FORMAT: PacketFormat =
+    PacketFormat { kinds: KINDS, describe: describe_packet, fields };
 
-/// Every label that [`packet`] can give.
+/// Every label that [`describe_packet`] can give.
 const KINDS: &[&str] = &[
     "heartbeat",
     "regroup",
@@ -58,7 +66,12 @@ const KINDS: &[&str] = &[
     "share response",
 ];
 
-fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
+/// Describes a packet, or returns `None` if it is no cluster packet that can be decoded.
+fn describe_packet(
+    plan: &Plan,
+    header: &PacketHeader,
+    payload: &[u8],
+) -> Option<PacketDescription> {
     if header.has_port(SHARE_PORT) {
         return describe_share_segment(plan, header, payload);
     }
@@ -77,6 +90,7 @@ fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDe
                 format!("a regroup message (epoch {}, {:?} stage)", message.epoch, message.stage);
             let regroup = PacketDescription::new("regroup", text.to_lowercase());
             return Some(PacketDescription {
+                // The complement keeps an epoch apart from the update with the same number.
                 transaction: Some(!transaction_id(message.epoch)),
                 ..regroup
             });
@@ -118,13 +132,15 @@ fn describe_ballot(ballot: Ballot) -> PacketDescription {
     PacketDescription::new(label, description.to_string())
 }
 
+/// Describes TCP data to or from a quorum share, if any cluster of `plan` has such shares.
 fn describe_share_segment(
     plan: &Plan,
     header: &PacketHeader,
     payload: &[u8],
 ) -> Option<PacketDescription> {
     let mut clusters = plan.clusters().iter();
-    if payload.is_empty() || !clusters.any(|own| own.config.store() == QuorumStore::Replicas) {
+    let has_shares = clusters.any(|cluster| cluster.config.store() == QuorumStore::Replicas);
+    if payload.is_empty() || !has_shares {
         return None;
     }
     let (label, message) = match header.destination.port() {
@@ -137,52 +153,60 @@ fn describe_share_segment(
     ))
 }
 
+/// Describes the RPC message in `segment`, or returns `None` if its bytes do not decode as one.
 fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
+    let bytes = segment.bytes;
     if segment.kind == KIND_JOIN {
-        let (label, description) = match JoinMessage::decode(segment.bytes).ok()? {
-            JoinMessage::Snapshot { sequence, .. } => {
-                ("snapshot", format!("the database as of update {sequence}"))
-            }
-            JoinMessage::Loaded { .. } => {
-                ("snapshot loaded", "a confirmation that it has loaded the database".into())
-            }
-            JoinMessage::Announcement { joiner, .. } => {
-                ("join notice", format!("a notice that node {} is joining", joiner.0))
-            }
-            JoinMessage::Answer { joiner, .. } => {
-                ("join vote", format!("a vote on admitting node {}", joiner.0))
-            }
-            JoinMessage::End { joiner, .. } => {
-                ("join result", format!("the result of the join of node {}", joiner.0))
-            }
-            JoinMessage::Unknown { .. } => return None,
-        };
-        return Some(PacketDescription::new(label, description));
+        return describe_join_message(bytes);
     }
-    let (label, description) = match RpcKind::decode(&[segment.kind]).ok()? {
-        RpcKind::GlobalUpdate => {
-            return UpdateMessage::decode(segment.bytes).ok().map(describe_update_message);
+    Some(match RpcKind::decode(&[segment.kind]).ok()? {
+        RpcKind::GlobalUpdate => describe_update_message(UpdateMessage::decode(bytes).ok()?),
+        RpcKind::QuorumFile => describe_file_message(FileMessage::decode(bytes).ok()?),
+        RpcKind::Failover => describe_failover_message(FailoverMessage::decode(bytes).ok()?),
+        RpcKind::Checkpoint => {
+            PacketDescription::new("recover", "a request to recreate all checkpoints".to_string())
         }
-        RpcKind::QuorumFile => {
-            return FileMessage::decode(segment.bytes).ok().map(describe_file_message);
+    })
+}
+
+fn describe_join_message(bytes: &[u8]) -> Option<PacketDescription> {
+    let (label, description) = match JoinMessage::decode(bytes).ok()? {
+        JoinMessage::Snapshot { sequence, .. } => {
+            ("snapshot", format!("the database as of update {sequence}"))
         }
-        RpcKind::Failover => match FailoverMessage::decode(segment.bytes).ok()? {
-            FailoverMessage::Request { what, .. } => {
-                ("request to owner", format!("a request to the owner: {:?}", what.task))
-            }
-            FailoverMessage::Answer { result, .. } => {
-                let outcome = result.map_or_else(|error| error.to_string(), |()| "done".into());
-                ("owner's response", format!("the owner's response: {outcome}"))
-            }
-            FailoverMessage::Stopping => {
-                ("stopping", "a notice that it accepts no more groups".into())
-            }
-        },
-        RpcKind::Checkpoint => ("recover", "a request to recreate all checkpoints".into()),
+        JoinMessage::Loaded { .. } => {
+            ("snapshot loaded", "a confirmation that it has loaded the database".into())
+        }
+        JoinMessage::Announcement { joiner, .. } => {
+            ("join notice", format!("a notice that node {} is joining", joiner.0))
+        }
+        JoinMessage::Answer { joiner, .. } => {
+            ("join vote", format!("a vote on admitting node {}", joiner.0))
+        }
+        JoinMessage::End { joiner, .. } => {
+            ("join result", format!("the result of the join of node {}", joiner.0))
+        }
+        JoinMessage::Unknown { .. } => return None,
     };
     Some(PacketDescription::new(label, description))
 }
 
+fn describe_failover_message(message: FailoverMessage) -> PacketDescription {
+    let (label, description) = match message {
+        FailoverMessage::Request { what, .. } => {
+            ("request to owner", format!("a request to the owner: {:?}", what.task))
+        }
+        FailoverMessage::Answer { result, .. } => {
+            let outcome = result.map_or_else(|error| error.to_string(), |()| "done".into());
+            ("owner's response", format!("the owner's response: {outcome}"))
+        }
+        FailoverMessage::Stopping => ("stopping", "a notice that it accepts no more groups".into()),
+    };
+    PacketDescription::new(label, description)
+}
+
+/// Describes a message of the global update protocol. The messages that name the same update form
+/// one transaction.
 fn describe_update_message(message: UpdateMessage) -> PacketDescription {
     let (label, sequence, description) = match message {
         UpdateMessage::Ask { update, .. } => {
@@ -208,11 +232,11 @@ fn describe_update_message(message: UpdateMessage) -> PacketDescription {
             ("unlock", None, "a release of the global update lock".into())
         }
         UpdateMessage::Report(report) => {
-            let has = report.sequence;
+            let last = report.sequence;
             let known = report.known.len();
             let text =
-                format!("a report to the locker (last update {has}, updates enclosed: {known})");
-            ("report", Some(has), text)
+                format!("a report to the locker (last update {last}, updates enclosed: {known})");
+            ("report", Some(last), text)
         }
         UpdateMessage::Repaired { .. } => {
             ("repaired", None, "a notice that all members have the same updates".into())
@@ -247,13 +271,13 @@ fn describe_update(update: &Update) -> String {
 fn describe_file_message(message: FileMessage) -> PacketDescription {
     let outcome = match message {
         FileMessage::Request { path, operation, .. } => {
-            let does = match operation {
+            let verb = match operation {
                 QuorumFileOperation::Read => "read",
                 QuorumFileOperation::Replace(_) | QuorumFileOperation::Overwrite(_) => "write",
                 QuorumFileOperation::Delete => "delete",
             };
-            let description = format!("a request to {does} {path}");
-            return PacketDescription::new(format!("file {does}"), description);
+            let description = format!("a request to {verb} {path}");
+            return PacketDescription::new(format!("file {verb}"), description);
         }
         FileMessage::NotHere { .. } => "the node does not hold the disk",
         FileMessage::Answer { result, .. } => match result {
@@ -275,16 +299,19 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
         return;
     }
     let Ok(Packet { header, body }) = Packet::decode(payload) else { return };
-    let nodes = |mask| {
-        Vec::from_iter(NodeSet::from_bits(mask).iter().map(|node| node.0.to_string())).join(", ")
-    };
+
     out.heading(0, "Cluster service (winstorm's own wire format, not Microsoft's)")
         .field("Source node", header.from)
         .field("Destination node", header.to)
         .hex("Cluster instance", header.instance)
         .field("Source incarnation", header.incarnation)
         .field("Destination incarnation", header.to_incarnation);
-    match &body {
+    body_fields(&body, out);
+}
+
+/// Appends a heading for the message in `body`, and the message's fields.
+fn body_fields(body: &ClusterBody<'_>, out: &mut PacketFields) {
+    match body {
         ClusterBody::Heartbeat { epoch, members } => {
             out.heading(1, "Heartbeat").field("Epoch", epoch).field("Members", nodes(*members))
         }
@@ -341,4 +368,9 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
             }),
         ClusterBody::Unknown { code, .. } => out.field("Unknown message type", code),
     };
+}
+
+/// Formats the numbers of the nodes in a bit mask from the wire.
+fn nodes(mask: u64) -> String {
+    Vec::from_iter(NodeSet::from_bits(mask).iter().map(|node| node.0.to_string())).join(", ")
 }

@@ -3,6 +3,16 @@
 //!
 //! The service's process can start and end many times while the node runs. The state of the node's
 //! drivers and of the service control manager outlives it.
+//!
+//! A change must keep these rules:
+//!
+//! - The machine is not called while its outputs are carried out. Replies wait in `answers`, so an
+//!   entry point that delivers an input or queues a reply must call `drain` afterwards.
+//! - Whatever must not outlive the process is reset in `on_process_exit`, through which every stop,
+//!   halt and crash passes.
+//! - `due` and `resumed_at` are in simulation time, and the deadlines are on the host's clock.
+//! - Two fields are caches. Call `update_next_due` after changing `due`. Keep `online_counts` right
+//!   with `set_state`, or with `recount_online` after changing the configurations in `dlls`.
 
 use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
 use super::key_watches::KeyWatches;
@@ -72,6 +82,7 @@ pub struct ClusterHost {
     pub(super) spec: Arc<ClusterSpec>,
     /// The adapters of all nodes, indexed by node and then by network.
     pub(super) cards: Arc<[Vec<Card>]>,
+    /// The protocol's state machine, which exists exactly while the process runs.
     pub(super) machine: Option<Box<ClusterNode>>,
     pub(super) out: SpareOutbox<ClusterOutput>,
     /// Whether the service is hung, in which case only its drivers run.
@@ -103,6 +114,7 @@ pub struct ClusterHost {
     pub(super) sessions: SortedMap<NodeId, ShareSession>,
     pub(super) watches: KeyWatches,
     pub(super) hive_writer: HiveWriter,
+    /// The code of each resource, indexed by resource.
     pub(super) dlls: Vec<Dll>,
     /// The resources whose code is running, under each of their topics.
     pub(super) running: SortedSet<(Topic, ResourceId)>,
@@ -213,12 +225,12 @@ impl ClusterHost {
 
     /// Records the state that the service has reported for a resource.
     pub(super) fn set_state(&mut self, resource: ResourceId, state: ResourceState) {
-        let place = usize::from(resource.0);
-        if place >= self.states.len() {
-            self.states.resize(place + 1, ResourceState::Offline);
+        let index = usize::from(resource.0);
+        if index >= self.states.len() {
+            self.states.resize(index + 1, ResourceState::Offline);
         }
-        let was_online = std::mem::replace(&mut self.states[place], state) == ResourceState::Online;
-        if let Some(dll) = self.dlls.get(place) {
+        let was_online = std::mem::replace(&mut self.states[index], state) == ResourceState::Online;
+        if let Some(dll) = self.dlls.get(index) {
             let count = self.online_counts.entry(dll.config.group).or_default();
             *count = *count + usize::from(state == ResourceState::Online) - usize::from(was_online);
         }
@@ -263,7 +275,7 @@ impl ClusterHost {
     /// Returns the adapters of `node`, indexed by network.
     #[inline]
     pub(super) fn cards_of(&self, node: NodeId) -> &[Card] {
-        let cards = usize::from(node.0).checked_sub(1).and_then(|place| self.cards.get(place));
+        let cards = usize::from(node.0).checked_sub(1).and_then(|index| self.cards.get(index));
         cards.map_or(&[], Vec::as_slice)
     }
 
@@ -275,11 +287,11 @@ impl ClusterHost {
 
     /// Schedules work for the simulation time `at`. It is dropped if the service ends first.
     #[inline]
-    pub(super) fn later(&mut self, at: SimTime, what: ScheduledWork, cx: &HostContext<'_>) {
+    pub(super) fn later(&mut self, at: SimTime, work: ScheduledWork, cx: &HostContext<'_>) {
         if self.due.back().is_none_or(|(last, _)| *last <= at) {
-            self.due.push_back((at, what));
+            self.due.push_back((at, work));
         } else {
-            self.due.insert(self.due.partition_point(|(other, _)| *other <= at), (at, what));
+            self.due.insert(self.due.partition_point(|(other, _)| *other <= at), (at, work));
         }
         self.update_next_due(cx);
     }
@@ -297,9 +309,9 @@ impl ClusterHost {
         cx: &mut HostContext<'_>,
     ) {
         let Some((card, _)) = self.card(network) else { return };
-        let on = !matches!(cx.host_state(), HostState::Off | HostState::Booting);
+        let has_booted = !matches!(cx.host_state(), HostState::Off | HostState::Booting);
         cx.set_unplugged(card, !works);
-        if self.spec.config.profile.detects_link_failure && on {
+        if self.spec.config.profile.detects_link_failure && has_booted {
             self.answers.push_back(ClusterInput::Interface { network, works });
         }
         self.addresses_follow_adapter(network, works, cx);
@@ -317,16 +329,23 @@ impl ClusterHost {
         }
     }
 
+    /// Starts the process, unless it is running or all of the node's adapters are down.
     fn start(&mut self, cx: &mut HostContext<'_>) {
         self.start_at = None;
         if self.machine.is_some() {
             return;
         }
-        let cards = self.cards_of(self.node).iter().enumerate();
-        let cards =
-            cards.filter_map(|(network, card)| Some((NetworkId(network as u8), (*card)?.0)));
-        let (up, down): (Vec<_>, Vec<_>) = cards.partition(|(_, card)| cx.is_up(*card));
-        if up.is_empty() && !down.is_empty() {
+        let mut has_working_adapter = false;
+        let mut failed_networks = Vec::new();
+        for (index, card) in self.cards_of(self.node).iter().enumerate() {
+            let Some((interface, _)) = *card else { continue };
+            if cx.is_up(interface) {
+                has_working_adapter = true;
+            } else {
+                failed_networks.push(NetworkId(index as u8));
+            }
+        }
+        if !has_working_adapter && !failed_networks.is_empty() {
             // RPC has nothing to listen on (Q171450).
             self.switches = None;
 
@@ -341,6 +360,17 @@ impl ClusterHost {
         self.machine = Some(machine);
         (self.hung, self.has_crashed) = (false, false);
         cx.emit_event(ClusterProtocolEvent::Up);
+        self.start_machine(switches, cx);
+        if self.spec.config.profile.detects_link_failure {
+            for network in failed_networks {
+                self.answers.push_back(ClusterInput::Interface { network, works: false });
+            }
+        }
+        self.drain(cx);
+    }
+
+    /// Starts the new machine from the node's own copy of the cluster database.
+    fn start_machine(&mut self, switches: StartSwitches, cx: &mut HostContext<'_>) {
         let disk = cx.system().expect("a cluster node has a system").disk();
         // A missing or unreadable file is for the service to handle.
         let path = own_path(CLUSDB);
@@ -349,11 +379,6 @@ impl ClusterHost {
         let bytes = if snapshot.is_some() { None } else { disk.read_file(&path).ok().flatten() };
         let hive = snapshot.map(StoredHive::Snapshot).or(bytes.as_deref().map(StoredHive::Bytes));
         self.input(ClusterInput::Start { hive, switches }, cx);
-        if self.spec.config.profile.detects_link_failure {
-            let failed = |&(network, _): &_| ClusterInput::Interface { network, works: false };
-            self.answers.extend(down.iter().map(failed));
-        }
-        self.drain(cx);
     }
 
     /// Stops the cluster service gracefully.
@@ -406,6 +431,7 @@ impl ClusterHost {
         awake
     }
 
+    /// Schedules a restart, if the host is on and its Windows version restarts the service.
     fn restart_later(&mut self, cx: &HostContext<'_>) {
         if cx.host_state() == HostState::On {
             self.start_at = self.spec.restarts_after.map(|after| cx.time() + after);
@@ -490,8 +516,8 @@ impl Service for ClusterHost {
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
         let (from, to) = (*received.from.ip(), *received.to.ip());
-        let is_there = |card: &Card| card.is_some_and(|(_, own)| own == to);
-        if let Some(network) = self.cards_of(self.node).iter().position(is_there) {
+        let is_destination = |card: &Card| card.is_some_and(|(_, address)| address == to);
+        if let Some(network) = self.cards_of(self.node).iter().position(is_destination) {
             let network = NetworkId(network as u8);
             self.input(ClusterInput::Datagram { network, from, bytes: received.bytes }, cx);
             self.drain(cx);
@@ -522,8 +548,8 @@ impl Service for ClusterHost {
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         let now = cx.now();
         let is_due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
-        while let Some((_, what)) = self.due.pop_front_if(|(at, _)| *at <= cx.sim_time()) {
-            self.on_due(what, cx);
+        while let Some((_, work)) = self.due.pop_front_if(|(at, _)| *at <= cx.sim_time()) {
+            self.on_due(work, cx);
             self.drain(cx);
         }
         self.update_next_due(cx);
@@ -589,11 +615,13 @@ impl Service for ClusterHost {
             Some(HostNotice::NotRunning(name)) => self.on_program_state(name, false, cx),
             Some(HostNotice::Write { key, name, data }) => {
                 let (hive, key) = key.as_str().split_once('\\').unwrap_or((key.as_str(), ""));
+                // A cluster-aware program's write becomes a change to the cluster database.
                 if names_equal(hive, CLUSTER_KEY) {
-                    let key = key.into();
-                    let name = name.clone();
-                    let data = data.into();
-                    let change = DbChange::SetValue { key, name, data };
+                    let change = DbChange::SetValue {
+                        key: key.into(),
+                        name: name.clone(),
+                        data: data.into(),
+                    };
                     let control = &Control::ChangeDatabase(Arc::new([change]));
                     self.input(ClusterInput::Control { request: OWN_REQUEST, control }, cx);
                 }

@@ -5,10 +5,16 @@
 //! quorum files, through the digests that the cluster services report. A write that has started may
 //! or may not be on disk until its completion is reported. If its node dies first, it stays in
 //! doubt forever.
+//!
+//! A registry key is identified by its number, which is the digest of its path. A file is
+//! identified by its [`CheckpointId`]. Several resources may checkpoint the same key, each in a
+//! file of its own. State that must end with a node's service belongs in [`TrackedNode`]; the rest
+//! describes the quorum, and outlives the nodes.
 
 use super::inspector::{
     CheckContext, Checks, ClusterInspector, Quirk, SeenCheckpoint, removal_detection_time,
 };
+use super::listed_keys::CheckpointId;
 use crate::checkpoint::RETRY;
 use crate::config::QuorumStore;
 use crate::model::events::KeyEvent;
@@ -20,9 +26,11 @@ use winstorm_scenario::metrics::{Excuse, Violation};
 /// The maximum number of saved digests kept per key.
 const SAVES_MAX: usize = 4096;
 /// The maximum number of unfinished writes that are remembered per node and checkpoint file.
-const OPEN_MAX: usize = 64;
+const UNFINISHED_MAX: usize = 64;
 /// The time by which a busy node may be late in starting to save a registry checkpoint.
 const SAVE_TOLERANCE: SimDuration = SimDuration::from_millis(100);
+/// The event that reports that a quorum file could not be written.
+const WRITE_FAILED: u16 = 1080;
 
 /// The tracked state of a checkpoint file.
 #[derive(Clone, Debug, Default)]
@@ -32,19 +40,25 @@ struct TrackedFile {
     /// The time at which the latest completed write began.
     completed_began: SimTime,
     /// The digests of the writes that each node has started but not completed.
-    open: SortedMap<NodeId, Vec<u64>>,
+    unfinished: SortedMap<NodeId, Vec<u64>>,
     /// Whether the file's key is no longer watched.
-    closed: bool,
-    /// The final save that a node completed after it stopped watching the key, as the node and the
-    /// digest of the saved content.
+    is_unwatched: bool,
+    /// The final save that a node completed after it stopped watching the key.
     ///
     /// The resource's next owner must restore this content. If the saving node died during another
     /// write, the content of that write is also acceptable.
-    final_save: Option<(NodeId, u64)>,
+    final_save: Option<FinalSave>,
     /// The reason why the last completed write may be gone, if there is one.
     excuse: Option<Excuse>,
     /// The nodes that were hung or paused while they waited for the file, when it was last saved.
     overtaken_readers: NodeSet,
+}
+
+#[derive(Copy, Clone, Debug)]
+struct FinalSave {
+    node: NodeId,
+    /// The digest of the saved content.
+    digest: u64,
 }
 
 /// A condition on a checkpoint that must hold before a resource's code starts.
@@ -69,26 +83,50 @@ struct UnsavedKeys {
     postponed: SimTime,
 }
 
+/// The tracked state of a node since its service last ended.
+#[derive(Clone, Debug, Default)]
+struct TrackedNode {
+    /// The resources that are coming online and whose code has not started, each with the open
+    /// preconditions of that start by checkpoint number.
+    starting: SortedMap<ResourceId, SortedMap<u32, StartPrecondition>>,
+    /// The last reported digest of each key.
+    content: SortedMap<u64, u64>,
+    unsaved: UnsavedKeys,
+    /// The keys that still had unsaved changes when the node stopped watching them. The node must
+    /// save each of these keys before the key's resource goes offline.
+    owed: SortedSet<u64>,
+    /// The resources that have failed or have not finished coming online. Such a resource is
+    /// terminated instead of being stopped cleanly, so its keys need not be saved.
+    exempt: SortedSet<ResourceId>,
+    /// The resources that are going offline.
+    stopping: SortedSet<ResourceId>,
+    /// The checkpoint files being written, each with the time at which the write began.
+    writing: SortedMap<CheckpointId, SimTime>,
+}
+
+impl TrackedNode {
+    /// Stops expecting a save of `key`. Returns `true` if a save was expected.
+    fn forget_change(&mut self, key: u64) -> bool {
+        self.unsaved.due.remove(&key).is_some()
+    }
+
+    /// Removes and returns the precondition that a checkpoint puts on the start of `resource`.
+    fn take_precondition(
+        &mut self,
+        resource: ResourceId,
+        number: u32,
+    ) -> Option<StartPrecondition> {
+        self.starting.get_mut(&resource)?.remove(&number)
+    }
+}
+
 /// The checker of one cluster's checkpoint invariants.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CheckpointChecker {
     /// For each registry key, the digests of all contents that have been saved.
     saved: SortedMap<u64, SortedSet<u64>>,
-    files: SortedMap<(ResourceId, u32), TrackedFile>,
-    starting: SortedMap<(NodeId, ResourceId), SortedMap<u32, StartPrecondition>>,
-    /// The last reported digest of each key on each node.
-    content: SortedMap<(NodeId, u64), u64>,
-    unsaved: SortedMap<NodeId, UnsavedKeys>,
-    /// The keys that still had unsaved changes when their node stopped watching them. The node must
-    /// save each of these keys before the key's resource goes offline.
-    owed: SortedSet<(NodeId, u64)>,
-    /// The resources that have failed or have not finished coming online. Such a resource is
-    /// terminated instead of being stopped cleanly, so its keys need not be saved.
-    exempt: SortedSet<(NodeId, ResourceId)>,
-    /// The resources that are going offline.
-    stopping: SortedSet<(NodeId, ResourceId)>,
-    /// The checkpoint files being written, each with the time at which the write began.
-    writing: SortedMap<(NodeId, ResourceId, u32), SimTime>,
+    files: SortedMap<CheckpointId, TrackedFile>,
+    nodes: SortedMap<NodeId, TrackedNode>,
     /// The sequence number of the database when a checkpoint was last removed.
     last_removal: u64,
     /// Whether a cluster has formed without that removal. The checkpoint is then listed again, but its
@@ -99,13 +137,11 @@ pub(super) struct CheckpointChecker {
 impl CheckpointChecker {
     /// Forgets the state of a node whose service has ended.
     pub(super) fn down(&mut self, node: NodeId) {
-        self.starting.retain(|(of, _), _| *of != node);
-        self.content.retain(|(of, _), _| *of != node);
-        self.unsaved.remove(&node);
-        self.owed.retain(|(of, _)| *of != node);
-        self.exempt.retain(|(of, _)| *of != node);
-        self.stopping.retain(|(of, _)| *of != node);
-        self.writing.retain(|(of, ..), _| *of != node);
+        self.nodes.remove(&node);
+    }
+
+    fn node_mut(&mut self, node: NodeId) -> &mut TrackedNode {
+        self.nodes.entry(node).or_default()
     }
 
     /// Forgets what the checkpoint files contain, because a fault has replaced them with old ones.
@@ -129,10 +165,10 @@ impl CheckpointChecker {
 
     /// Checks a checkpoint whose file a node did not find. A step can delete a file on a disk, but not
     /// one that has replicas.
-    fn missing(&mut self, cx: &mut CheckContext, resource: ResourceId, number: u32) {
+    fn check_missing(&mut self, cx: &mut CheckContext, resource: ResourceId, number: u32) {
         // The key is watched only from now on, so an edit during the search for the file was not seen.
-        if let Some(all) = self.starting.get_mut(&(cx.node, resource))
-            && let Some(StartPrecondition::Kept { digest, .. }) = all.get_mut(&number)
+        if let Some(preconditions) = self.node_mut(cx.node).starting.get_mut(&resource)
+            && let Some(StartPrecondition::Kept { digest, .. }) = preconditions.get_mut(&number)
             && let Some(checkpoint) = cx.cluster.checkpoint(cx.node, resource, number)
         {
             *digest = checkpoint.digest;
@@ -151,37 +187,31 @@ impl CheckpointChecker {
 
     /// Processes an entry in a node's event log.
     pub(super) fn logged(&mut self, cx: &mut CheckContext, id: u16) {
-        // Event 1080: a quorum file could not be written.
-        if id == 1080 {
-            self.writing.retain(|(of, ..), _| *of != cx.node);
-            let until = cx.at + RETRY + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+        if id == WRITE_FAILED {
+            self.node_mut(cx.node).writing.clear();
+            let until = cx.at + RETRY + time_to_save(cx.profile());
             self.postpone_saves(cx, until);
         }
     }
 
+    /// Treats no save of the node as overdue before `until`.
     fn postpone_saves(&mut self, cx: &mut CheckContext, until: SimTime) {
-        let unsaved = self.unsaved.entry(cx.node).or_default();
+        let unsaved = &mut self.node_mut(cx.node).unsaved;
         unsaved.postponed = unsaved.postponed.max(until);
         if !unsaved.due.is_empty() {
             cx.out.set_deadline(unsaved.postponed);
         }
     }
 
-    /// Stops expecting a node to save a key. Returns `true` if a save was expected.
-    fn forget_change(&mut self, (node, key): (NodeId, u64)) -> bool {
-        self.unsaved.get_mut(&node).is_some_and(|unsaved| unsaved.due.remove(&key).is_some())
-    }
-
     /// Reports the changes whose save should have started by now.
     pub(super) fn overdue(&mut self, checks: &mut Checks) {
         let Checks { at, cluster, .. } = *checks;
-        for (&node, unsaved) in &mut self.unsaved {
+        for (&node, TrackedNode { unsaved, writing, .. }) in &mut self.nodes {
             if unsaved.due.is_empty() || at < unsaved.earliest.max(unsaved.postponed) {
                 continue;
             }
             // The end of a write postpones the saves, and sets the next deadline.
-            let write = self.writing.range((node, ResourceId(0), 0)..).next();
-            if write.is_some_and(|((of, ..), _)| *of == node) {
+            if !writing.is_empty() {
                 continue;
             }
             let cx = &mut checks.of(node);
@@ -191,7 +221,7 @@ impl CheckpointChecker {
                 continue;
             }
             for (key, due) in unsaved.due.extract_if(.., |_, due| *due <= at) {
-                let allowed = cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+                let allowed = time_to_save(cx.profile());
                 let changed = SimTime(due.0 - allowed.0);
                 let key = cluster.key(node, key);
                 let action = format!("has not saved a change to {key}");
@@ -205,15 +235,15 @@ impl CheckpointChecker {
     /// Processes an event on a key in a node's registry.
     pub(super) fn key(&mut self, cx: &mut CheckContext, key: u64, event: KeyEvent, digest: u64) {
         let CheckContext { node, cluster, .. } = *cx;
-        let of = (node, key);
-        let before = self.content.insert(of, digest);
+        let tracked = self.node_mut(node);
+        let before = tracked.content.insert(key, digest);
         match event {
             KeyEvent::Changed if before.is_some_and(|before| before != digest) => {
                 self.key_changed(cx, key);
             }
             KeyEvent::Saved => {
-                self.forget_change(of);
-                self.owed.remove(&of);
+                tracked.forget_change(key);
+                tracked.owed.remove(&key);
                 let saved = self.saved.entry(key).or_default();
                 if saved.len() < SAVES_MAX {
                     saved.insert(digest);
@@ -222,16 +252,16 @@ impl CheckpointChecker {
             KeyEvent::NotSaved => {
                 // The service attempted the save in time. A missing key has nothing to save, and
                 // the file of an inaccessible key keeps its content.
-                self.forget_change(of);
-                self.owed.remove(&of);
+                tracked.forget_change(key);
+                tracked.owed.remove(&key);
             }
             KeyEvent::Unwatched => {
-                if self.forget_change(of) {
-                    self.owed.insert(of);
+                if tracked.forget_change(key) {
+                    tracked.owed.insert(key);
                 }
             }
             KeyEvent::Restored => {
-                self.forget_change(of);
+                tracked.forget_change(key);
                 self.check_was_saved(cx, key, digest);
             }
             KeyEvent::Spoilt => {
@@ -248,8 +278,9 @@ impl CheckpointChecker {
     /// Expects the node to save a key that has changed, and no longer to keep the key's content.
     fn key_changed(&mut self, cx: &mut CheckContext, key: u64) {
         let CheckContext { at, node, .. } = *cx;
-        let due = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
-        let unsaved = self.unsaved.entry(node).or_default();
+        let due = at + time_to_save(cx.profile());
+        let TrackedNode { unsaved, starting, .. } = self.node_mut(node);
+        // A further change does not extend the deadline of the first.
         if !unsaved.due.contains_key(&key) {
             unsaved.due.insert(key, due);
             cx.out.checked(invariant::CHANGES_ARE_SAVED);
@@ -261,8 +292,8 @@ impl CheckpointChecker {
             StartPrecondition::Kept { key: kept, .. } => kept == key,
             StartPrecondition::Restored => false,
         };
-        for (_, all) in self.starting.iter_mut().filter(|((on, _), _)| *on == node) {
-            all.retain(|_, precondition| !is_void(precondition));
+        for preconditions in starting.values_mut() {
+            preconditions.retain(|_, precondition| !is_void(precondition));
         }
     }
 
@@ -284,17 +315,10 @@ impl CheckpointChecker {
 
     /// Processes an observation from a node's service.
     pub(super) fn observed(&mut self, cx: &mut CheckContext, observation: ClusterObservation) {
-        let CheckContext { at, node, cluster, .. } = *cx;
+        let CheckContext { node, cluster, .. } = *cx;
         match observation {
             ClusterObservation::CheckpointSaving { resource, number, digest, .. } => {
-                self.writing.insert((node, resource, number), at);
-                let file = self.files.entry((resource, number)).or_default();
-                // Another node can save the key again while the resource is offline, on request.
-                file.final_save.take_if(|(saver, _)| *saver != node);
-                let open = file.open.entry(node).or_default();
-                if open.len() < OPEN_MAX {
-                    open.push(digest);
-                }
+                self.write_began(cx, resource, number, digest);
             }
             ClusterObservation::CheckpointSaved { resource, number, digest } => {
                 self.write_completed(cx, resource, number, digest);
@@ -304,62 +328,87 @@ impl CheckpointChecker {
             | ClusterObservation::CheckpointMissing { resource, number }
                 if self.was_overtaken(cx, resource, number) =>
             {
-                if let Some(all) = self.starting.get_mut(&(node, resource)) {
-                    all.remove(&number);
-                }
+                self.node_mut(node).take_precondition(resource, number);
             }
             ClusterObservation::CheckpointRestored { resource, number, digest } => {
-                if let Some(all) = self.starting.get_mut(&(node, resource))
-                    && all.remove(&number) == Some(StartPrecondition::Restored)
-                {
+                let precondition = self.node_mut(node).take_precondition(resource, number);
+                if precondition == Some(StartPrecondition::Restored) {
                     cx.out.checked(invariant::RESTORED_BEFORE_START);
                 }
                 if let Some(digest) = digest {
-                    self.restored(cx, resource, number, digest);
+                    self.check_restored(cx, resource, number, digest);
                 }
             }
             ClusterObservation::CheckpointMissing { resource, number } => {
-                self.missing(cx, resource, number)
+                self.check_missing(cx, resource, number)
             }
-            ClusterObservation::ShutdownTimedOut => self.owed.retain(|(of, _)| *of != node),
+            ClusterObservation::ShutdownTimedOut => self.node_mut(node).owed.clear(),
             ClusterObservation::Formed => {
-                let is_undone = cluster.sequence(node).is_some_and(|has| has < self.last_removal);
+                let is_undone =
+                    cluster.sequence(node).is_some_and(|sequence| sequence < self.last_removal);
                 self.has_undone_removal |= is_undone;
             }
             ClusterObservation::Reloaded(None) if cluster.holds_quorum(node) => {
-                // The number of a removed checkpoint can be used again.
-                let known = self.files.len();
-                self.files.retain(|&(resource, number), _| {
-                    cluster.checkpoint(node, resource, number).is_some()
-                });
-                if self.files.len() < known {
-                    self.last_removal =
-                        cluster.sequence(node).expect("the quorum owner is a member");
-                }
+                self.forget_removed_files(cx);
             }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let file = self.files.entry((resource, number)).or_default();
-                file.closed = !watched;
+                file.is_unwatched = !watched;
                 file.final_save = None;
             }
-            ClusterObservation::Resource { resource, state: ResourceState::OnlinePending } => {
-                self.exempt.insert((node, resource));
-                self.starts(node, resource, cluster);
-            }
-            ClusterObservation::Resource { resource, state: ResourceState::Online } => {
-                self.exempt.remove(&(node, resource));
-            }
             ClusterObservation::Resource { resource, state } => {
-                self.starting.remove(&(node, resource));
-                self.stopping.remove(&(node, resource));
-                match state {
-                    ResourceState::OfflinePending => _ = self.stopping.insert((node, resource)),
-                    ResourceState::Failed => _ = self.exempt.insert((node, resource)),
-                    ResourceState::Offline => self.went_offline(cx, resource),
-                    _ => {}
-                }
+                self.resource_changed(cx, resource, state);
             }
             _ => {}
+        }
+    }
+
+    /// Forgets the files of the checkpoints that the quorum owner no longer lists, because the
+    /// number of a removed checkpoint can be used again.
+    fn forget_removed_files(&mut self, cx: &CheckContext) {
+        let CheckContext { node, cluster, .. } = *cx;
+        let count_before = self.files.len();
+        self.files
+            .retain(|&(resource, number), _| cluster.checkpoint(node, resource, number).is_some());
+        if self.files.len() < count_before {
+            self.last_removal = cluster.sequence(node).expect("the quorum owner is a member");
+        }
+    }
+
+    /// Processes a resource's change to `state`.
+    fn resource_changed(
+        &mut self,
+        cx: &mut CheckContext,
+        resource: ResourceId,
+        state: ResourceState,
+    ) {
+        let tracked = self.node_mut(cx.node);
+        if !matches!(state, ResourceState::OnlinePending | ResourceState::Online) {
+            tracked.starting.remove(&resource);
+            // `went_offline` must find only other resources among those that are stopping.
+            tracked.stopping.remove(&resource);
+        }
+        match state {
+            ResourceState::OnlinePending => {
+                tracked.exempt.insert(resource);
+                self.starts(cx.node, resource, cx.cluster);
+            }
+            ResourceState::Online => _ = tracked.exempt.remove(&resource),
+            ResourceState::OfflinePending => _ = tracked.stopping.insert(resource),
+            ResourceState::Failed => _ = tracked.exempt.insert(resource),
+            ResourceState::Offline => self.went_offline(cx, resource),
+        }
+    }
+
+    /// Records that the node has begun to write the content `digest` to the file of a checkpoint.
+    fn write_began(&mut self, cx: &CheckContext, resource: ResourceId, number: u32, digest: u64) {
+        self.node_mut(cx.node).writing.insert((resource, number), cx.at);
+        let file = self.files.entry((resource, number)).or_default();
+        // Another node can save the key again while the resource is offline, on request.
+        file.final_save.take_if(|save| save.node != cx.node);
+        let unfinished = file.unfinished.entry(cx.node).or_default();
+        if unfinished.len() < UNFINISHED_MAX {
+            unfinished.push(digest);
         }
     }
 
@@ -372,8 +421,8 @@ impl CheckpointChecker {
         digest: u64,
     ) {
         let CheckContext { at, node, cluster, .. } = *cx;
-        let began = self.writing.remove(&(node, resource, number)).unwrap_or(at);
-        let until = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
+        let began = self.node_mut(node).writing.remove(&(resource, number)).unwrap_or(at);
+        let until = at + time_to_save(cx.profile());
         self.postpone_saves(cx, until);
 
         let file = self.files.entry((resource, number)).or_default();
@@ -385,13 +434,16 @@ impl CheckpointChecker {
         file.completed_began = began;
         file.excuse = None;
         let is_overtaken = |&other: &NodeId| {
-            self.starting.contains_key(&(other, resource)) && !cluster.is_up(other, cx.at)
+            self.nodes.get(&other).is_some_and(|tracked| tracked.starting.contains_key(&resource))
+                && !cluster.is_up(other, cx.at)
         };
         file.overtaken_readers = cx.plan.config.node_ids().filter(is_overtaken).collect();
-        file.final_save = file.closed.then_some((node, digest));
-        if let Some(open) = file.open.get_mut(&node) {
-            let upto = open.iter().position(|of| *of == digest).map_or(0, |at| at + 1);
-            open.drain(..upto);
+        file.final_save = file.is_unwatched.then_some(FinalSave { node, digest });
+        // Neither this write nor the node's earlier ones are in doubt any longer.
+        if let Some(unfinished) = file.unfinished.get_mut(&node)
+            && let Some(index) = unfinished.iter().position(|&begun| begun == digest)
+        {
+            unfinished.drain(..=index);
         }
     }
 
@@ -399,19 +451,20 @@ impl CheckpointChecker {
     /// resource that has failed or was still coming online is exempt.
     fn went_offline(&mut self, cx: &mut CheckContext, resource: ResourceId) {
         let CheckContext { at, node, cluster, .. } = *cx;
-        if self.owed.is_empty() {
+        let TrackedNode { owed, stopping, exempt, .. } = self.node_mut(node);
+        if owed.is_empty() {
             return;
         }
         for checkpoint in cluster.listed_for(node, resource) {
-            // The change may be owed by another resource that shares the key.
-            let lists_key = |&(of, other): &(NodeId, ResourceId)| {
-                of == node
-                    && cluster.listed_for(node, other).iter().any(|own| own.key == checkpoint.key)
+            let lists_key = |&other: &ResourceId| {
+                cluster.listed_for(node, other).iter().any(|listed| listed.key == checkpoint.key)
             };
-            if self.stopping.iter().any(lists_key) || !self.owed.remove(&(node, checkpoint.key)) {
+            // The change may be owed by another resource that shares the key.
+            if stopping.iter().any(lists_key) {
                 continue;
             }
-            if !self.exempt.iter().any(lists_key) && cluster.is_up(node, at) {
+            let was_owed = owed.remove(&checkpoint.key);
+            if was_owed && !exempt.iter().any(lists_key) && cluster.is_up(node, at) {
                 let key = cluster.key(node, checkpoint.key);
                 let action = format!("stopped watching {key} without saving its changes");
                 let violation = cx.blame(invariant::SAVED_IS_RESTORED, &action);
@@ -420,15 +473,25 @@ impl CheckpointChecker {
         }
     }
 
-    fn restored(&mut self, cx: &mut CheckContext, resource: ResourceId, number: u32, digest: u64) {
+    /// Checks the content `digest` that the node has restored from the file of a checkpoint. That
+    /// content is from then on the one known to be on disk.
+    fn check_restored(
+        &mut self,
+        cx: &mut CheckContext,
+        resource: ResourceId,
+        number: u32,
+        digest: u64,
+    ) {
         let CheckContext { node, cluster, .. } = *cx;
-        let what = || format!("checkpoint {number} of {}", cluster.resource(node, resource));
+        let subject = || format!("checkpoint {number} of {}", cluster.resource(node, resource));
         let checkpoint = cluster.checkpoint(node, resource, number);
         let excuse = self.excuse(resource, number);
         let report = |cx: &mut CheckContext, invariant, action: String, quirk| {
             let mut violation = cx.blame(invariant, &action);
             violation.excuse.clone_from(&excuse);
-            violation.objects.extend(checkpoint.as_ref().map(|own| cluster.key(node, own.key)));
+            violation
+                .objects
+                .extend(checkpoint.as_ref().map(|listed| cluster.key(node, listed.key)));
             cx.report(violation.with_object(cluster.resource(node, resource)), quirk);
         };
         let torn_write = torn_write_quirk(cx.profile());
@@ -439,17 +502,18 @@ impl CheckpointChecker {
         if file.completed.is_some() {
             cx.out.checked(invariant::NEWEST_IS_RESTORED);
         }
-        let open = file.open.values().flatten().any(|of| *of == digest);
-        let lacks_final_save = file.final_save.take().is_some_and(|(by, saved)| {
-            let begun = file.open.get(&by).is_some_and(|open| open.contains(&digest));
-            saved != digest && !begun
+        let is_unfinished_write = file.unfinished.values().flatten().any(|&begun| begun == digest);
+        let lacks_final_save = file.final_save.take().is_some_and(|save| {
+            let saver_began_it =
+                file.unfinished.get(&save.node).is_some_and(|begun| begun.contains(&digest));
+            save.digest != digest && !saver_began_it
         });
         if lacks_final_save {
             let action =
-                format!("restored {} to a state that differs from the saved state", what());
+                format!("restored {} to a state that differs from the saved state", subject());
             report(cx, invariant::SAVED_IS_RESTORED, action, torn_write);
-        } else if file.completed.is_some_and(|saved| saved != digest) && !open {
-            let action = format!("restored {} to a state older than the last save", what());
+        } else if file.completed.is_some_and(|saved| saved != digest) && !is_unfinished_write {
+            let action = format!("restored {} to a state older than the last save", subject());
             report(cx, invariant::NEWEST_IS_RESTORED, action, torn_write);
         }
         file.completed = Some(digest);
@@ -473,7 +537,8 @@ impl CheckpointChecker {
     /// checkpointed keys before its code starts. A key that has a checkpoint file must be restored
     /// first, and a key without one must keep its contents.
     fn starts(&mut self, node: NodeId, resource: ResourceId, cluster: &dyn ClusterInspector) {
-        if self.starting.contains_key(&(node, resource)) {
+        let starting = &mut self.node_mut(node).starting;
+        if starting.contains_key(&resource) {
             return;
         }
         let listed = cluster.listed_for(node, resource);
@@ -482,30 +547,29 @@ impl CheckpointChecker {
         }
         let mut preconditions = SortedMap::new();
         for SeenCheckpoint { number, key, file, digest, .. } in listed {
-            match cluster.has_file(node, &file) {
+            let precondition = match cluster.has_file(node, &file) {
                 // An unfinished write reached only some replicas, so either outcome is right.
-                None => None,
-                Some(true) => preconditions.insert(number, StartPrecondition::Restored),
+                None => continue,
+                Some(true) => StartPrecondition::Restored,
                 // A key shared by several resources may be restored from another resource's file.
-                Some(false) if cluster.is_shared(node, key) => None,
-                Some(false) => {
-                    preconditions.insert(number, StartPrecondition::Kept { key, digest })
-                }
+                Some(false) if cluster.is_shared(node, key) => continue,
+                Some(false) => StartPrecondition::Kept { key, digest },
             };
+            preconditions.insert(number, precondition);
         }
-        self.starting.insert((node, resource), preconditions);
+        starting.insert(resource, preconditions);
     }
 
     /// Checks the checkpointed registry keys of a resource that is starting. A key with a
     /// checkpoint file must have been restored, and a key without one must be unchanged.
     pub(super) fn runs(&mut self, cx: &mut CheckContext, resource: ResourceId) {
         let CheckContext { node, cluster, .. } = *cx;
-        let Some(before) = self.starting.remove(&(node, resource)) else { return };
-        for (number, before) in before {
+        let Some(preconditions) = self.node_mut(node).starting.remove(&resource) else { return };
+        for (number, precondition) in preconditions {
             let Some(checkpoint) = cluster.checkpoint(node, resource, number) else { continue };
             let name = cluster.resource(node, resource);
             let key = cluster.key(node, checkpoint.key);
-            let violation = match before {
+            let violation = match precondition {
                 _ if is_being_removed(cx, resource, number) => continue,
                 StartPrecondition::Restored => {
                     let action = format!("starts {name} before its key {key} is restored");
@@ -541,13 +605,14 @@ impl CheckpointChecker {
         }
         cx.out.checked(invariant::NOTHING_LEFT_BEHIND);
         let resources = SortedSet::from_iter(cluster.resources(node));
-        if let Some(left) = listed.iter().find(|one| !resources.contains(&one.resource)) {
+        if let Some(left) = listed.iter().find(|entry| !resources.contains(&entry.resource)) {
             let detail =
                 format!("checkpoint {} of a deleted resource is still listed", left.number);
             let violation = cx.violation(invariant::NOTHING_LEFT_BEHIND, detail);
             cx.report(violation.with_object(cluster.key(node, left.key)), None);
         }
-        let expected = SortedSet::from_iter(listed.iter().map(|one| one.file.to_ascii_uppercase()));
+        let expected =
+            SortedSet::from_iter(listed.iter().map(|entry| entry.file.to_ascii_uppercase()));
         if let Some(file) = files.iter().find(|file| !expected.contains(&file.to_ascii_uppercase()))
         {
             let detail = format!("{file} does not belong to any checkpoint");
@@ -555,6 +620,11 @@ impl CheckpointChecker {
             cx.report(violation.with_object(file), two_writers);
         }
     }
+}
+
+/// Returns the time within which a node must begin to save a changed key.
+fn time_to_save(profile: &ClusterProfile) -> SimDuration {
+    profile.checkpoint_save_delay + SAVE_TOLERANCE
 }
 
 /// Returns `"Q216064"` if this Windows version may restore a partly written checkpoint file, and

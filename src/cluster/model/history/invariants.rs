@@ -7,10 +7,16 @@
 //! A node that the others have removed from the membership cannot know this until its own regroup
 //! and arbitration have ended. Until then, only disk reservations keep it from using what it owned,
 //! which `one-writer` checks. Anything it still runs after that time is a violation.
+//!
+//! A check that must allow that time takes two steps. [`Invariants::on_event`] records the
+//! suspicion with a deadline from [`allow_time_to_halt`]. [`Invariants::on_deadline`] then judges
+//! the suspicion, or sets a new deadline if the node is not up. When a node's service ends, the
+//! suspicions against the node must be dropped.
 
 use super::checkpoint_invariants::CheckpointChecker;
 use super::describe::describe_overwrite;
 use super::inspector::{CheckContext, Checks, Quirk, removal_detection_time};
+use super::listed_keys::CheckpointId;
 use super::trace::QUORUM;
 use crate::config::QuorumStore;
 use crate::model::events::ClusterProtocolEvent;
@@ -23,7 +29,7 @@ use crate::{
 };
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::{Excuse, Violation};
-use winstorm_sim::shared::BusViolation;
+use winstorm_sim::shared::{BusViolation, Initiator, Signature};
 use winstorm_sim::{DiskRestored, HostEventKind};
 
 /// The maximum number of global updates whose digests are kept, far more than are ever in flight at
@@ -44,6 +50,24 @@ struct Commit {
 struct AppliedUpdate {
     sequence: u64,
     digest: u64,
+}
+
+/// The part of the quorum log that a node has replayed.
+#[derive(Clone, Debug)]
+struct Replay {
+    /// The sequence number of the database on which the replay began.
+    base: u64,
+    /// The digests of the replayed changes, by sequence number.
+    changes: SortedMap<u64, u64>,
+}
+
+/// The origin of a bus reset.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum ResetOrigin {
+    /// The reset was no attempt to take the quorum disk: a fault caused it, or it was meant for
+    /// another disk.
+    Unrelated,
+    Node(NodeId),
 }
 
 /// The latest occasion on which the files of the quorum may have been lost with their disks.
@@ -85,6 +109,7 @@ struct SequenceReuse {
 pub(super) struct Invariants {
     /// The digest of each recent update, by sequence number.
     updates: SortedMap<u64, u64>,
+    /// The latest update that each running service has applied.
     last_applied: SortedMap<NodeId, AppliedUpdate>,
     /// The confirmed changes that must be in the quorum log, by sequence number.
     ///
@@ -93,17 +118,16 @@ pub(super) struct Invariants {
     /// lose power at once (Q216064, Q217147).
     committed: SortedMap<u64, Commit>,
     /// The quorum log that each node replayed when it formed the cluster.
-    ///
-    /// Each value holds the sequence number at which the replay began, and the digests of the
-    /// replayed changes by sequence number.
-    replayed: SortedMap<NodeId, (u64, SortedMap<u64, u64>)>,
+    replayed: SortedMap<NodeId, Replay>,
+    /// The membership that each node last reported. It is kept after the node's service ends.
     members: SortedMap<NodeId, NodeSet>,
     /// For each update, by sequence number, whether at least one node was down when the update was
     /// sent and first applied. Only such updates are checked for loss.
     logged: SortedMap<u64, bool>,
     /// The number of the latest update, if all nodes were up when it was sent.
     sent_unlogged: Option<u64>,
-    /// The pending deadlines, earliest first.
+    /// The pending deadlines, earliest first. Appending keeps that order, because every deadline
+    /// is set the same time ahead.
     release_deadlines: Vec<ReleaseDeadline>,
     /// The nodes that believe they hold the quorum disk.
     ///
@@ -117,12 +141,11 @@ pub(super) struct Invariants {
     /// After more than one reset, a running holder may have lost its reservation without noticing.
     resets: SortedMap<NodeId, u32>,
     /// The time until which the holder of the quorum disk may not know that a bus reset broke its
-    /// reservation. Each entry is keyed by the node that reset the bus, or by `None` for a reset
-    /// that is known not to be an attempt to take the quorum disk, such as one caused by a fault.
+    /// reservation, by the origin of the reset.
     ///
     /// The holder notices the reset when it next renews the reservation. Until then, a node that is
     /// chosen as the new owner can take the disk without a challenge.
-    unaware_until: SortedMap<Option<NodeId>, SimTime>,
+    unaware_until: SortedMap<ResetOrigin, SimTime>,
     /// The reuses that have not been judged yet. A reuse is a violation only if its node keeps
     /// running as a member.
     reused: Vec<SequenceReuse>,
@@ -153,41 +176,29 @@ pub(super) struct Invariants {
     /// Whether the replicas were last read under forced quorum.
     was_forced: bool,
     /// The article on the switches that turn the log off, once a member has run with one.
-    unlogged: Quirk,
-    watchers: SortedMap<(ResourceId, u32), NodeSet>,
+    logging_off: Quirk,
+    /// The nodes that watch the key of each checkpoint.
+    watchers: SortedMap<CheckpointId, NodeSet>,
     checkpoints: CheckpointChecker,
 }
 
 impl Invariants {
     /// Processes one event from a node of this cluster.
     pub(super) fn on_event(&mut self, event: HostEventKind, cx: &mut CheckContext) {
-        let CheckContext { at, node, plan, cluster, .. } = *cx;
-        let profile = cx.profile();
+        let CheckContext { at, node, plan, .. } = *cx;
         match (event, event.protocol_event()) {
             (_, Some(&ClusterProtocolEvent::ResourceRuns { resource, runs: true })) => {
-                self.one_owner(cx, resource);
+                self.check_one_owner(cx, resource);
                 self.checkpoints.runs(cx, resource);
             }
             (HostEventKind::Violated(BusViolation::TwoWriters { disk, nodes }), _) => {
-                // Two nodes that have mounted the same disk keep writing even after they share a
-                // membership again.
-                let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
-                self.two_writers = quirk;
-                let [last, writer] = nodes.map(|node| NodeId(node.0 + 1));
-                let action = describe_overwrite(disk, cluster.node(last));
-                let detail = format!("{} {action}", cluster.node(writer));
-                let name = plan.config.disks.iter().find(|own| own.signature == disk.0);
-                let violation = Violation {
-                    hosts: vec![plan.host(writer), plan.host(last)],
-                    objects: Vec::from_iter(name.map(|disk| disk.name.clone())),
-                    ..cx.violation(invariant::ONE_WRITER, detail)
-                };
-                cx.report(violation, quirk);
+                self.report_two_writers(cx, disk, nodes);
             }
-            (_, Some(&ClusterProtocolEvent::Down(why))) => self.down(cx, why),
+            (_, Some(&ClusterProtocolEvent::Down(why))) => self.on_down(cx, why),
             (HostEventKind::BusReset { is_fault, .. }, _) => {
-                let by = (!is_fault).then_some(node);
-                self.unaware_until.insert(by, at + profile.reservation_renewal);
+                let origin =
+                    if is_fault { ResetOrigin::Unrelated } else { ResetOrigin::Node(node) };
+                self.unaware_until.insert(origin, at + cx.profile().reservation_renewal);
                 for resets in self.resets.values_mut() {
                     *resets += 1;
                 }
@@ -200,7 +211,7 @@ impl Invariants {
                 self.checkpoints.key(cx, key, event, digest);
             }
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
-                self.observed(cx, observation);
+                self.on_observation(cx, observation);
                 self.checkpoints.observed(cx, observation);
             }
             _ if event.protocol_event::<DiskRestored>().is_some() => {
@@ -213,6 +224,7 @@ impl Invariants {
             }
             _ => {}
         }
+        // This comes last, because it reads `holders`, which the event may have changed.
         if let Some(ClusterProtocolEvent::Observed(
             ClusterObservation::Members(_)
             | ClusterObservation::DiskHeld { .. }
@@ -221,6 +233,31 @@ impl Invariants {
         {
             self.watch_quorum(cx);
         }
+    }
+
+    /// Reports that the second of `nodes` has written to `disk` over the writes of the first.
+    fn report_two_writers(
+        &mut self,
+        cx: &mut CheckContext,
+        disk: Signature,
+        nodes: [Initiator; 2],
+    ) {
+        let CheckContext { plan, cluster, .. } = *cx;
+        // Two nodes that have mounted the same disk keep writing even after they share a
+        // membership again.
+        let quirk = cx.profile().arbitration_min.is_zero().then_some("Q289863");
+        self.two_writers = quirk;
+        // The bus numbers the nodes from 0, and the cluster from 1.
+        let [last, writer] = nodes.map(|node| NodeId(node.0 + 1));
+        let action = describe_overwrite(disk, cluster.node(last));
+        let detail = format!("{} {action}", cluster.node(writer));
+        let config = plan.config.disks.iter().find(|shared| shared.signature == disk.0);
+        let violation = Violation {
+            hosts: vec![plan.host(writer), plan.host(last)],
+            objects: Vec::from_iter(config.map(|disk| disk.name.clone())),
+            ..cx.violation(invariant::ONE_WRITER, detail)
+        };
+        cx.report(violation, quirk);
     }
 
     /// Starts or ends the time that a node has to regain quorum or halt.
@@ -253,7 +290,8 @@ impl Invariants {
     fn replicas_read(&mut self, cx: &CheckContext, nodes: NodeSet) {
         // A forced cluster confirms writes that an ordinary majority may lack.
         let is_forced = cx.cluster.switches(cx.node).force_quorum.is_some();
-        if std::mem::replace(&mut self.was_forced, is_forced) || is_forced {
+        let was_forced = std::mem::replace(&mut self.was_forced, is_forced);
+        if was_forced || is_forced {
             return self.lose_store(cx.at, "quorum was forced (KB 258078)".into());
         }
         // A cluster that starts from old files may use lower epochs than a replica that it has not
@@ -264,6 +302,7 @@ impl Invariants {
             lost.at = cx.at;
             self.checkpoints.excuse_files(lost.excuse.clone());
         }
+        // `None` orders first, so a node that never lost its disks is intact.
         let is_intact =
             |node: &NodeId| cx.cluster.lost_disks_at(*node) <= self.installed.get(node).copied();
         let intact: NodeSet = nodes.iter().filter(is_intact).collect();
@@ -309,7 +348,7 @@ impl Invariants {
 
     /// Returns the Knowledge Base article that explains why there may be two clusters now: `"Q289863"`
     /// after an arbitration in a Windows version that arbitrates unsafely, or `"Q257901"` after a hang.
-    fn dispute(&self, profile: &ClusterProfile) -> Option<&'static str> {
+    fn split_quirk(&self, profile: &ClusterProfile) -> Quirk {
         let is_unsafe = self.disputed && profile.arbitration_min.is_zero();
         if is_unsafe {
             Some("Q289863")
@@ -322,15 +361,18 @@ impl Invariants {
 
     /// Marks the dispute over the quorum as over, if every node is in the cluster and sees all
     /// nodes as members.
-    fn settle(&mut self, plan: &ClusterPlan) {
-        let all: NodeSet = plan.config.node_ids().collect();
-        if self.in_cluster == all && all.iter().all(|node| self.members.get(&node) == Some(&all)) {
+    fn settle_dispute(&mut self, plan: &ClusterPlan) {
+        let nodes: NodeSet = plan.config.node_ids().collect();
+        if self.in_cluster == nodes
+            && nodes.iter().all(|node| self.members.get(&node) == Some(&nodes))
+        {
             self.disputed = false;
             self.is_split_by_hang = false;
         }
     }
 
-    fn down(&mut self, cx: &mut CheckContext, why: Option<HaltReason>) {
+    /// Handles the end of a node's service. `why` is the reason if the service halted.
+    fn on_down(&mut self, cx: &mut CheckContext, why: Option<HaltReason>) {
         let node = cx.node;
         if why == Some(HaltReason::UpdateFailed) {
             let action = "cannot apply an update that other nodes have applied";
@@ -360,20 +402,26 @@ impl Invariants {
         self.checkpoints.down(node);
     }
 
+    /// Returns the latest membership of `node`, which is empty if the node has reported none.
+    fn members_of(&self, node: NodeId) -> NodeSet {
+        self.members.get(&node).copied().unwrap_or_default()
+    }
+
     /// Returns `true` if the latest membership of `node` includes `member`.
     fn has_member(&self, node: NodeId, member: NodeId) -> bool {
         self.members.get(&node).is_some_and(|members| members.contains(member))
     }
 
-    fn one_owner(&mut self, cx: &mut CheckContext, resource: ResourceId) {
+    /// Checks that no other node runs the group of `resource`, whose code the node has started.
+    fn check_one_owner(&mut self, cx: &mut CheckContext, resource: ResourceId) {
         let CheckContext { at, node, plan, cluster, .. } = *cx;
-        let Some((group, mine)) = cluster.running(node, resource) else { return };
+        let Some((group, name)) = cluster.running(node, resource) else { return };
         if !cluster.is_up(node, at) {
             return;
         }
         for other in plan.config.node_ids().filter(|&other| other != node) {
             cx.out.checked(invariant::ONE_OWNER);
-            let Some(r) = cluster.running_resource_of(other, group) else { continue };
+            let Some(other_resource) = cluster.running_resource_of(other, group) else { continue };
             // Determine which node was removed: the other one, or this one, which is restarting
             // what it still owns. A node that is paused or hung counts as removed.
             let other_is_removed = !cluster.is_up(other, at) || !self.has_member(node, other);
@@ -389,16 +437,18 @@ impl Invariants {
                 });
                 continue;
             }
-            let its = cluster.running(other, r).map_or(String::new(), |(_, name)| name);
-            let action = format!("starts {mine} while {} runs {its}", cluster.node(other));
+            let other_name =
+                cluster.running(other, other_resource).map_or(String::new(), |(_, name)| name);
+            let action = format!("starts {name} while {} runs {other_name}", cluster.node(other));
             let violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(other)]);
-            return cx.report(violation.with_object(mine), self.dispute(cx.profile()));
+            return cx.report(violation.with_object(name), self.split_quirk(cx.profile()));
         }
     }
 
-    fn one_watcher(&mut self, cx: &mut CheckContext, of: (ResourceId, u32), watched: bool) {
+    /// Records whether the node watches a checkpoint, and checks that no other member does too.
+    fn check_one_watcher(&mut self, cx: &mut CheckContext, id: CheckpointId, watched: bool) {
         let CheckContext { at, node, plan, cluster, .. } = *cx;
-        let nodes = self.watchers.entry(of).or_default();
+        let nodes = self.watchers.entry(id).or_default();
         nodes.remove(node);
         if !watched {
             return;
@@ -413,14 +463,14 @@ impl Invariants {
         if let Some(other) = other
             && cluster.is_up(node, at)
         {
-            let (resource, number) = of;
+            let (resource, number) = id;
             let first = cluster.node(other);
             let second = cluster.node(node);
             let resource = cluster.resource(node, resource);
             let detail =
                 format!("{first} and {second} both watch checkpoint {number} of {resource}");
             let violation = cx.violation(invariant::ONE_WATCHER, detail).with_object(resource);
-            cx.report(violation.with_hosts([plan.host(other)]), self.dispute(cx.profile()));
+            cx.report(violation.with_hosts([plan.host(other)]), self.split_quirk(cx.profile()));
         }
     }
 
@@ -443,7 +493,7 @@ impl Invariants {
         if voters(owner) != voters(removed) {
             violation.excuse = self.lost_store.as_ref().map(|lost| lost.excuse.clone());
         }
-        cx.report(violation.with_object(name).since(since), self.dispute(cx.profile()));
+        cx.report(violation.with_object(name).since(since), self.split_quirk(cx.profile()));
     }
 
     /// Checks a node that reused the sequence number of a confirmed update, and has not halted.
@@ -456,22 +506,22 @@ impl Invariants {
         let action = format!("continues without committed {update}");
         let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, &action);
 
-        let quirk = self.unlogged.or(reuse.quirk).or(self.dispute(cx.profile()));
+        let quirk = self.logging_off.or(reuse.quirk).or(self.split_quirk(cx.profile()));
         cx.report(violation.with_object(update).since(reuse.since), quirk);
     }
 
-    fn observed(&mut self, cx: &mut CheckContext, observation: ClusterObservation) {
+    fn on_observation(&mut self, cx: &mut CheckContext, observation: ClusterObservation) {
         let CheckContext { node, plan, .. } = *cx;
         match observation {
             ClusterObservation::Applied { sequence, digest, .. } => {
-                self.applied(cx, sequence, digest)
+                self.on_applied(cx, sequence, digest)
             }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
-                self.one_watcher(cx, (resource, number), watched);
+                self.check_one_watcher(cx, (resource, number), watched);
             }
             ClusterObservation::Members(members) => {
                 self.members.insert(node, members);
-                self.settle(plan);
+                self.settle_dispute(plan);
             }
             ClusterObservation::Committed { sequence, digest, .. }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
@@ -479,42 +529,31 @@ impl Invariants {
                 self.record_commit(cx, sequence, digest);
             }
             ClusterObservation::UpdateSent { sequence } => {
-                let members = self.members.get(&node).copied().unwrap_or_default();
-                let logs = plan.config.store().logs_changes(members, cx.cluster.nodes(node));
-                self.sent_unlogged = (!logs).then_some(sequence);
+                self.sent_unlogged = (!self.logs_changes(cx)).then_some(sequence);
             }
             ClusterObservation::ReplicasRead(nodes) => self.replicas_read(cx, nodes),
             ClusterObservation::ReplicaInstalled(share) => _ = self.installed.insert(share, cx.at),
             ClusterObservation::ReplayBegan { sequence } => {
-                self.replayed.insert(node, (sequence, SortedMap::new()));
+                self.replayed.insert(node, Replay { base: sequence, changes: SortedMap::new() });
             }
             ClusterObservation::Replayed { sequence, digest } => {
-                if let Some((_, changes)) = self.replayed.get_mut(&node) {
-                    changes.insert(sequence, digest);
+                if let Some(replay) = self.replayed.get_mut(&node) {
+                    replay.changes.insert(sequence, digest);
                 }
             }
-            ClusterObservation::Formed => {
-                self.is_split_by_hang |= plan.config.quorum_disk().is_some()
-                    && self.without_quorum.keys().any(|&owner| cx.cluster.is_hung(owner));
-                self.in_cluster.insert(node);
-                self.formed(cx);
-                self.outdated_log = None;
-                self.was_log_unusable = false;
-                self.forming_restored.remove(&node);
-                self.restored.remove(node);
-                self.settle(plan);
-            }
+            ClusterObservation::Formed => self.on_formed(cx),
             ClusterObservation::Joined => {
                 self.restored.remove(node);
                 self.in_cluster.insert(node);
-                self.settle(plan);
+                self.settle_dispute(plan);
             }
             ClusterObservation::Resource { resource, state: ResourceState::OnlinePending }
                 if cx.plan.config.quorum == QuorumKind::Disk(resource) =>
             {
                 // A reset that precedes the start of the quorum resource was meant for another disk.
-                if let Some(until) = self.unaware_until.remove(&Some(node)) {
-                    let unrelated = self.unaware_until.entry(None).or_insert(until);
+                if let Some(until) = self.unaware_until.remove(&ResetOrigin::Node(node)) {
+                    let unrelated =
+                        self.unaware_until.entry(ResetOrigin::Unrelated).or_insert(until);
                     *unrelated = until.max(*unrelated);
                 }
             }
@@ -541,7 +580,7 @@ impl Invariants {
                 if plan.config.quorum_disk() == Some(disk) {
                     self.holders.remove(node);
                     if held {
-                        self.one_holder(cx);
+                        self.check_one_holder(cx);
                     }
                 }
             }
@@ -549,11 +588,26 @@ impl Invariants {
         }
     }
 
+    /// Handles a node that has formed the cluster.
+    fn on_formed(&mut self, cx: &mut CheckContext) {
+        let CheckContext { node, plan, .. } = *cx;
+        self.is_split_by_hang |= plan.config.quorum_disk().is_some()
+            && self.without_quorum.keys().any(|&owner| cx.cluster.is_hung(owner));
+        self.in_cluster.insert(node);
+        // The check looks for excuses in the state that is reset below.
+        self.check_nothing_lost(cx);
+        self.outdated_log = None;
+        self.was_log_unusable = false;
+        self.forming_restored.remove(&node);
+        self.restored.remove(node);
+        self.settle_dispute(plan);
+    }
+
     /// Remembers a committed update that the quorum log should hold.
     fn record_commit(&mut self, cx: &CheckContext, sequence: u64, digest: u64) {
-        let mut switches = cx.plan.config.node_ids().map(|node| cx.cluster.switches(node));
-        if switches.any(|own| own.no_quorum_logging || own.fix_quorum) {
-            self.unlogged = Some("Q258078");
+        let mut node_switches = cx.plan.config.node_ids().map(|node| cx.cluster.switches(node));
+        if node_switches.any(|switches| switches.no_quorum_logging || switches.fix_quorum) {
+            self.logging_off = Some("Q258078");
         }
         self.committed.insert(sequence, Commit { digest, at: cx.at });
         while self.committed.len() > UPDATES_MAX {
@@ -562,27 +616,31 @@ impl Invariants {
     }
 
     /// Checks that no other node holds the quorum disk, which the current node has just reserved.
-    fn one_holder(&mut self, cx: &mut CheckContext) {
+    fn check_one_holder(&mut self, cx: &mut CheckContext) {
         let CheckContext { at, node, plan, cluster, .. } = *cx;
         cx.out.checked(invariant::ONE_HOLDER);
-        let mut others = self.unaware_until.iter().filter(|(by, _)| **by != Some(node));
-        let disturbed = match self.resets.remove(&node) {
+        // After a reset that was not part of this attempt, a holder may not know of its loss.
+        let may_be_unaware = match self.resets.remove(&node) {
             Some(resets) => resets > 1,
-            None => others.any(|(_, until)| at < *until),
+            None => self
+                .unaware_until
+                .iter()
+                .any(|(&origin, &until)| origin != ResetOrigin::Node(node) && at < until),
         };
-        let other = self.holders.iter().find(|&other| !disturbed && cluster.is_up(other, at));
+        let other = self.holders.iter().find(|&other| !may_be_unaware && cluster.is_up(other, at));
         self.holders.insert(node);
         let Some(other) = other else { return };
         let action = format!("takes the quorum disk while {} holds it", cluster.node(other));
         // A starting NT 4.0 node does not wait for a defender.
         let boots = !self.in_cluster.contains(node) && cx.profile().booting_node_takes_quorum;
-        let quirk = if boots { Some("Q248663") } else { self.dispute(cx.profile()) };
+        let quirk = if boots { Some("Q248663") } else { self.split_quirk(cx.profile()) };
         let violation = cx.blame(invariant::ONE_HOLDER, &action).with_hosts([plan.host(other)]);
         cx.report(violation.with_object(QUORUM), quirk);
     }
 
-    fn applied(&mut self, cx: &mut CheckContext, sequence: u64, digest: u64) {
-        let CheckContext { at, node, plan, cluster, .. } = *cx;
+    /// Checks that the node applies updates without gaps, and the same ones as the other members.
+    fn on_applied(&mut self, cx: &mut CheckContext, sequence: u64, digest: u64) {
+        let node = cx.node;
         cx.out.checked(invariant::UPDATE_ORDER);
         let update = AppliedUpdate { sequence, digest };
         let last = self.last_applied.insert(node, update).map(|last| last.sequence);
@@ -593,39 +651,10 @@ impl Invariants {
         }
         // A sequence number that no remaining member has applied is reused. Also, no other node
         // will apply what a removed node applies before it learns of its removal.
-        let members = self.members.get(&node).copied().unwrap_or_default();
-        let has = |(other, last): (&NodeId, &AppliedUpdate)| {
-            *other != node && members.contains(*other) && last.sequence >= sequence
-        };
-        let is_new = !self.last_applied.iter().any(has);
-        if is_new {
-            if !self.committed.is_empty() {
-                cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
-            }
-            if self.committed.get(&sequence).is_some_and(|commit| commit.digest != digest) {
-                let check_at = allow_time_to_halt(cx);
-                let quirk = self.dispute(cx.profile());
-                self.reused.push(SequenceReuse { since: at, check_at, node, sequence, quirk });
-            }
-            self.updates.insert(sequence, digest);
-            let logs = plan.config.store().logs_changes(members, cluster.nodes(node));
-            self.logged.insert(sequence, logs && self.sent_unlogged != Some(sequence));
-        }
-        let first = if is_new { digest } else { *self.updates.entry(sequence).or_insert(digest) };
-        let counts_node =
-            |other| self.members.get(other).is_none_or(|theirs| theirs.contains(node));
-        // The number may since have been used again by the cluster that is replacing these members.
-        let is_contradicted = || {
-            self.last_applied
-                .iter()
-                .any(|(other, last)| has((other, last)) && counts_node(other) && *last != update)
-        };
-        if first != digest && cluster.is_up(node, at) && is_contradicted() {
-            let action =
-                format!("applied a different change as update {sequence} than the other nodes did");
-            let violation = cx.blame(invariant::UPDATE_ORDER, &action);
-            let violation = violation.with_hosts(members.iter().map(|member| plan.host(member)));
-            cx.report(violation.with_object(update_name(sequence)), self.dispute(cx.profile()));
+        if self.peers_that_reached(node, sequence).next().is_none() {
+            self.record_new_update(cx, update);
+        } else {
+            self.check_same_update(cx, update);
         }
         while self.updates.len() > UPDATES_MAX {
             self.updates.pop_first();
@@ -633,46 +662,105 @@ impl Invariants {
         }
     }
 
+    /// Returns the other members of `node` that have applied update `sequence` or a later one, each
+    /// with its latest update.
+    fn peers_that_reached(
+        &self,
+        node: NodeId,
+        sequence: u64,
+    ) -> impl Iterator<Item = (&NodeId, &AppliedUpdate)> {
+        let members = self.members_of(node);
+        self.last_applied.iter().filter(move |&(&other, last)| {
+            other != node && members.contains(other) && last.sequence >= sequence
+        })
+    }
+
+    /// Records an update that the node is the first of its members to apply.
+    fn record_new_update(&mut self, cx: &mut CheckContext, update: AppliedUpdate) {
+        let CheckContext { at, node, .. } = *cx;
+        let AppliedUpdate { sequence, digest } = update;
+        if !self.committed.is_empty() {
+            cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
+        }
+        if self.committed.get(&sequence).is_some_and(|commit| commit.digest != digest) {
+            let check_at = allow_time_to_halt(cx);
+            let quirk = self.split_quirk(cx.profile());
+            self.reused.push(SequenceReuse { since: at, check_at, node, sequence, quirk });
+        }
+        self.updates.insert(sequence, digest);
+        let is_logged = self.logs_changes(cx) && self.sent_unlogged != Some(sequence);
+        self.logged.insert(sequence, is_logged);
+    }
+
+    /// Checks that `update` is the change that other members applied under the same number.
+    fn check_same_update(&mut self, cx: &mut CheckContext, update: AppliedUpdate) {
+        let CheckContext { at, node, plan, cluster, .. } = *cx;
+        let AppliedUpdate { sequence, digest } = update;
+        let first_digest = *self.updates.entry(sequence).or_insert(digest);
+        if first_digest == digest || !cluster.is_up(node, at) {
+            return;
+        }
+        // The number may since have been reused by the cluster that is replacing these members.
+        let is_contradicted = self.peers_that_reached(node, sequence).any(|(peer, last)| {
+            let counts_node = self.members.get(peer).is_none_or(|members| members.contains(node));
+            counts_node && *last != update
+        });
+        if is_contradicted {
+            let action =
+                format!("applied a different change as update {sequence} than the other nodes did");
+            let members = self.members_of(node);
+            let violation = cx.blame(invariant::UPDATE_ORDER, &action);
+            let violation = violation.with_hosts(members.iter().map(|member| plan.host(member)));
+            cx.report(violation.with_object(update_name(sequence)), self.split_quirk(cx.profile()));
+        }
+    }
+
+    /// Returns `true` if changes go to the quorum log under the node's latest membership.
+    fn logs_changes(&self, cx: &CheckContext) -> bool {
+        cx.plan.config.store().logs_changes(self.members_of(cx.node), cx.cluster.nodes(cx.node))
+    }
+
     /// Checks that a node that has formed a cluster starts with every confirmed change.
-    fn formed(&mut self, cx: &mut CheckContext) {
+    fn check_nothing_lost(&mut self, cx: &mut CheckContext) {
         let CheckContext { node, cluster, .. } = *cx;
         // A node that was paused in the meantime may stop at this same instant.
-        let Some(has) = cluster.sequence(node) else { return };
+        let Some(loaded) = cluster.sequence(node) else { return };
         if !self.committed.is_empty() {
             cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
         }
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
         // A restored node that finds no quorum log to replay cannot know what it has lost, and
         // neither can a node that replays the log that such a node started.
-        let is_excused = self.restored.contains(node) && !self.replayed.contains_key(&node)
-            || self.outdated_log == Some(has);
-        if newest > has && !is_excused {
+        let is_restored_without_log =
+            self.restored.contains(node) && !self.replayed.contains_key(&node);
+        let is_excused = is_restored_without_log || self.outdated_log == Some(loaded);
+        if newest > loaded && !is_excused {
             let action = format!(
-                "forms the cluster with its database as of update {has}, but update {newest} was \
-                 committed"
+                "forms the cluster with its database as of update {loaded}, but update {newest} \
+                 was committed"
             );
             self.report_loss(cx, newest, &action, self.quirk_of_old_database(cx));
-        } else if let Some((from, changes)) = self.replayed.remove(&node) {
-            let is_lost = |(sequence, commit): &(&u64, &Commit)| {
-                changes.get(sequence) != Some(&commit.digest)
-            };
-            let lost = self.committed.range(from + 1..).find(is_lost);
-            if let Some((&sequence, _)) = lost
-                && !is_excused
-            {
-                let instead = if changes.contains_key(&sequence) {
-                    ": its log has a different change with that sequence number"
-                } else {
-                    ""
-                };
-                let action =
-                    format!("forms the cluster without committed update {sequence}{instead}");
-                self.report_loss(cx, sequence, &action, full_log_quirk(cx.profile()));
-            }
+        } else if let Some(replay) = self.replayed.remove(&node)
+            && !is_excused
+        {
+            self.check_replay(cx, &replay);
         }
         // The forming node continues numbering from its own database.
-        self.updates.retain(|&sequence, _| sequence <= has);
-        self.committed.retain(|&sequence, _| sequence <= has);
+        self.updates.retain(|&sequence, _| sequence <= loaded);
+        self.committed.retain(|&sequence, _| sequence <= loaded);
+    }
+
+    /// Reports the first confirmed change after the base of `replay` that was not replayed.
+    fn check_replay(&self, cx: &mut CheckContext, replay: &Replay) {
+        for (&sequence, commit) in self.committed.range(replay.base + 1..) {
+            let instead = match replay.changes.get(&sequence) {
+                Some(&digest) if digest == commit.digest => continue,
+                Some(_) => ": its log has a different change with that sequence number",
+                None => "",
+            };
+            let action = format!("forms the cluster without committed update {sequence}{instead}");
+            return self.report_loss(cx, sequence, &action, full_log_quirk(cx.profile()));
+        }
     }
 
     /// Returns the documented defect that made the node form the cluster from an old database.
@@ -694,9 +782,10 @@ impl Invariants {
         let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, action);
         let mut violation = violation.with_object(update_name(sequence)).since(commit.at);
         violation.excuse = self.excuse_for(commit);
-        cx.report(violation, self.unlogged.or(quirk));
+        cx.report(violation, self.logging_off.or(quirk));
     }
 
+    /// Returns the excuse for losing `commit`, if the quorum's files may have been lost since.
     fn excuse_for(&self, commit: Commit) -> Option<Excuse> {
         self.lost_store.as_ref().filter(|lost| lost.at >= commit.at).map(|lost| lost.excuse.clone())
     }

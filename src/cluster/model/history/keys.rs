@@ -14,6 +14,11 @@
 //! A change does not count as lost if it was reverted by hand, is in the restored content anyway,
 //! or was made while the key was not checkpointed. If a value was written many times, each lost
 //! write counts, and it counts once. [`KeyLineage`] knows which changes each copy descends from.
+//!
+//! The tracker finds changes by comparing each node's registry with its own copy of each key. An
+//! event only marks the node, and [`KeyTracker::record_changes`] compares at the end of the
+//! instant. Whatever replaces a key without being an edit, such as a boot or a restore, must
+//! therefore call [`KeyTracker::reset_baseline`] before then.
 
 use super::inspector::{ClusterInspector, ClusterStateView};
 use crate::model::events::{ClusterProtocolEvent, KeyEvent};
@@ -71,20 +76,22 @@ pub(in crate::model) struct KeyTracker {
     /// Each node's whole registry when its `copies` were last brought up to date. It shows which
     /// keys have changed since, and is kept only if there are many keys.
     registries: SortedMap<NodeId, RegKey>,
+    /// The checkpoints whose keys each node is watching.
     watched: SortedSet<(NodeId, CheckpointId)>,
     /// The checkpoints that a node was watching when its cluster service stopped, until the node is
     /// a member again. Their resources may still be running and writing there.
     abandoned: SortedSet<(NodeId, CheckpointId)>,
     /// The time at which each node last read a key for a save, by key number.
-    read: SortedMap<(NodeId, u64), SimTime>,
+    read_at: SortedMap<(NodeId, u64), SimTime>,
     /// The saves in progress, keyed by node and checkpoint.
     saving: SortedMap<(NodeId, CheckpointId), Save>,
     /// The latest save that was in progress when a node stopped.
     interrupted: SortedMap<(NodeId, CheckpointId), Save>,
-    saved: SortedMap<CheckpointId, SimTime>,
+    /// For each checkpoint, the time at which the content of its file was read from the registry.
+    saved_at: SortedMap<CheckpointId, SimTime>,
     /// The number of saves of each checkpoint that were caused by a change to its key. The count is
     /// reset when the timeline reports a restore, or a save for any other reason.
-    saves: SortedMap<CheckpointId, u32>,
+    save_counts: SortedMap<CheckpointId, u32>,
     /// The nodes whose registry has changed at the current simulated time.
     changed_nodes: NodeSet,
     /// The resources that have had a checkpointed key at any time.
@@ -152,131 +159,152 @@ impl KeyTracker {
     }
 
     /// Processes one event from a node.
-    pub(super) fn on_event(&mut self, node: NodeId, what: HostEventKind, now: &ClusterStateView) {
-        match (what, what.protocol_event()) {
+    pub(super) fn on_event(&mut self, node: NodeId, event: HostEventKind, view: &ClusterStateView) {
+        match (event, event.protocol_event()) {
             (HostEventKind::Up, _) => {
                 self.registries.remove(&node);
-                self.abandoned.retain(|(of, _)| *of != node);
-                self.reset_baseline(node, &KeyPath::root(), now);
+                self.abandoned.retain(|(holder, _)| *holder != node);
+                self.reset_baseline(node, &KeyPath::root(), view);
             }
             (HostEventKind::Down(_), _) | (_, Some(&ClusterProtocolEvent::Down(_))) => {
-                self.abandoned.extend(self.watched.iter().filter(|(of, _)| *of == node));
-                self.watched.retain(|(of, _)| *of != node);
-                self.interrupted.extend(self.saving.extract_if(.., |(of, _), _| *of == node));
+                self.abandoned.extend(self.watched.iter().filter(|(holder, _)| *holder == node));
+                self.watched.retain(|(holder, _)| *holder != node);
+                self.interrupted
+                    .extend(self.saving.extract_if(.., |(holder, _), _| *holder == node));
             }
             (HostEventKind::Registry, _) => self.changed_nodes.insert(node),
             (_, Some(&ClusterProtocolEvent::Key { key, event, .. })) => {
-                self.key(node, key, event, now)
+                self.on_key_event(node, key, event, view)
             }
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
-                self.observed(node, observation, now)
+                self.on_observation(node, observation, view)
             }
             _ => {}
         }
     }
 
-    fn key(&mut self, node: NodeId, number: u64, event: KeyEvent, now: &ClusterStateView) {
+    /// Processes an event on the key whose path has the digest `number`.
+    fn on_key_event(
+        &mut self,
+        node: NodeId,
+        number: u64,
+        event: KeyEvent,
+        view: &ClusterStateView,
+    ) {
         if event == KeyEvent::Saved {
             // Record this for unlisted keys too, because a new checkpoint is read before it is
             // listed.
-            self.read.insert((node, number), now.at);
+            self.read_at.insert((node, number), view.at);
         }
         let first = self.listed.ids_of(number).next();
         let Some(key) = first.and_then(|id| self.listed.get(&id)) else { return };
         match event {
             // With no service running, this is the initial save made during cluster setup.
-            KeyEvent::Saved if now.service(node).is_none() => {
-                self.saved.extend(self.listed.ids_of(number).map(|id| (id, now.at)));
+            KeyEvent::Saved if view.service(node).is_none() => {
+                self.saved_at.extend(self.listed.ids_of(number).map(|id| (id, view.at)));
             }
             KeyEvent::NotSaved => {
-                let why = match content(node, key, now) {
+                let why = match content(node, key, view) {
                     Some(_) => "the cluster service is denied access",
                     None => "it does not exist",
                 };
                 let text = format!("cannot save {key}: {why}; the checkpoint is unchanged");
                 self.notes.push((key.clone(), text));
             }
-            KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key.clone(), now),
+            KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key.clone(), view),
             _ => {}
         }
     }
 
-    fn observed(&mut self, node: NodeId, observation: ClusterObservation, now: &ClusterStateView) {
+    fn on_observation(
+        &mut self,
+        node: NodeId,
+        observation: ClusterObservation,
+        view: &ClusterStateView,
+    ) {
         match observation {
-            ClusterObservation::Reloaded(None) => self.reloaded(node, now),
+            ClusterObservation::Reloaded(None) => self.on_reloaded(node, view),
             ClusterObservation::Formed | ClusterObservation::Joined => {
-                self.abandoned.retain(|(of, _)| *of != node);
+                self.abandoned.retain(|(holder, _)| *holder != node);
             }
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
-                let of = (node, (resource, number));
+                let id = (resource, number);
                 if watched {
-                    self.watched.insert(of);
+                    self.watched.insert((node, id));
                     // The resource starts from this copy, even if there was no file to restore.
-                    self.record_losses(node, (resource, number), Succession::Started, now);
+                    self.record_losses(node, id, Succession::Started, view);
                 } else {
-                    self.watched.remove(&of);
+                    self.watched.remove(&(node, id));
                 }
             }
             ClusterObservation::CheckpointSaving { resource, number, cause, digest } => {
                 let id = (resource, number);
                 // A checkpoint that is being added or deleted is not listed.
                 let Some(key) = self.listed.get(&id) else { return };
-                let read = self.read.get(&(node, key.digest())).copied().unwrap_or(now.at);
+                let read = self.read_at.get(&(node, key.digest())).copied().unwrap_or(view.at);
                 self.saving.insert((node, id), Save { read, cause, digest });
             }
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
-                let id = (resource, number);
-                let Some(Save { read, cause, .. }) = self.saving.remove(&(node, id)) else {
-                    return;
-                };
-                // A node that was hung learns of its write after its successor has replaced the file.
-                if self.saved.get(&id) > Some(&read) {
-                    return;
-                }
-                let note = self.saved(node, id, (read, cause), now);
-                self.notes.extend(self.listed.get(&id).cloned().zip(note));
-                self.record_losses(node, id, Succession::Continued, now);
+                self.on_saved(node, (resource, number), view);
             }
             ClusterObservation::CheckpointRestored { resource, number, digest } => {
-                let id = (resource, number);
-                let Some(key) = self.listed.get(&id).cloned() else { return };
-                let name = name_of(resource, now.site, now.world);
-                let before = self.take_omitted_note(id);
-                // A save can reach the file although its node never learned so.
-                for (&(_, of), save) in self.saving.iter().chain(&self.interrupted) {
-                    if of == id
-                        && Some(save.digest) == digest
-                        && self.saved.get(&id) < Some(&save.read)
-                    {
-                        self.saved.insert(id, save.read);
-                    }
-                }
-                let text = match (digest, self.saved.get(&id)) {
-                    (None, _) => format!(
-                        "cannot restore {key} for {name} (event 1024); the local key is unchanged"
-                    ),
-                    (_, None) => format!("restores {key} before {name} goes online{before}"),
-                    (_, Some(&SimTime::ZERO)) => format!(
-                        "restores {key} before {name} goes online, as saved when the cluster was \
-                         installed{before}"
-                    ),
-                    (_, Some(saved)) => format!(
-                        "restores {key} before {name} goes online, as saved at {saved}{before}"
-                    ),
-                };
-                self.notes.push((key, text));
-                if digest.is_some() {
-                    self.record_losses(node, id, Succession::Restored, now);
-                }
+                self.on_restored(node, (resource, number), digest, view);
             }
             _ => {}
         }
     }
 
+    /// Handles the confirmation that `node` has written the file of a checkpoint.
+    fn on_saved(&mut self, node: NodeId, id: CheckpointId, view: &ClusterStateView) {
+        let Some(save) = self.saving.remove(&(node, id)) else { return };
+        // A node that was hung learns of its write after its successor has replaced the file.
+        if self.saved_at.get(&id).is_some_and(|&latest| latest > save.read) {
+            return;
+        }
+        self.record_save(node, id, save, view);
+        self.record_losses(node, id, Succession::Continued, view);
+    }
+
+    /// Handles an attempt by `node` to restore a checkpoint. `digest` identifies the restored
+    /// content, and is `None` if the attempt failed.
+    fn on_restored(
+        &mut self,
+        node: NodeId,
+        id: CheckpointId,
+        digest: Option<u64>,
+        view: &ClusterStateView,
+    ) {
+        let Some(key) = self.listed.get(&id).cloned() else { return };
+        let (resource, _) = id;
+        let name = name_of(resource, view.site, view.world);
+        let omitted = self.take_omitted_note(id);
+        let Some(digest) = digest else {
+            let text =
+                format!("cannot restore {key} for {name} (event 1024); the local key is unchanged");
+            return self.notes.push((key, text));
+        };
+
+        // A save can reach the file although its node never learned so.
+        for (&(_, checkpoint), save) in self.saving.iter().chain(&self.interrupted) {
+            let was_restored = checkpoint == id && save.digest == digest;
+            if was_restored && self.saved_at.get(&id).is_none_or(|&latest| latest < save.read) {
+                self.saved_at.insert(id, save.read);
+            }
+        }
+        let origin = match self.saved_at.get(&id) {
+            None => String::new(),
+            Some(&SimTime::ZERO) => ", as saved when the cluster was installed".to_string(),
+            Some(saved) => format!(", as saved at {saved}"),
+        };
+        let text = format!("restores {key} before {name} goes online{origin}{omitted}");
+        self.notes.push((key, text));
+        self.record_losses(node, id, Succession::Restored, view);
+    }
+
     /// Rereads from the cluster database which registry keys are checkpointed. Edits made to a key
     /// while it was not checkpointed are never counted as lost.
-    fn reloaded(&mut self, node: NodeId, now: &ClusterStateView) {
-        let Some(service) = now.service(node) else { return };
+    fn on_reloaded(&mut self, node: NodeId, view: &ClusterStateView) {
+        let Some(service) = view.service(node) else { return };
         let database = service.database();
         if self.sequence == database.sequence && self.sequence != 0 {
             return;
@@ -285,16 +313,16 @@ impl KeyTracker {
         let listed = ListedKeys::new(&database.all_checkpoints());
         let stays =
             |id: &CheckpointId| listed.get(id).is_some_and(|key| self.listed.get(id) == Some(key));
-        self.saved.retain(|id, _| stays(id));
-        self.saves.retain(|id, _| stays(id));
+        self.saved_at.retain(|id, _| stays(id));
+        self.save_counts.retain(|id, _| stays(id));
         self.copies.retain(|(_, key), _| self.listed.contains(key) && listed.contains(key));
         self.lineages.retain(|key, _| listed.contains(key));
         self.checkpointed.extend(listed.resources());
         self.listed = listed;
-        for node in now.plan.config.node_ids() {
+        for node in view.plan.config.node_ids() {
             for key in self.listed.keys() {
-                let has = || content(node, key, now).cloned();
-                self.copies.entry((node, key.clone())).or_insert_with(has);
+                let current = || content(node, key, view).cloned();
+                self.copies.entry((node, key.clone())).or_insert_with(current);
             }
         }
         self.registries.clear();
@@ -304,10 +332,10 @@ impl KeyTracker {
     /// without recording a change.
     ///
     /// Only checkpointed keys at, above or below the path `at` are affected.
-    fn reset_baseline(&mut self, node: NodeId, at: &KeyPath, now: &ClusterStateView) {
+    fn reset_baseline(&mut self, node: NodeId, at: &KeyPath, view: &ClusterStateView) {
         for key in self.listed.overlapping(at) {
-            let has = content(node, key, now).cloned();
-            self.copies.insert((node, key.clone()), has);
+            let current = content(node, key, view).cloned();
+            self.copies.insert((node, key.clone()), current);
         }
     }
 
@@ -317,69 +345,66 @@ impl KeyTracker {
     }
 
     /// Records the registry changes made at the instant that has just ended.
-    pub(super) fn record_changes(&mut self, now: &ClusterStateView) {
+    pub(super) fn record_changes(&mut self, view: &ClusterStateView) {
         for node in std::mem::take(&mut self.changed_nodes).iter() {
             let keys = self.listed.keys();
-            let root = now.registry(node).map(Registry::root);
+            let root = view.registry(node).map(Registry::root);
             let before = match root {
                 Some(root) if keys.len() > FEW_KEYS => self.registries.insert(node, root.clone()),
                 _ => None,
             };
             visit_changed(keys, 0, (before.as_ref(), root), &mut |key| {
-                let has = content(node, key, now);
+                let current = content(node, key, view);
                 let copy = self.copies.entry((node, key.clone())).or_default();
-                if copy.as_ref().map(Arc::as_ptr) == has.map(Arc::as_ptr) {
+                // A key that still shares its allocation with the copy has not changed.
+                if copy.as_ref().map(Arc::as_ptr) == current.map(Arc::as_ptr) {
                     return;
                 }
                 let is_owned = |id: &CheckpointId| {
                     self.watched.contains(&(node, *id))
                         || self.abandoned.contains(&(node, *id))
-                        || owner_of(id.0, now.site, now.world) == Some(node)
+                        || owner_of(id.0, view.site, view.world) == Some(node)
                 };
                 let owned = Vec::from_iter(self.listed.ids_of(key.digest()).filter(is_owned));
                 let lineage = self.lineages.entry(key.clone()).or_default();
-                let write = Write { node, at: now.at, owned };
-                lineage.record(copy.as_deref(), has.map(Arc::as_ref), &write);
-                *copy = has.cloned();
+                let write = Write { node, at: view.at, owned };
+                lineage.record(copy.as_deref(), current.map(Arc::as_ref), &write);
+                *copy = current.cloned();
             });
         }
     }
 
-    /// Handles a completed save by marking the changes made up to the time `read` as saved. Returns
-    /// the timeline line about the save, or `None` if the line is omitted.
-    fn saved(
-        &mut self,
-        node: NodeId,
-        id: CheckpointId,
-        (read, cause): (SimTime, SaveCause),
-        now: &ClusterStateView,
-    ) -> Option<String> {
-        let key = self.listed.get(&id)?.clone();
-        self.saved.insert(id, read);
-        let saves = self.saves.entry(id).or_default();
+    /// Marks the changes that a completed save contains as saved, and adds a timeline line unless
+    /// [`SHOWN_MAX`] is exceeded.
+    fn record_save(&mut self, node: NodeId, id: CheckpointId, save: Save, view: &ClusterStateView) {
+        let Save { read, cause, .. } = save;
+        let Some(key) = self.listed.get(&id).cloned() else { return };
+        self.saved_at.insert(id, read);
+        let saves = self.save_counts.entry(id).or_default();
         *saves += u32::from(cause == SaveCause::Changed);
         let is_shown = cause != SaveCause::Changed || *saves <= SHOWN_MAX;
         let lineage = self.lineages.get_mut(&key);
         let parts = lineage.map(|lineage| lineage.save(node, read)).unwrap_or_default();
         if !is_shown {
-            return None;
+            return;
         }
         let values = describe_saved(&parts);
-        let resource = name_of(id.0, now.site, now.world);
+        let resource = name_of(id.0, view.site, view.world);
         let why = match cause {
             SaveCause::Added => format!("the key was added to the checkpoints of {resource}"),
             SaveCause::Changed => format!("the key changed while {resource} was online"),
             SaveCause::Offline => format!("{resource} is going offline"),
             SaveCause::Recovered => "all checkpoints are being recreated".to_string(),
         };
-        let before =
+        let omitted =
             if cause == SaveCause::Changed { String::new() } else { self.take_omitted_note(id) };
-        Some(format!("saves {key}: {why}{values}{before}"))
+        let text = format!("saves {key}: {why}{values}{omitted}");
+        self.notes.push((key, text));
     }
 
     /// Returns a suffix that states how many saves the timeline omitted, and resets the count.
     fn take_omitted_note(&mut self, id: CheckpointId) -> String {
-        match self.saves.remove(&id).unwrap_or(0).saturating_sub(SHOWN_MAX) {
+        match self.save_counts.remove(&id).unwrap_or(0).saturating_sub(SHOWN_MAX) {
             0 => String::new(),
             1 => "; one earlier save is not shown".to_string(),
             times => format!("; {times} earlier saves are not shown"),
@@ -393,24 +418,24 @@ impl KeyTracker {
         node: NodeId,
         id: CheckpointId,
         reason: Succession,
-        now: &ClusterStateView,
+        view: &ClusterStateView,
     ) {
         self.latest_users.insert(id, node);
         let Some(key) = self.listed.get(&id).cloned() else { return };
         let Some(copy) = self.copies.get(&(node, key.clone())) else { return };
         let Some(lineage) = self.lineages.get_mut(&key) else { return };
         let mut rivals = NodeSet::default();
-        for other in now.plan.config.node_ids() {
+        for other in view.plan.config.node_ids() {
             if other != node && self.watched.contains(&(other, id)) {
                 rivals.insert(other);
             }
         }
         let content = copy.as_deref();
         let successor = Successor { node, checkpoint: id, content, reason, rivals };
-        let known = self.losses.len();
+        let count_before = self.losses.len();
         for lost in lineage.continue_with(&successor) {
             self.losses.push(KeyLoss {
-                at: now.at,
+                at: view.at,
                 resource: id.0,
                 count: lost.count,
                 changed: (lost.first, lost.last),
@@ -420,14 +445,14 @@ impl KeyTracker {
                 current_content: content_at(content, &lost.place),
                 place: lost.place,
                 lost_content: lost.content,
-                saved: self.saved.get(&id).copied(),
+                saved: self.saved_at.get(&id).copied(),
             });
         }
-        let new = &self.losses[known..];
-        for loss in new {
-            self.notes.push((key.clone(), format!("loses {}", loss.text(now.node(loss.node)))));
+        let new_losses = &self.losses[count_before..];
+        for loss in new_losses {
+            self.notes.push((key.clone(), format!("loses {}", loss.text(view.node(loss.node)))));
         }
-        let periods = new.iter().map(|loss| loss.changed);
+        let periods = new_losses.iter().map(|loss| loss.changed);
         let first = periods.clone().map(|(first, _)| first).min();
         let last = periods.map(|(_, last)| last).max();
         if let (Some(first), Some(last)) = (first, last) {
@@ -437,23 +462,24 @@ impl KeyTracker {
 
     /// Records the registry changes that are still lost when the run ends. Such changes were made
     /// by a resource's former owner after another node had taken over.
-    pub(super) fn end(&mut self, now: &ClusterStateView) {
-        let watched = SortedSet::from_iter(self.watched.iter().map(|&(_, id)| id));
+    pub(super) fn end(&mut self, view: &ClusterStateView) {
+        let watched_even_if_paused = SortedSet::from_iter(self.watched.iter().map(|&(_, id)| id));
         // A paused node still watches its keys, but no client uses its copies.
-        self.watched
-            .retain(|&(node, _)| now.world.host(now.plan.host(node)).state() != HostState::Paused);
+        self.watched.retain(|&(node, _)| {
+            view.world.host(view.plan.host(node)).state() != HostState::Paused
+        });
         let mut in_use = SortedSet::new();
         for (node, id) in self.watched.clone() {
-            self.record_losses(node, id, Succession::Continued, now);
+            self.record_losses(node, id, Succession::Continued, view);
             in_use.insert(id);
         }
         for (id, node) in self.latest_users.clone() {
             let is_stopped = !in_use.contains(&id);
-            let has_former_owner = watched.contains(&id)
-                || self.abandoned.iter().any(|&(former, of)| of == id && former != node);
+            let has_former_owner = watched_even_if_paused.contains(&id)
+                || self.abandoned.iter().any(|&(former, left)| left == id && former != node);
             if is_stopped && has_former_owner {
                 // The node that took over from a paused or halted one has failed too.
-                self.record_losses(node, id, Succession::Continued, now);
+                self.record_losses(node, id, Succession::Continued, view);
             }
             // Only the next start of the resource would show the fate of its unsaved changes.
             if let Some(lineage) = self.listed.get(&id).and_then(|key| self.lineages.get(key))
@@ -482,7 +508,7 @@ impl KeyLoss {
         let KeyLoss { count, key, place, .. } = self;
         let (first, last) = self.changed;
         let name = place.full_name(key);
-        let what = match (count, &self.lost_content) {
+        let change = match (count, &self.lost_content) {
             (1, PartContent::Value(_)) => {
                 format!(
                     "{} in {key}, changed on {node} at {last:#}",
@@ -502,14 +528,14 @@ impl KeyLoss {
             Some(saved) => format!("the checkpoint saved at {saved:#}"),
             None => "the registry now".to_string(),
         };
-        let has = match (&self.current_content, &self.lost_content) {
+        let current = match (&self.current_content, &self.lost_content) {
             (PartContent::Value(value), _) => format!("has the value {}", display_value(value)),
             (PartContent::Nothing, PartContent::Value(_)) => "lacks the value".to_string(),
             (PartContent::Nothing, _) => "lacks the key".to_string(),
             (PartContent::Key, _) => "contains the key".to_string(),
             (PartContent::Rights(_), _) => "has different permissions".to_string(),
         };
-        format!("{what}; {source} {has}")
+        format!("{change}; {source} {current}")
     }
 }
 
@@ -527,6 +553,6 @@ fn describe_saved(parts: &[(&PartPath, &PartContent)]) -> String {
 }
 
 /// Returns the current content of a key in a node's registry.
-fn content<'a>(node: NodeId, key: &KeyPath, now: &'a ClusterStateView) -> Option<&'a Arc<RegKey>> {
-    now.registry(node)?.root().shared(key)
+fn content<'a>(node: NodeId, key: &KeyPath, view: &'a ClusterStateView) -> Option<&'a Arc<RegKey>> {
+    view.registry(node)?.root().shared(key)
 }

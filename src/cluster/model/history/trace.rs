@@ -1,5 +1,10 @@
 //! Formats the actions and decisions of cluster services as trace text, beyond what the timeline
 //! shows.
+//!
+//! An event is described before the history records it: `self` holds what came before the event,
+//! and the [`ClusterStateView`] shows the world as it is. A description is a sentence without its
+//! subject, which is the node. The subjects of an [`Annotation`] name the objects that it concerns,
+//! and must be spelled like the objects of violations, such as [`QUORUM`] or `update 7`.
 
 use super::ObservedCluster;
 use super::describe::{describe_inaction, describe_state};
@@ -9,15 +14,19 @@ use super::node_events::NodeEventKind;
 use crate::model::current::resource;
 use crate::model::events::{ClusterProtocolEvent, KeyEvent};
 use crate::model::explain::group_phrase;
-use crate::{ClusterObservation, NodeId, NodeSet, RegistryCheckpoint, ResourceId, ResourceState};
+use crate::{
+    ClusterObservation, DiskId, NodeId, NodeSet, RegistryCheckpoint, ResourceId, ResourceState,
+};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::Annotation;
-use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
+use winstorm_scenario::metrics::IncidentKind::{self, Change, Decision, Lifecycle, Routine};
 
 /// The subject under which trace lines about arbitration and quorum reservations are filed. The
 /// subject does not depend on the name of the quorum disk.
 pub(super) const QUORUM: &str = "quorum";
+/// The maximum number of updates that are listed as the subjects of a repair.
+const REPAIR_SUBJECTS_MAX: usize = 4;
 
 impl ObservedCluster {
     /// Describes an event on `node` that has not been recorded yet.
@@ -25,41 +34,53 @@ impl ObservedCluster {
         &self,
         event: ClusterProtocolEvent,
         node: NodeId,
-        now: &ClusterStateView<'_>,
+        view: &ClusterStateView<'_>,
     ) -> Option<Annotation> {
         match event {
             ClusterProtocolEvent::Up => {
                 Some(Annotation::new(Lifecycle, "starts its cluster service".into(), Vec::new()))
             }
             ClusterProtocolEvent::Observed(observation) => {
-                self.describe_observation(observation, node, now)
+                self.describe_observation(observation, node, view)
             }
             ClusterProtocolEvent::Key { key, event, digest } => {
-                self.describe_key(key, event, digest, node, now)
+                self.describe_key(key, event, digest, node, view)
             }
-            ClusterProtocolEvent::ResourceRuns { resource, runs } => {
+            ClusterProtocolEvent::ResourceRuns { resource, runs: true } => {
+                Some(self.describe_start(resource, node, view))
+            }
+            ClusterProtocolEvent::ResourceRuns { resource, runs: false } => {
                 // A resource also stops when its host goes down, which is not an orderly offline.
-                let (does, state) =
-                    if runs { ("brings", " online") } else { ("no longer runs", "") };
-                let mut description =
-                    format!("{does} resource {}{state}", now.resource(node, resource));
-                if runs && let Some(database) = now.database(node) {
-                    for (_, key) in database.checkpoints(resource) {
-                        let was_restored = self.was_restored(&key, resource, node);
-                        let is = if was_restored { "restored" } else { "not restored" };
-                        description += &format!(", with {key} {is}");
-                    }
-                }
-                Some(Annotation::new(Change, description, about(resource, node, now)))
+                let description =
+                    format!("no longer runs resource {}", view.resource(node, resource));
+                Some(Annotation::new(Change, description, subjects_of(resource, node, view)))
             }
             ClusterProtocolEvent::ResourceError { resource, error } => {
                 let error = if error == 0 { String::new() } else { format!(" with error {error}") };
                 let description =
-                    format!("detects that {} has failed{error}", now.resource(node, resource));
-                Some(Annotation::new(Decision, description, about(resource, node, now)))
+                    format!("detects that {} has failed{error}", view.resource(node, resource));
+                Some(Annotation::new(Decision, description, subjects_of(resource, node, view)))
             }
             ClusterProtocolEvent::Down(_) | ClusterProtocolEvent::Answer { .. } => None,
         }
+    }
+
+    /// Describes the start of a resource's code, and says which of its keys were restored first.
+    fn describe_start(
+        &self,
+        resource: ResourceId,
+        node: NodeId,
+        view: &ClusterStateView<'_>,
+    ) -> Annotation {
+        let mut description = format!("brings resource {} online", view.resource(node, resource));
+        if let Some(database) = view.database(node) {
+            for (_, key) in database.checkpoints(resource) {
+                let was_restored = self.was_restored(&key, resource, node);
+                let outcome = if was_restored { "restored" } else { "not restored" };
+                description += &format!(", with {key} {outcome}");
+            }
+        }
+        Annotation::new(Change, description, subjects_of(resource, node, view))
     }
 
     /// Returns `true` if `node` has restored `key` since `resource` last ran there.
@@ -71,17 +92,19 @@ impl ObservedCluster {
         since.any(|event| event.key_event(key) == Some(KeyEvent::Restored))
     }
 
+    /// Describes an event on a checkpointed key. `number` is the digest of the key's path, and
+    /// `digest` that of its content.
     fn describe_key(
         &self,
         number: u64,
         event: KeyEvent,
         digest: u64,
         node: NodeId,
-        now: &ClusterStateView<'_>,
+        view: &ClusterStateView<'_>,
     ) -> Option<Annotation> {
         let RegistryCheckpoint { resource, number: checkpoint, key } =
-            now.database(node)?.checkpoints_of_key(number).first()?;
-        let registry = now.registry(node)?;
+            view.database(node)?.checkpoints_of_key(number).first()?;
+        let registry = view.registry(node)?;
         let (kind, description) = match event {
             // Several changes at once are described together, by the last of their events.
             KeyEvent::Changed if digest == registry.digest(key) => {
@@ -89,14 +112,17 @@ impl ObservedCluster {
                 let mut changes = Vec::new();
                 let before = self.keys.previous_content(node, key).unwrap_or(&empty);
                 differences(Some(before), registry.key(key), &KeyPath::root(), &mut changes);
-                changes.first()?;
-                let values = abbreviate_list(changes.iter().map(|(place, is)| place.text(is)));
+                if changes.is_empty() {
+                    return None;
+                }
+                let values =
+                    abbreviate_list(changes.iter().map(|(place, content)| place.text(content)));
                 let meanwhile = if self.keys.is_saving(node, (*resource, *checkpoint)) {
                     ", while the previous save is still being written".into()
                 } else {
                     format!(
                         "; saves are delayed by {}",
-                        now.plan.config.profile.checkpoint_save_delay
+                        view.plan.config.profile.checkpoint_save_delay
                     )
                 };
                 (Change, format!("has an unsaved change in {key}: {values}{meanwhile}"))
@@ -113,111 +139,101 @@ impl ObservedCluster {
         &self,
         observation: ClusterObservation,
         node: NodeId,
-        now: &ClusterStateView<'_>,
+        view: &ClusterStateView<'_>,
     ) -> Option<Annotation> {
-        let nodes = |set: NodeSet| Vec::from_iter(set.iter().map(|one| now.node(one))).join(", ");
-        let update = |kind, does: &str, sequence: u64, digest: u64| {
-            let update = format!("update {sequence}");
-            (kind, format!("{does} {update} (content {:04x})", digest as u16), vec![update])
-        };
-        let (kind, description, subjects) = match observation {
+        let nodes = |set: NodeSet| Vec::from_iter(set.iter().map(|id| view.node(id))).join(", ");
+        Some(match observation {
             ClusterObservation::ReplayBegan { sequence } => {
                 let loads = format!("loads the database as of update {sequence}");
-                (Change, loads + " and replays the quorum log", Vec::new())
+                Annotation::new(Change, loads + " and replays the quorum log", Vec::new())
             }
             ClusterObservation::Replayed { sequence, digest } => {
-                update(Decision, "replays logged", sequence, digest)
+                describe_update(Decision, "replays logged", sequence, digest)
             }
             ClusterObservation::Applied { sequence, digest, .. } => {
-                update(Change, "applies", sequence, digest)
+                describe_update(Change, "applies", sequence, digest)
             }
             ClusterObservation::Committed { sequence, digest, .. } => {
-                update(Decision, "commits", sequence, digest)
+                describe_update(Decision, "commits", sequence, digest)
             }
-            ClusterObservation::Repairs { newest, oldest } => {
-                let has = if newest == oldest {
-                    format!("all members have update {newest}")
-                } else {
-                    format!("some members have update {newest}, others only update {oldest}")
-                };
-                let updates = (oldest..=newest.saturating_add(1)).take(4);
-                let subjects = updates.map(|n| format!("update {n}")).collect();
-                (Decision, format!("becomes the locker after the regroup: {has}"), subjects)
-            }
-            ClusterObservation::ReplicasRead(shares) => (
+            ClusterObservation::Repairs { newest, oldest } => describe_repair(oldest, newest),
+            ClusterObservation::ReplicasRead(shares) => Annotation::new(
                 Decision,
                 format!("takes the newest quorum files among {}", nodes(shares)),
                 vec![QUORUM.into()],
             ),
-            ClusterObservation::ReplicaInstalled(share) => (
+            ClusterObservation::ReplicaInstalled(share) => Annotation::new(
                 Change,
-                format!("has copied all quorum files to {}", now.node(share)),
+                format!("has copied all quorum files to {}", view.node(share)),
                 vec![QUORUM.into()],
             ),
             ClusterObservation::CheckpointMissing { resource, number } => {
-                let name = now.resource(node, resource);
-                (Decision, format!("finds no file for checkpoint {number} of {name}"), vec![name])
+                let name = view.resource(node, resource);
+                Annotation::new(
+                    Decision,
+                    format!("finds no file for checkpoint {number} of {name}"),
+                    vec![name],
+                )
             }
-            ClusterObservation::Members(members) => {
-                (Change, format!("continues with members {}", nodes(members)), Vec::new())
-            }
+            ClusterObservation::Members(members) => Annotation::new(
+                Change,
+                format!("continues with members {}", nodes(members)),
+                Vec::new(),
+            ),
             ClusterObservation::Silent(silent) => {
                 let why = "the heartbeat timeout has expired";
-                (Decision, format!("considers {} down: {why}", nodes(silent)), Vec::new())
+                Annotation::new(
+                    Decision,
+                    format!("considers {} down: {why}", nodes(silent)),
+                    Vec::new(),
+                )
             }
-            ClusterObservation::ShutdownTimedOut => (
+            ClusterObservation::ShutdownTimedOut => Annotation::new(
                 Decision,
                 "terminates its resources: the time for the shutdown is over".into(),
                 Vec::new(),
             ),
-            ClusterObservation::RegroupBegan => (Change, "begins a regroup".into(), Vec::new()),
+            ClusterObservation::RegroupBegan => {
+                Annotation::new(Change, "begins a regroup".into(), Vec::new())
+            }
             ClusterObservation::GroupGiven(group) => {
-                let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
-                (Change, format!("hands over {name}"), vec![name])
+                let name = view.plan.config.groups.get(usize::from(group.0))?.name.clone();
+                Annotation::new(Change, format!("hands over {name}"), vec![name])
             }
             ClusterObservation::Declined { group, why } => {
-                let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
-                let resource = |id| now.resource(node, id);
-                let node = |id| now.node(id).to_string();
-                (
+                let name = view.plan.config.groups.get(usize::from(group.0))?.name.clone();
+                let resource = |id| view.resource(node, id);
+                let node = |id| view.node(id).to_string();
+                Annotation::new(
                     Decision,
                     describe_inaction(why, &group_phrase(&name), &resource, &node),
                     vec![name],
                 )
             }
             ClusterObservation::Resource { resource, state } if state != ResourceState::Failed => {
-                let name = now.resource(node, resource);
-                let is = describe_state(state);
-                (Routine, format!("reports that {name} {is}"), about(resource, node, now))
+                let name = view.resource(node, resource);
+                let predicate = describe_state(state);
+                Annotation::new(
+                    Routine,
+                    format!("reports that {name} {predicate}"),
+                    subjects_of(resource, node, view),
+                )
             }
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
-                let key = now.database(node)?.checkpoint_key(resource, number)?.to_string();
-                (Change, format!("has saved its checkpoint of {key} to the quorum"), vec![key])
+                let key = view.database(node)?.checkpoint_key(resource, number)?.to_string();
+                Annotation::new(
+                    Change,
+                    format!("has saved its checkpoint of {key} to the quorum"),
+                    vec![key],
+                )
             }
             ClusterObservation::DiskHeld { disk, held } => {
-                let name = now.plan.config.disks.get(usize::from(disk.0))?.name.clone();
-                let is_quorum = now.plan.config.quorum_disk() == Some(disk);
-                let mut subjects = Vec::new();
-                let mut challenged = None;
-                if is_quorum {
-                    subjects.push(QUORUM.into());
-                    challenged = self.membership.challenge_start(node);
-                }
-                subjects.push(name.clone());
-                let (kind, text) = match (held, challenged.map(|since| now.at.since(since))) {
-                    (true, Some(time)) => (
-                        Decision,
-                        format!("reserves disk {name}, {time} after starting its challenge"),
-                    ),
-                    (true, None) => (Change, format!("reserves disk {name}")),
-                    (false, _) => (Change, format!("no longer holds disk {name}")),
-                };
-                (kind, text, subjects)
+                self.describe_reservation(disk, held, node, view)?
             }
             ClusterObservation::ArbitrationBegan { challenge } => {
                 let role = if challenge { "challenger" } else { "defender" };
                 let text = format!("begins quorum arbitration as {role}");
-                (Decision, text, vec![QUORUM.into()])
+                Annotation::new(Decision, text, vec![QUORUM.into()])
             }
             // The timeline already shows these.
             ClusterObservation::Formed
@@ -231,14 +247,54 @@ impl ObservedCluster {
             | ClusterObservation::GaveUp { .. }
             | ClusterObservation::CheckpointRestored { .. }
             | ClusterObservation::CheckpointWatched { .. } => return None,
-        };
-        Some(Annotation::new(kind, description, subjects))
+        })
+    }
+
+    /// Describes that `node` has reserved `disk`, or no longer holds it.
+    fn describe_reservation(
+        &self,
+        disk: DiskId,
+        is_held: bool,
+        node: NodeId,
+        view: &ClusterStateView<'_>,
+    ) -> Option<Annotation> {
+        let name = &view.plan.config.disks.get(usize::from(disk.0))?.name;
+        let is_quorum = view.plan.config.quorum_disk() == Some(disk);
+        let subjects =
+            if is_quorum { vec![QUORUM.into(), name.clone()] } else { vec![name.clone()] };
+        Some(if !is_held {
+            Annotation::new(Change, format!("no longer holds disk {name}"), subjects)
+        } else if is_quorum && let Some(start) = self.membership.challenge_start(node) {
+            let time = view.at.since(start);
+            let text = format!("reserves disk {name}, {time} after starting its challenge");
+            Annotation::new(Decision, text, subjects)
+        } else {
+            Annotation::new(Change, format!("reserves disk {name}"), subjects)
+        })
     }
 }
 
+/// Describes what a node does with a global update. Only the low 16 bits of `digest` are shown.
+fn describe_update(kind: IncidentKind, verb: &str, sequence: u64, digest: u64) -> Annotation {
+    let update = format!("update {sequence}");
+    Annotation::new(kind, format!("{verb} {update} (content {:04x})", digest as u16), vec![update])
+}
+
+/// Describes a new locker whose members' latest updates range from `oldest` to `newest`.
+fn describe_repair(oldest: u64, newest: u64) -> Annotation {
+    let progress = if newest == oldest {
+        format!("all members have update {newest}")
+    } else {
+        format!("some members have update {newest}, others only update {oldest}")
+    };
+    let updates = (oldest..=newest.saturating_add(1)).take(REPAIR_SUBJECTS_MAX);
+    let subjects = updates.map(|sequence| format!("update {sequence}")).collect();
+    Annotation::new(Decision, format!("becomes the locker after the regroup: {progress}"), subjects)
+}
+
 /// Returns the trace subjects for a resource: its group and the resource itself.
-fn about(id: ResourceId, node: NodeId, now: &ClusterStateView<'_>) -> Vec<String> {
-    let group = resource(id, now.site, now.world)
-        .and_then(|config| now.plan.config.groups.get(usize::from(config.group.0)));
-    group.map(|group| group.name.clone()).into_iter().chain([now.resource(node, id)]).collect()
+fn subjects_of(id: ResourceId, node: NodeId, view: &ClusterStateView<'_>) -> Vec<String> {
+    let group = resource(id, view.site, view.world)
+        .and_then(|config| view.plan.config.groups.get(usize::from(config.group.0)));
+    group.map(|group| group.name.clone()).into_iter().chain([view.resource(node, id)]).collect()
 }

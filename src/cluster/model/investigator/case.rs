@@ -15,8 +15,14 @@ use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{Inquiry, Suspect, View};
 use winstorm_sim::{HostId, HostState, ProgramSpec, World, same_program};
 
-/// An inquiry into one cluster. The methods that explain something return `Some(())` if they have
-/// reported a cause.
+/// Marks that a cause has been added to the inquiry.
+pub(super) struct Reported;
+
+/// An inquiry into one cluster.
+///
+/// A method that returns `Option<Reported>` tries one explanation. The method either reports a
+/// cause, or returns `None` so that its caller can try the next explanation. Reporting is a side
+/// effect: `a().or_else(b)` stops at the first cause, but `a().or(b())` reports both.
 pub(super) struct Case<'a, 'i> {
     pub cluster: ClusterRef,
     pub plan: &'a ClusterPlan,
@@ -75,9 +81,9 @@ impl<'a, 'i> Case<'a, 'i> {
         code: &'static str,
         summary: String,
         suspects: impl IntoIterator<Item = Suspect>,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         self.inquiry.conclude(self.plan.host(node), kind, code, summary, suspects);
-        Some(())
+        Some(Reported)
     }
 
     /// Reports an event as the cause.
@@ -86,7 +92,7 @@ impl<'a, 'i> Case<'a, 'i> {
         node: NodeId,
         code: &'static str,
         summary: String,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         self.report(node, CauseKind::Event, code, summary, [])
     }
 

@@ -2,8 +2,12 @@
 //!
 //! A change arrives only if a checkpoint covers its key, the change is made on the node where the
 //! resource is online, the node saves it, and the next owner restores it.
+//!
+//! [`Case::unreplicated`] examines these stages in that order, and reports the first that failed.
+//! [`Case::lost_change`] and [`Case::stale_checkpoint`] share its examination of the save. A method
+//! that returns [`Reported`] has added a cause to the inquiry.
 
-use super::case::Case;
+use super::case::{Case, Reported};
 use crate::ClusterObservation::CheckpointSaved;
 use crate::model::ClusterProtocolEvent::Observed;
 use crate::model::current::{group_online, member, owner_of, resource, service};
@@ -22,6 +26,7 @@ use winstorm_registry::{KeyPath, Rights};
 use winstorm_scenario::actions::UnreplicatedValue;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
 use winstorm_scenario::{Suspect, nearest};
+use winstorm_sim::shared::DiskDefect;
 
 /// The event that reports a failed write to the quorum resource.
 const WRITE_FAILED: u16 = 1080;
@@ -37,24 +42,46 @@ struct Change<'c> {
     key: &'c KeyPath,
 }
 
+/// What became of the save of a change.
+enum SaveOutcome {
+    Saved,
+    /// The latest attempt could not write to the quorum, whose disk had this defect.
+    WriteFailed(Option<DiskDefect>),
+    /// The latest attempt could not read the key.
+    KeyUnreadable,
+    /// No attempt has completed. `end` is the failure of the resource or the end of the cluster
+    /// service, if either has occurred.
+    Unfinished {
+        end: Option<NodeEvent>,
+    },
+}
+
+/// The signs that the program of a resource uses a registry key. The derived order ranks the
+/// resources, so the fields go from the strongest sign to the weakest.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct KeyUse {
+    writes_or_needs_key: bool,
+    is_named_in_key: bool,
+    is_on_node: bool,
+    has_checkpoints: bool,
+}
+
 impl Case<'_, '_> {
     /// Explains why a value that was written on one node is missing on another.
-    pub(super) fn unreplicated(&mut self, value: &UnreplicatedValue) -> Option<()> {
+    pub(super) fn unreplicated(&mut self, value: &UnreplicatedValue) -> Option<Reported> {
         let target = self.node_of(value.host)?;
         let source = self.node_of(value.written_on)?;
         let what = &value.description;
-        let name = self.name(target);
-        let history = self.history;
         // The cluster database has its own replication.
         if value.key.names().next()?.eq_ignore_ascii_case(CLUSTER_KEY) {
             return None;
         }
 
-        let Some(RegistryCheckpoint { resource: id, number, key }) =
-            self.covering_checkpoint(&value.key, target)
-        else {
+        let Some(checkpoint) = self.covering_checkpoint(&value.key, target) else {
             return self.no_checkpoint(value, source, target);
         };
+        let id = checkpoint.resource;
+        let key = &checkpoint.key;
         let config = resource(id, self.site, self.world)?;
         self.passed(
             source,
@@ -62,17 +89,9 @@ impl Case<'_, '_> {
             format!("{} has a checkpoint of {key}", config.name),
         );
 
-        let since = value.written_at.unwrap_or(SimTime::ZERO);
-        let later = history.on(target).filter(|event| event.at >= since);
-        let restore = later.clone().rfind(|event| match event.kind.observed() {
-            Some(ClusterObservation::CheckpointRestored { resource, number: own, .. }) => {
-                (resource, own) == (id, number)
-            }
-            _ => false,
-        });
         if let Some(at) = value.written_at {
-            if self.unsaved(&Change { node: source, at, what, resource: id, key: &key }).is_some() {
-                return Some(());
+            if self.unsaved(&Change { node: source, at, what, resource: id, key }).is_some() {
+                return Some(Reported);
             }
             self.passed(
                 source,
@@ -81,13 +100,38 @@ impl Case<'_, '_> {
             );
         }
 
+        self.not_restored(value, &checkpoint, target)
+    }
+
+    /// Explains why `checkpoint`, which covers `value`, did not bring the value to `target`.
+    fn not_restored(
+        &mut self,
+        value: &UnreplicatedValue,
+        checkpoint: &RegistryCheckpoint,
+        target: NodeId,
+    ) -> Option<Reported> {
+        let id = checkpoint.resource;
+        let key = &checkpoint.key;
+        let config = resource(id, self.site, self.world)?;
+        let what = &value.description;
+        let name = self.name(target);
+        let history = self.history;
+
+        let since = value.written_at.unwrap_or(SimTime::ZERO);
+        let later = history.on(target).filter(|event| event.at >= since);
+        let restore = later.clone().rfind(|event| match event.kind.observed() {
+            Some(ClusterObservation::CheckpointRestored { resource, number, .. }) => {
+                (resource, number) == checkpoint.id()
+            }
+            _ => false,
+        });
         let came_online = |event: NodeEvent| event.state() == Some((id, ResourceState::Online));
         match restore {
             Some(restore) if restore.is_failed_restore() => self.failed_restore(restore),
             Some(restore) => {
                 let saved = history
                     .events()
-                    .rfind(|event| event.index < restore.index && event.read(&key))?;
+                    .rfind(|event| event.index < restore.index && event.read(key))?;
                 let summary = format!(
                     "{name} restored {key} at {} from a checkpoint that {} saved at {}, and that \
                      node's registry did not have the expected {what}.",
@@ -117,7 +161,7 @@ impl Case<'_, '_> {
                     self.name(self.site.owner(config.group)?)
                 );
                 let user = self.user_of(&value.key, target).filter(|&user| user != id);
-                let suspect = user.and_then(|user| self.with_checkpoint(user, &key));
+                let suspect = user.and_then(|user| self.with_checkpoint(user, key));
                 self.report(target, Setting, "cluster.checkpoint-not-restored", summary, suspect)
             }
         }
@@ -139,7 +183,7 @@ impl Case<'_, '_> {
         value: &UnreplicatedValue,
         source: NodeId,
         target: NodeId,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         if source == target {
             return None;
         }
@@ -148,23 +192,23 @@ impl Case<'_, '_> {
             None => format!("was set up only on {}", self.name(source)),
         };
         let user = self.user_of(&value.key, target);
-        let has = user.map_or(String::new(), |id| {
+        let listed_keys = user.map_or(String::new(), |id| {
             let keys = Vec::from_iter(self.keys_of(id).iter().map(KeyPath::to_string)).join(", ");
             let keys =
                 if keys.is_empty() { "no `checkpoints`".into() } else { format!("only {keys}") };
             format!(": {} has {keys}", self.resource_name(id))
         });
-        let summary =
-            format!("{} {changed}, but no checkpoint covers that key{has}.", value.description);
+        let summary = format!(
+            "{} {changed}, but no checkpoint covers that key{listed_keys}.",
+            value.description
+        );
         let suspect = user.and_then(|id| self.with_checkpoint(id, &value.key));
         self.report(source, Setting, "cluster.no-checkpoint", summary, suspect)
     }
 
     /// Reports why a change was not saved to its checkpoint, or returns `None` if it was.
-    fn unsaved(
-        &mut self,
-        &Change { node, at, what, resource: id, key }: &Change<'_>,
-    ) -> Option<()> {
+    fn unsaved(&mut self, change: &Change<'_>) -> Option<Reported> {
+        let Change { node, at, what, resource: id, key } = *change;
         let name = self.name(node);
         let config = resource(id, self.site, self.world)?;
         let changed = format!("{what} was changed on {name} at {at}");
@@ -182,39 +226,22 @@ impl Case<'_, '_> {
             return self.event(node, code, summary);
         }
 
-        // Follow the change until it is saved, the resource fails or the cluster service ends.
-        let mut was_read = false;
-        let mut problem = None;
-        let mut end = None;
-        for event in self.history.on(node).filter(|event| event.at >= at) {
-            was_read |= event.read(key);
-            match event.kind {
-                NodeEventKind::Service(Observed(CheckpointSaved { resource, .. }))
-                    if was_read && resource == id =>
-                {
-                    return None;
-                }
-                NodeEventKind::Logged(WRITE_FAILED) => {
-                    let is =
-                        event.defect.map_or("could not be written", |defect| defect.description());
-                    problem =
-                        Some(("cluster.checkpoint-write-failed", format!("the quorum disk {is}")));
-                }
-                _ if event.key_event(key) == Some(KeyEvent::NotSaved) => {
-                    let reason =
-                        format!("{key} was deleted, or the cluster service is denied access to it");
-                    problem = Some(("cluster.checkpoint-unreadable", reason));
-                }
-                _ if event.ends_service() || event.failed() == Some(id) => {
-                    end = Some(event);
-                    break;
-                }
-                _ => {}
+        let not_saved = format!("{changed}, but could not be saved");
+        let end = match self.save_outcome(change) {
+            SaveOutcome::Saved => return None,
+            SaveOutcome::WriteFailed(defect) => {
+                let problem = defect.map_or("could not be written", |defect| defect.description());
+                let summary = format!("{not_saved}: the quorum disk {problem}.");
+                return self.event(node, "cluster.checkpoint-write-failed", summary);
             }
-        }
-        if let Some((code, reason)) = problem {
-            return self.event(node, code, format!("{changed}, but could not be saved: {reason}."));
-        }
+            SaveOutcome::KeyUnreadable => {
+                let summary = format!(
+                    "{not_saved}: {key} was deleted, or the cluster service is denied access to it."
+                );
+                return self.event(node, "cluster.checkpoint-unreadable", summary);
+            }
+            SaveOutcome::Unfinished { end } => end,
+        };
 
         let delay = self.plan.config.profile.checkpoint_save_delay;
         let outcome = match end {
@@ -236,6 +263,34 @@ impl Case<'_, '_> {
         );
         let suspect = self.timer(ClusterProfile::CHECKPOINT_SAVE_DELAY, delay, "0s");
         self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect])
+    }
+
+    /// Follows a change until it is saved, the resource fails or the cluster service ends.
+    fn save_outcome(&self, change: &Change<'_>) -> SaveOutcome {
+        // A save contains the change only if the node read the key after the change.
+        let mut was_read = false;
+        let mut failed_attempt = None;
+        for event in self.history.on(change.node).filter(|event| event.at >= change.at) {
+            was_read |= event.read(change.key);
+            match event.kind {
+                NodeEventKind::Service(Observed(CheckpointSaved { resource, .. }))
+                    if was_read && resource == change.resource =>
+                {
+                    return SaveOutcome::Saved;
+                }
+                NodeEventKind::Logged(WRITE_FAILED) => {
+                    failed_attempt = Some(SaveOutcome::WriteFailed(event.defect));
+                }
+                _ if event.key_event(change.key) == Some(KeyEvent::NotSaved) => {
+                    failed_attempt = Some(SaveOutcome::KeyUnreadable);
+                }
+                _ if event.ends_service() || event.failed() == Some(change.resource) => {
+                    return failed_attempt.unwrap_or(SaveOutcome::Unfinished { end: Some(event) });
+                }
+                _ => {}
+            }
+        }
+        failed_attempt.unwrap_or(SaveOutcome::Unfinished { end: None })
     }
 
     /// Returns `true` if `node` was watching the keys of the resource `id` at the time `at`.
@@ -268,7 +323,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains a restore that failed with event 1024.
-    pub(super) fn failed_restore(&mut self, event: NodeEvent) -> Option<()> {
+    pub(super) fn failed_restore(&mut self, event: NodeEvent) -> Option<Reported> {
         let ClusterObservation::CheckpointRestored { resource, number, .. } =
             event.kind.observed()?
         else {
@@ -308,7 +363,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains the most recent loss of a change, in the keys of the resource `of` if one is given.
-    pub(super) fn lost_change(&mut self, of: Option<ResourceId>) -> Option<()> {
+    pub(super) fn lost_change(&mut self, of: Option<ResourceId>) -> Option<Reported> {
         let observed = self.observed;
         for loss in observed.keys.lost(of, (SimTime::ZERO, self.now)).rev() {
             let (_, last_changed) = loss.changed;
@@ -320,14 +375,14 @@ impl Case<'_, '_> {
                 key: &loss.key,
             };
             if self.unsaved(&change).is_some() {
-                return Some(());
+                return Some(Reported);
             }
         }
         self.failed_restore(self.history.events().rfind(|event| event.is_failed_restore())?)
     }
 
     /// Explains why the checkpoints of a resource differ from the registry of its owner.
-    pub(super) fn stale_checkpoint(&mut self, id: ResourceId) -> Option<()> {
+    pub(super) fn stale_checkpoint(&mut self, id: ResourceId) -> Option<Reported> {
         let config = resource(id, self.site, self.world)?;
         let Some(node) = self.site.owner(config.group) else {
             return self.group_offline(config.group, None);
@@ -352,7 +407,7 @@ impl Case<'_, '_> {
             let Some(changed) = self.history.on(node).rfind(is_change) else { continue };
             let change = Change { node, at: changed.at, what: key.as_str(), resource: id, key };
             if self.unsaved(&change).is_some() {
-                return Some(());
+                return Some(Reported);
             }
         }
         if self.state(id) == ResourceState::Online {
@@ -363,8 +418,8 @@ impl Case<'_, '_> {
 
     /// Returns the keys that the cluster now checkpoints for a resource.
     pub(super) fn keys_of(&self, id: ResourceId) -> Vec<KeyPath> {
-        let own = self.checkpoints().into_iter().filter(|checkpoint| checkpoint.resource == id);
-        own.map(|checkpoint| checkpoint.key).collect()
+        let listed = self.checkpoints().into_iter().filter(|checkpoint| checkpoint.resource == id);
+        listed.map(|checkpoint| checkpoint.key).collect()
     }
 
     /// Returns the checkpoints that the cluster has now.
@@ -379,12 +434,14 @@ impl Case<'_, '_> {
     fn user_of(&self, key: &KeyPath, node: NodeId) -> Option<ResourceId> {
         let evidence = self.resources().filter_map(|(id, config)| {
             let program = self.program(id, node)?;
-            let uses = program.writes.iter().any(|write| write.key == *key)
-                || program.needs.iter().any(|(needed, ..)| needed == key);
-            let is_namesake = key.names().any(|name| name.eq_ignore_ascii_case(&program.name));
-            let is_here = self.site.owner(config.group) == Some(node);
-            // The strongest evidence comes first.
-            Some(((uses, is_namesake, is_here, !config.checkpoints.is_empty()), id))
+            let key_use = KeyUse {
+                writes_or_needs_key: program.writes.iter().any(|write| write.key == *key)
+                    || program.needs.iter().any(|(needed, ..)| needed == key),
+                is_named_in_key: key.names().any(|name| name.eq_ignore_ascii_case(&program.name)),
+                is_on_node: self.site.owner(config.group) == Some(node),
+                has_checkpoints: !config.checkpoints.is_empty(),
+            };
+            Some((key_use, id))
         });
         evidence.max().map(|(_, id)| id)
     }

@@ -1,7 +1,12 @@
 //! Explains why a resource failed, and why its node stopped restarting it.
+//!
+//! [`Case::failure`] reports the first of these causes that applies: a step that forced the
+//! failure, a crashed resource monitor, the state of the disk for a Physical Disk, the pending
+//! timeout, and the resource's type and error code. Any other failure is passed on as a question
+//! about the service that the resource runs.
 
 use super::REQUEST_TIME;
-use super::case::Case;
+use super::case::{Case, Reported};
 use crate::ClusterProfile;
 use crate::model::ClusterProtocolEvent::ResourceError;
 use crate::model::current::resource;
@@ -21,6 +26,14 @@ use winstorm_scenario::{amounts, host_name_at};
 /// The event that reports the death of a resource monitor.
 const MONITOR_DIED: u16 = 1146;
 
+/// The meaning of a resource's error code.
+struct Diagnosis {
+    /// The code of the cause to report.
+    code: &'static str,
+    /// A clause that says why the resource failed.
+    reason: String,
+}
+
 impl Case<'_, '_> {
     /// Returns the time at which a resource began to start, if `failure` ended that start.
     pub(super) fn started_at(&self, failure: NodeEvent) -> Option<SimTime> {
@@ -38,42 +51,71 @@ impl Case<'_, '_> {
     }
 
     /// Explains the failure of a resource.
-    pub(super) fn failure(&mut self, event: NodeEvent) -> Option<()> {
+    pub(super) fn failure(&mut self, event: NodeEvent) -> Option<Reported> {
         let NodeEvent { node, at, .. } = event;
         let id = event.failed()?;
-        let plan = self.inquiry.view.plan;
         let config = resource(id, self.site, self.world)?;
         let started = self.started_at(event);
         let error = self.error_of(id, node, at);
         let failed = format!("{} failed on {} at {at}", config.name, self.name(node));
         let timeout = config.pending_timeout.unwrap_or(self.plan.config.profile.pending_timeout);
 
-        let (code, reason) = match (&config.kind, error) {
-            _ if self.was_forced_to_fail(id, at) && started.is_none() => {
-                ("cluster.forced-failure", "a step forced it to fail".into())
-            }
-            _ if self.history.logged_with(event, &[MONITOR_DIED]) => {
-                ("cluster.monitor-died", "its resource monitor crashed".into())
-            }
-            (ResourceKind::PhysicalDisk { conditional_mount, .. }, _) => match event.defect {
+        if self.was_forced_to_fail(id, at) && started.is_none() {
+            let summary = format!("{failed}: a step forced it to fail.");
+            return self.event(node, "cluster.forced-failure", summary);
+        }
+        if self.history.logged_with(event, &[MONITOR_DIED]) {
+            let summary = format!("{failed}: its resource monitor crashed.");
+            return self.event(node, "cluster.monitor-died", summary);
+        }
+        if let ResourceKind::PhysicalDisk { conditional_mount, .. } = config.kind {
+            return match event.defect {
                 Some(defect) => {
-                    ("cluster.disk-failed", format!("the disk {}", defect.description()))
+                    let summary = format!("{failed}: the disk {}.", defect.description());
+                    self.event(node, "cluster.disk-failed", summary)
                 }
-                None if *conditional_mount && started.is_some() => {
-                    let summary = format!(
-                        "{failed}: its volume is not clean, and `conditional_mount` is true."
-                    );
-                    let suspect =
-                        self.resource_key(id, PropertyKeys::CONDITIONAL_MOUNT, true, false);
-                    return self.report(node, Setting, "cluster.mount-refused", summary, suspect);
+                None if conditional_mount && started.is_some() => {
+                    self.mount_refused(id, node, &failed)
                 }
                 None => {
-                    ("cluster.disk-lost", "the node could not reserve or mount the disk".into())
+                    let summary =
+                        format!("{failed}: the node could not reserve or mount the disk.");
+                    self.event(node, "cluster.disk-lost", summary)
                 }
-            },
-            (_, None) if started.is_some_and(|started| at.since(started) >= timeout) => {
-                return self.start_timed_out(id, node, timeout, &failed);
-            }
+            };
+        }
+        if error.is_none() && started.is_some_and(|started| at.since(started) >= timeout) {
+            return self.start_timed_out(id, node, timeout, &failed);
+        }
+        if let Some(Diagnosis { code, reason }) = self.diagnose(id, &config.kind, error) {
+            return self.event(node, code, format!("{failed}: {reason}."));
+        }
+        let question = FailedService {
+            host: self.plan.host(node),
+            service: self.program(id, node)?.name.clone(),
+            at_start: started.is_some(),
+        };
+        self.inquiry.ask(&question).map(|_| Reported)
+    }
+
+    /// Blames `conditional_mount` for the failed start of the Physical Disk resource `id`.
+    fn mount_refused(&mut self, id: ResourceId, node: NodeId, failed: &str) -> Option<Reported> {
+        let summary =
+            format!("{failed}: its volume is not clean, and `conditional_mount` is true.");
+        let suspect = self.resource_key(id, PropertyKeys::CONDITIONAL_MOUNT, true, false);
+        self.report(node, Setting, "cluster.mount-refused", summary, suspect)
+    }
+
+    /// Interprets the Windows error code with which the resource `id` failed. `error` is `None` if
+    /// the resource reported no code.
+    fn diagnose(
+        &self,
+        id: ResourceId,
+        kind: &ResourceKind,
+        error: Option<u32>,
+    ) -> Option<Diagnosis> {
+        let plan = self.inquiry.view.plan;
+        let (code, reason) = match (kind, error) {
             (&ResourceKind::IpAddress { address, .. }, Some(codes::ADDRESS_IN_USE)) => {
                 let holder = match self.world.net.interface_at(address) {
                     Some(_) => host_name_at(plan, self.world, address),
@@ -90,12 +132,15 @@ impl Case<'_, '_> {
             ),
             (ResourceKind::IpAddress { network, .. }, _) => {
                 let network = &self.plan.config.networks[usize::from(network.0)].name;
-                let is = if error == Some(codes::INVALID_NETWORK) {
+                let problem = if error == Some(codes::INVALID_NETWORK) {
                     "no longer has its configured address"
                 } else {
                     "is disconnected"
                 };
-                ("cluster.adapter-down", format!("the node's adapter on network {network} {is}"))
+                (
+                    "cluster.adapter-down",
+                    format!("the node's adapter on network {network} {problem}"),
+                )
             }
             (ResourceKind::NetworkName { name }, None | Some(codes::DUPLICATE_NAME)) => {
                 let holder =
@@ -119,16 +164,9 @@ impl Case<'_, '_> {
                 "cluster.missing-dependency",
                 "a disk, address or name that it needs is not online".into(),
             ),
-            _ => {
-                let question = FailedService {
-                    host: self.plan.host(node),
-                    service: self.program(id, node)?.name.clone(),
-                    at_start: started.is_some(),
-                };
-                return self.inquiry.ask(&question).map(drop);
-            }
+            _ => return None,
         };
-        self.event(node, code, format!("{failed}: {reason}."))
+        Some(Diagnosis { code, reason })
     }
 
     /// Returns the error code that a resource reported on `node` at the time `at`.
@@ -159,7 +197,7 @@ impl Case<'_, '_> {
         node: NodeId,
         timeout: SimDuration,
         failed: &str,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let mut summary =
             format!("{failed}: it must come online within {timeout} (`pending_timeout`)");
         let mut extension = timeout;
@@ -218,7 +256,7 @@ impl Case<'_, '_> {
         event: NodeEvent,
         id: ResourceId,
         why: GiveUpReason,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let node = event.node;
         let group = event.group?;
         let restart = |value| self.resource_key(id, ResourceKeys::RESTART, value, "affect-group");
@@ -245,9 +283,10 @@ impl Case<'_, '_> {
                 )
             }
             GiveUpReason::NoOtherNode => {
+                // If something keeps another node from taking the group, report that instead.
                 let mut others = self.plan.config.node_ids().filter(|&other| other != node);
                 if others.any(|other| self.cannot_take(group, other).is_some()) {
-                    return Some(());
+                    return Some(Reported);
                 }
                 ("cluster.no-other-node", "", None)
             }

@@ -1,6 +1,16 @@
 //! Explains an outage of a group: what began it, and which phase of the recovery took the time.
+//!
+//! [`Case::trigger`] explains the beginning by the events of the outage's first instant.
+//! [`Case::outage`] explains the length, by the first of these that applies:
+//!
+//! 1. The outage continues, and the cluster has no member.
+//! 2. A resource could not start, or the cluster gave up on restarting it.
+//! 3. The longest [`Phase`], which is found by replaying the events of the outage.
+//!
+//! Every explanation that returns [`Reported`] has added a cause to the inquiry, so the order of
+//! the calls decides which causes the user sees.
 
-use super::case::Case;
+use super::case::{Case, Reported};
 use crate::ClusterProfile;
 use crate::model::ClusterProtocolEvent::Up;
 use crate::model::current::{GroupState, resource, service};
@@ -14,20 +24,31 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_language::tables::ServiceKeys;
 use winstorm_scenario::amounts;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+use winstorm_sim::ProgramSpec;
 
 /// The delay that the timers of a regroup account for, in stage timeouts.
 const REGROUP_TIMEOUTS: u64 = 4;
 
 /// A part of an outage. The phases of different resources may overlap.
+///
+/// The order of the variants matters: phases are listed in this order, and of two equally long
+/// phases the later variant is blamed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
+    /// The cluster has no member.
     NoCluster,
+    /// The owner has departed, and no regroup has begun.
     Detection,
+    /// The remaining nodes agree on the membership.
     Regroup,
+    /// The quorum arbitration has begun, and no node has taken the group.
     Arbitration,
+    /// A resource is in a pending or failed state.
     Resource(ResourceId, ResourceState),
-    /// The owner does not start the group. The field is the index of that decision in the history.
-    Declined(usize),
+    /// The owner does not start the group. `event_index` locates that decision in the history.
+    Declined {
+        event_index: usize,
+    },
     /// The group counts as online, but is of no use to clients. These phases come last, so that
     /// they win a tie with the attempts at recovery that they contain.
     Crashed(ResourceId),
@@ -44,7 +65,7 @@ impl Phase {
             Phase::Detection => "cluster.failure-detected",
             Phase::Regroup => "cluster.regrouped",
             Phase::Arbitration => "cluster.quorum-arbitrated",
-            Phase::Declined(_) => "cluster.group-kept-offline",
+            Phase::Declined { .. } => "cluster.group-kept-offline",
             Phase::Resource(_, ResourceState::OnlinePending) => "cluster.resource-started",
             Phase::Resource(_, ResourceState::OfflinePending) => "cluster.resource-stopped",
             Phase::Resource(..) => "cluster.resource-restarted",
@@ -61,6 +82,67 @@ struct OpenPhase {
     node: NodeId,
 }
 
+/// The effect of an event on the open phases of an outage.
+#[derive(Copy, Clone)]
+enum Transition {
+    /// All open phases end, and this phase begins.
+    Begin(Phase),
+    /// All open phases end.
+    EndAll,
+    /// A resource enters a state. [`Case::is_ended_by`] decides which phases end.
+    Resource(ResourceId, ResourceState),
+}
+
+impl Transition {
+    /// Returns the transition that `event` causes in an outage of `group`, if any. `owner` is the
+    /// group's owner before the event, and `matters` selects the resources to follow.
+    fn of(
+        event: NodeEvent,
+        group: GroupId,
+        owner: Option<NodeId>,
+        open: &[OpenPhase],
+        matters: &dyn Fn(ResourceId) -> bool,
+    ) -> Option<Transition> {
+        use ClusterObservation::{
+            ArbitrationBegan, Declined, Formed, GroupGiven, GroupTaken, RegroupBegan, Resource,
+        };
+        let is_in = |phase| open.iter().any(|begun| begun.phase == phase);
+        if event.is_departure() {
+            if !event.has_member {
+                return Some(Self::Begin(Phase::NoCluster));
+            }
+            // During the arbitration, the first departure of the owner has already been detected.
+            let needs_detection = owner == Some(event.node) && !is_in(Phase::Arbitration);
+            return needs_detection.then_some(Self::Begin(Phase::Detection));
+        }
+        Some(match event.kind.observed()? {
+            RegroupBegan if is_in(Phase::Detection) => Self::Begin(Phase::Regroup),
+            ArbitrationBegan { .. } if is_in(Phase::Regroup) => Self::Begin(Phase::Arbitration),
+            Formed => Self::EndAll,
+            // The events above concern the whole cluster, and those below a single group.
+            _ if event.group != Some(group) => return None,
+            GroupTaken(_) | GroupGiven(_) => Self::EndAll,
+            Resource { resource, state } if matters(resource) => Self::Resource(resource, state),
+            Declined { why: Inaction::SetOffline(id), .. } if !matters(id) => return None,
+            Declined { why: Inaction::NotPossibleOwner(_) | Inaction::SetOffline(_), .. } => {
+                Self::Begin(Phase::Declined { event_index: event.index })
+            }
+            _ => return None,
+        })
+    }
+
+    /// Returns the phase that the transition begins, if any.
+    fn next_phase(self) -> Option<Phase> {
+        match self {
+            Self::Begin(phase) => Some(phase),
+            Self::EndAll | Self::Resource(_, ResourceState::Online | ResourceState::Offline) => {
+                None
+            }
+            Self::Resource(id, state) => Some(Phase::Resource(id, state)),
+        }
+    }
+}
+
 /// The time that an outage spent in one phase.
 #[derive(Copy, Clone)]
 struct Spent {
@@ -71,6 +153,7 @@ struct Spent {
     since: SimTime,
     /// The node on which the phase last took place.
     node: NodeId,
+    /// Whether the last occurrence has not ended, so that `time` is a lower bound.
     is_ongoing: bool,
 }
 
@@ -89,9 +172,9 @@ struct Phases(SortedMap<Phase, Spent>);
 impl Phases {
     /// Adds an occurrence of `phase` on `node`, which has lasted from `since` to `until`.
     fn add(&mut self, phase: Phase, node: NodeId, since: SimTime, until: SimTime) -> &mut Spent {
-        let none = Spent { time: SimDuration::ZERO, count: 0, since, node, is_ongoing: false };
-        let spent = self.0.entry(phase).or_insert(none);
-        *spent = Spent { time: spent.time + until.since(since), count: spent.count + 1, ..none };
+        let latest = Spent { time: SimDuration::ZERO, count: 0, since, node, is_ongoing: false };
+        let spent = self.0.entry(phase).or_insert(latest);
+        *spent = Spent { time: spent.time + until.since(since), count: spent.count + 1, ..latest };
         spent
     }
 }
@@ -103,7 +186,7 @@ impl Case<'_, '_> {
         &mut self,
         group: GroupId,
         focus: Option<ResourceId>,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let outage = self.outages(group).pop()?;
         let given =
             self.history.events().rfind(|event| event.is(ClusterObservation::GroupGiven(group)));
@@ -112,13 +195,14 @@ impl Case<'_, '_> {
         }
         if let Some(owner) = self.site.owner(group) {
             let name = self.name(owner);
-            let what = self.group_name(group);
+            let group_name = self.group_name(group);
             if self.is_on(owner) && self.unavailable(owner).is_some() {
-                return Some(());
+                return Some(Reported);
             }
-            self.passed(owner, "cluster.group-owned", format!("{name} owns {what}"));
+            self.passed(owner, "cluster.group-owned", format!("{name} owns {group_name}"));
             if service(self.plan.host(owner), self.world)?.resources_of(group).next().is_none() {
-                let summary = format!("The cluster counts {what} as offline: it has no resources.");
+                let summary =
+                    format!("The cluster counts {group_name} as offline: it has no resources.");
                 return self.report(owner, Setting, "cluster.empty-group", summary, []);
             }
         }
@@ -126,7 +210,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why an outage began.
-    pub(super) fn trigger(&mut self, outage: Outage) -> Option<()> {
+    pub(super) fn trigger(&mut self, outage: Outage) -> Option<Reported> {
         let Outage { group, node, from: at, .. } = outage;
         match outage.cause {
             OutageCause::RunBegan => return self.missing_members(&[]),
@@ -137,17 +221,18 @@ impl Case<'_, '_> {
             _ => {}
         }
         let name = self.name(node);
-        let what = self.group_name(group);
-        let instant = self.history.on(node).filter(|event| event.at == at);
-        let own = instant.clone().filter(|event| event.group == Some(group));
-        if let Some(departure) = instant.clone().find(|event| event.is_departure()) {
+        let group_name = self.group_name(group);
+        let node_events = self.history.on(node).filter(|event| event.at == at);
+        let group_events = node_events.clone().filter(|event| event.group == Some(group));
+        if let Some(departure) = node_events.clone().find(|event| event.is_departure()) {
             self.departure(departure)
-        } else if let Some(failure) = own.clone().find(|event| event.failed().is_some()) {
+        } else if let Some(failure) = group_events.clone().find(|event| event.failed().is_some()) {
             self.failure(failure)
-        } else if let Some(decision) = own.clone().find(|event| event.declined().is_some()) {
+        } else if let Some(decision) = group_events.clone().find(|event| event.declined().is_some())
+        {
             self.inaction(decision)
         } else if let Some(step) = self.move_that_began(outage) {
-            let summary = format!("A step moved {what} away from {name} at {}.", step.at);
+            let summary = format!("A step moved {group_name} away from {name} at {}.", step.at);
             self.event(node, "cluster.moved", summary)
         } else if !self.is_on(node) {
             self.unavailable(node)
@@ -157,10 +242,10 @@ impl Case<'_, '_> {
     }
 
     /// Reports that a failback began an outage, if the group has a running node to fail back to.
-    fn failed_back(&mut self, outage: Outage) -> Option<()> {
+    fn failed_back(&mut self, outage: Outage) -> Option<Reported> {
         let Outage { group, node, from: at, .. } = outage;
         let name = self.name(node);
-        let what = self.group_name(group);
+        let group_name = self.group_name(group);
         let config = self.group(group);
         let mut preferred = config.preferred_owners.iter().take_while(|&&owner| owner != node);
         let to = self.name(*preferred.find(|&&node| self.is_on(node))?);
@@ -170,49 +255,41 @@ impl Case<'_, '_> {
             Failback::Window { start, end } => format!("{start:02}:00-{end:02}:00"),
         };
         let summary = format!(
-            "{name} took {what} offline at {at} to fail it back to {to} (`failback` is {policy})."
+            "{name} took {group_name} offline at {at} to fail it back to {to} (`failback` is \
+             {policy})."
         );
         let suspect = self.group_key(group, GroupKeys::FAILBACK, policy, "never");
         self.report(node, Setting, "cluster.failed-back", summary, [suspect])
     }
 
     /// Explains why an outage lasted as long as it did.
-    pub(super) fn outage(&mut self, outage: Outage, focus: Option<ResourceId>) -> Option<()> {
+    pub(super) fn outage(&mut self, outage: Outage, focus: Option<ResourceId>) -> Option<Reported> {
         let needed = focus.map(|id| self.plan.dependency_closure(id));
-        let matters = |id| needed.as_ref().is_none_or(|all| all.contains(&id));
-        let during = self.history.events().filter(|&event| outage.contains(event.at));
-        let own = during.clone().filter(|event| event.group == Some(outage.group));
+        let matters = |id| needed.as_ref().is_none_or(|needed| needed.contains(&id));
+        let mut during = self.history.events().filter(|&event| outage.contains(event.at));
         if outage.until.is_none() && !self.plan.config.node_ids().any(|node| self.is_member(node)) {
             // The owner's departure is what changed. The others explain why no node took over.
-            let mut departures = during.clone().filter(|event| event.is_departure());
-            let of_owner = departures.find(|event| outage.served_before == Some(event.node));
-            let began = of_owner.and_then(|departure| self.departure(departure));
-            return self.missing_members(&[]).or(began);
+            let owner_departure = during
+                .find(|event| event.is_departure() && outage.served_before == Some(event.node));
+            let reported = owner_departure.and_then(|departure| self.departure(departure));
+            return self.missing_members(&[]).or(reported);
         }
 
         // A resource that cannot start, or that the cluster has given up on, outweighs any delay.
-        if let Some(failure) = own.clone().rfind(|event| event.failed().is_some_and(matters)) {
+        let group_events = during.filter(|event| event.group == Some(outage.group));
+        let last_failure = group_events.clone().rfind(|event| event.failed().is_some_and(matters));
+        if let Some(failure) = last_failure {
             let id = failure.failed()?;
-            let gave_up = own.clone().rev().find_map(|event| match event.kind.observed()? {
+            let gave_up = group_events.rev().find_map(|event| match event.kind.observed()? {
                 ClusterObservation::GaveUp { resource, why } if resource == id => {
                     Some((event, why))
                 }
                 _ => None,
             });
             if self.started_at(failure).is_some() {
-                let found = self.failure(failure);
-                return match gave_up {
-                    // The restart policy is to blame only if another node might have fared better.
-                    Some((
-                        event,
-                        why @ (GiveUpReason::NeverRestarted | GiveUpReason::Restarts { .. }),
-                    )) => self.gave_up(event, id, why).or(found),
-                    Some((event, why)) => {
-                        let summary = self.describe_left_failed(event, id, why) + ".";
-                        self.report(event.node, Timer, "cluster.left-failed", summary, [])
-                    }
-                    None => found,
-                };
+                let reported = self.failure(failure);
+                let Some((event, why)) = gave_up else { return reported };
+                return self.gave_up_starting(event, id, why).or(reported);
             }
             if let Some((event, why)) = gave_up {
                 return self.gave_up(event, id, why);
@@ -223,16 +300,31 @@ impl Case<'_, '_> {
         self.longest_phase(outage, phases)
     }
 
+    /// Explains why a node gave up on the resource `id`, which failed while it was starting.
+    fn gave_up_starting(
+        &mut self,
+        event: NodeEvent,
+        id: ResourceId,
+        why: GiveUpReason,
+    ) -> Option<Reported> {
+        // The restart policy is to blame only if another node might have fared better.
+        if matches!(why, GiveUpReason::NeverRestarted | GiveUpReason::Restarts { .. }) {
+            return self.gave_up(event, id, why);
+        }
+        let summary = self.describe_left_failed(event, id, why) + ".";
+        self.report(event.node, Timer, "cluster.left-failed", summary, [])
+    }
+
     /// Explains the longest phase of an outage, and lists the other phases as passed.
-    fn longest_phase(&mut self, outage: Outage, Phases(phases): Phases) -> Option<()> {
+    fn longest_phase(&mut self, outage: Outage, Phases(phases): Phases) -> Option<Reported> {
         // A decision to keep the group offline that still stands outweighs any length.
         let longest = phases.iter().max_by_key(|(phase, spent)| {
-            (matches!(phase, Phase::Declined(_)) && spent.is_ongoing, spent.time)
+            (matches!(phase, Phase::Declined { .. }) && spent.is_ongoing, spent.time)
         });
         let (&longest, &spent) = longest?;
         let node = spent.node;
         if self.slow_handover(outage, longest, spent).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         // The arbitration phase lasts until a node takes the group. If most of the phase came
         // after the arbitration was won, the arbitration timers are not the cause.
@@ -245,22 +337,23 @@ impl Case<'_, '_> {
             }
         }
         // The timing of the recovery is irrelevant if the group stays where it is of no use.
-        let is_stuck = matches!(longest, Phase::Declined(_) | Phase::Unreachable | Phase::Paused);
+        let is_stuck =
+            matches!(longest, Phase::Declined { .. } | Phase::Unreachable | Phase::Paused);
         for (&phase, &spent) in &phases {
             if phase != longest && !spent.time.is_zero() && !is_stuck {
                 self.passed(spent.node, phase.passed_code(), self.describe_phase(phase, spent));
             }
         }
-        let found = self.slow_phase(outage, longest, spent);
-        if found.is_none() {
+        let reported = self.slow_phase(outage, longest, spent);
+        if reported.is_none() {
             self.passed(node, "cluster.unexplained-delay", self.describe_phase(longest, spent));
         }
-        found
+        reported
     }
 
     /// Reports that a disk fault kept the members from taking the group over, if their timers do not
     /// explain the delay. A new owner is set by a global update, which waits for those before it.
-    fn slow_handover(&mut self, outage: Outage, phase: Phase, spent: Spent) -> Option<()> {
+    fn slow_handover(&mut self, outage: Outage, phase: Phase, spent: Spent) -> Option<Reported> {
         let profile = &self.plan.config.profile;
         let timers = profile.regroup_stage_timeout * REGROUP_TIMEOUTS + profile.arbitration_min;
         if !matches!(phase, Phase::Regroup | Phase::Arbitration) || spent.is_explained_by(timers) {
@@ -282,24 +375,27 @@ impl Case<'_, '_> {
     }
 
     /// Explains the time that an outage spent in its longest phase.
-    fn slow_phase(&mut self, outage: Outage, phase: Phase, spent: Spent) -> Option<()> {
+    fn slow_phase(&mut self, outage: Outage, phase: Phase, spent: Spent) -> Option<Reported> {
         let history = self.history;
         let profile = &self.plan.config.profile;
         let node = spent.node;
-        let during = history.events().filter(|event| outage.contains(event.at));
         let delay = self.describe_phase(phase, spent);
         let effect = match outage.served_before {
             Some(_) => format!("{} {delay}", self.beginning(outage)),
             None => delay.clone(),
         };
-        let timeout = profile.heartbeat * u64::from(profile.node_lost_after + 1);
+        let detection_time = profile.heartbeat * u64::from(profile.node_lost_after + 1);
+        let regroup_time = profile.regroup_stage_timeout * REGROUP_TIMEOUTS;
         match phase {
-            Phase::Detection if !spent.is_explained_by(timeout) => None,
-            Phase::Regroup
-                if !spent.is_explained_by(profile.regroup_stage_timeout * REGROUP_TIMEOUTS) =>
-            {
-                None
+            Phase::NoCluster => self.no_cluster(outage, node),
+            Phase::Detection if spent.is_explained_by(detection_time) => {
+                self.slow_detection(node, &effect)
             }
+            Phase::Regroup if spent.is_explained_by(regroup_time) => {
+                self.slow_regroup(node, &effect)
+            }
+            Phase::Detection | Phase::Regroup => None,
+            Phase::Arbitration => self.slow_arbitration(node, &effect),
             Phase::Crashed(id) => self.slow_poll(id, node, &effect),
             Phase::AddressTaken => self.event(node, "cluster.address-taken", effect + "."),
             Phase::Unreachable => {
@@ -311,37 +407,36 @@ impl Case<'_, '_> {
                 let mut earlier = history.on(node).filter(|event| event.at <= spent.since);
                 self.departure(earlier.rfind(|event| event.kind == NodeEventKind::Paused)?)
             }
-            Phase::NoCluster => {
-                let mut earlier =
-                    history.on(node).filter(|event| outage.until.is_none_or(|end| event.at <= end));
-                let booted = earlier.rfind(|event| event.kind == NodeEventKind::Booted)?;
-                let mut departures =
-                    during.clone().filter(|event| event.is_departure() && !event.has_member);
-                match departures.next_back() {
-                    Some(departure) => self.departure(departure),
-                    None => {
-                        let started = history
-                            .on(node)
-                            .rfind(|event| event.kind == NodeEventKind::Service(Up));
-                        self.late_start(node, booted.at, started.map(|event| event.at))
-                    }
-                }
-            }
-            Phase::Detection => self.slow_detection(node, &effect),
-            Phase::Arbitration => self.slow_arbitration(node, &effect),
-            Phase::Regroup => {
-                let tick = profile.regroup_tick;
-                let stage = profile.regroup_stage_timeout;
-                let summary = format!(
-                    "{effect}: `regroup_tick` is {tick}, and `regroup_stage_timeout` is {stage}."
-                );
-                let tick = self.timer(ClusterProfile::REGROUP_TICK, tick, "100ms");
-                let stage = self.timer(ClusterProfile::REGROUP_STAGE_TIMEOUT, stage, "1s");
-                self.report(node, Timer, "cluster.slow-regroup", summary, [tick, stage])
-            }
-            Phase::Declined(index) => self.inaction(history.events().nth(index)?),
+            Phase::Declined { event_index } => self.inaction(history.events().nth(event_index)?),
             Phase::Resource(id, state) => self.slow_resource(id, state, spent, effect),
         }
+    }
+
+    /// Explains why the cluster had no member: the last member departed, or `node` started late.
+    fn no_cluster(&mut self, outage: Outage, node: NodeId) -> Option<Reported> {
+        let history = self.history;
+        let mut before_end =
+            history.on(node).filter(|event| outage.until.is_none_or(|end| event.at <= end));
+        let booted = before_end.rfind(|event| event.kind == NodeEventKind::Booted)?;
+        let mut during = history.events().filter(|event| outage.contains(event.at));
+        if let Some(departure) = during.rfind(|event| event.is_departure() && !event.has_member) {
+            return self.departure(departure);
+        }
+        let started = history.on(node).rfind(|event| event.kind == NodeEventKind::Service(Up));
+        self.late_start(node, booted.at, started.map(|event| event.at))
+    }
+
+    /// Blames the regroup timers. `effect` is a sentence without a period that states the delay.
+    fn slow_regroup(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
+        let tick = self.plan.config.profile.regroup_tick;
+        let stage = self.plan.config.profile.regroup_stage_timeout;
+        let summary =
+            format!("{effect}: `regroup_tick` is {tick}, and `regroup_stage_timeout` is {stage}.");
+        let suspects = [
+            self.timer(ClusterProfile::REGROUP_TICK, tick, "100ms"),
+            self.timer(ClusterProfile::REGROUP_STAGE_TIMEOUT, stage, "1s"),
+        ];
+        self.report(node, Timer, "cluster.slow-regroup", summary, suspects)
     }
 
     /// Returns a sentence that says what began an outage.
@@ -360,14 +455,13 @@ impl Case<'_, '_> {
 
     /// Explains why clients could not reach `node` at the time `at`. `consequence` is empty or a
     /// sentence.
-    fn cut_off(&mut self, node: NodeId, at: SimTime, consequence: &str) -> Option<()> {
+    fn cut_off(&mut self, node: NodeId, at: SimTime, consequence: &str) -> Option<Reported> {
         self.inquiry.cut_off(self.plan.host(node), at, "cluster.owner-unreachable", consequence);
-        Some(())
+        Some(Reported)
     }
 
-    /// Divides an outage into phases.
+    /// Divides an outage into phases. Only resources that satisfy `matters` get phases.
     fn phases(&self, outage: Outage, matters: &dyn Fn(ResourceId) -> bool) -> Phases {
-        use ClusterObservation::{ArbitrationBegan, Formed, GroupGiven, GroupTaken, RegroupBegan};
         let mut phases = self.unusable_phases(outage);
         let mut open = Vec::new();
         if outage.served_before.is_none() {
@@ -376,50 +470,26 @@ impl Case<'_, '_> {
 
         let mut owner = outage.served_before;
         for event in self.history.events().filter(|&event| outage.contains(event.at)) {
-            let is_own = event.group == Some(outage.group);
-            let is_in = |phase| open.iter().any(|begun| begun.phase == phase);
-            let mut state_change = None;
-            let next = match event.kind.observed() {
-                _ if event.is_departure() && !event.has_member => Some(Phase::NoCluster),
-                // The first departure of the owner has already been detected.
-                _ if event.is_departure()
-                    && owner == Some(event.node)
-                    && is_in(Phase::Arbitration) =>
-                {
-                    continue;
-                }
-                _ if event.is_departure() && owner == Some(event.node) => Some(Phase::Detection),
-                Some(RegroupBegan) if is_in(Phase::Detection) => Some(Phase::Regroup),
-                Some(ArbitrationBegan { .. }) if is_in(Phase::Regroup) => Some(Phase::Arbitration),
-                Some(Formed) => None,
-                Some(GroupTaken(_) | GroupGiven(_)) if is_own => {
-                    owner = event.is(GroupTaken(outage.group)).then_some(event.node);
-                    None
-                }
-                _ if is_own => match (event.state(), event.declined()) {
-                    (Some((id, state)), _) if matters(id) => {
-                        state_change = Some((id, state));
-                        let is_settled =
-                            matches!(state, ResourceState::Online | ResourceState::Offline);
-                        (!is_settled).then_some(Phase::Resource(id, state))
-                    }
-                    (_, Some(Inaction::SetOffline(id))) if !matters(id) => continue,
-                    (_, Some(Inaction::NotPossibleOwner(_) | Inaction::SetOffline(_))) => {
-                        Some(Phase::Declined(event.index))
-                    }
-                    _ => continue,
-                },
-                _ => continue,
+            let Some(transition) = Transition::of(event, outage.group, owner, &open, matters)
+            else {
+                continue;
             };
+            if event.is(ClusterObservation::GroupTaken(outage.group)) {
+                owner = Some(event.node);
+            } else if event.is(ClusterObservation::GroupGiven(outage.group)) {
+                owner = None;
+            }
 
-            let ends = |begun: &mut OpenPhase| {
-                state_change.is_none_or(|(id, state)| self.is_ended_by(begun.phase, id, state))
+            let ends = |begun: &mut OpenPhase| match transition {
+                Transition::Begin(_) | Transition::EndAll => true,
+                Transition::Resource(id, state) => self.is_ended_by(begun.phase, id, state),
             };
             for OpenPhase { phase, since, node } in open.extract_if(.., ends) {
+                // The time without a cluster is attributed to the node that ends that time.
                 let node = if phase == Phase::NoCluster { event.node } else { node };
                 phases.add(phase, node, since, event.at);
             }
-            if let Some(phase) = next {
+            if let Some(phase) = transition.next_phase() {
                 open.push(OpenPhase { phase, since: event.at, node: event.node });
             }
         }
@@ -438,8 +508,8 @@ impl Case<'_, '_> {
     fn is_ended_by(&self, phase: Phase, id: ResourceId, state: ResourceState) -> bool {
         match phase {
             Phase::Resource(other, _) => id == other,
-            Phase::Declined(index) => {
-                let decision = self.history.events().nth(index).and_then(NodeEvent::declined);
+            Phase::Declined { event_index } => {
+                let decision = self.history.events().nth(event_index).and_then(NodeEvent::declined);
                 decision == Some(Inaction::SetOffline(id)) && state == ResourceState::OnlinePending
             }
             _ => true,
@@ -516,6 +586,7 @@ impl Case<'_, '_> {
         phases
     }
 
+    /// Returns a sentence without a period that says how long a phase took.
     fn describe_phase(&self, phase: Phase, Spent { time, node, is_ongoing, .. }: Spent) -> String {
         let name = self.name(node);
         let time = if is_ongoing { format!("at least {time}") } else { time.to_string() };
@@ -526,7 +597,7 @@ impl Case<'_, '_> {
                 "The nodes agree on who is left (the regroup) and hand the group over in {time}"
             ),
             Phase::Arbitration => format!("The quorum arbitration takes {time}"),
-            Phase::Declined(_) => format!("{name} keeps the group offline for {time}"),
+            Phase::Declined { .. } => format!("{name} keeps the group offline for {time}"),
             Phase::Crashed(_) => format!("{name} does not notice the exit for {time}"),
             Phase::AddressTaken => format!("{name} runs the group without its address for {time}"),
             Phase::Unreachable => format!("The group stays on {name}, out of reach, for {time}"),
@@ -542,72 +613,87 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Explains why a resource stayed in `state` for long.
+    /// Explains why a resource stayed in `state` for long. `effect` is a sentence without a period
+    /// that states the delay.
     fn slow_resource(
         &mut self,
         id: ResourceId,
         state: ResourceState,
         spent: Spent,
         effect: String,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let kind = &resource(id, self.site, self.world)?.kind;
         let node = spent.node;
         if state == ResourceState::OnlinePending && self.slow_restore(id, spent, &effect).is_some()
         {
-            return Some(());
+            return Some(Reported);
         }
-        let (code, reason, suspects) = match (state, self.program(id, node), kind) {
-            (ResourceState::Failed, ..) => {
-                let delay = self.plan.config.profile.restart_delay;
-                if !spent.is_explained_by(delay) {
-                    return None;
-                }
-                let suspect = self.timer(ClusterProfile::RESTART_DELAY, delay, "500ms");
-                ("cluster.restart-delay", format!(": `restart_delay` is {delay}"), vec![suspect])
-            }
-            (_, Some(program), _) => {
-                let (code, key, takes) = match state {
-                    ResourceState::OnlinePending => {
-                        ("cluster.slow-start", ServiceKeys::STARTS_IN, program.starts_in)
-                    }
-                    _ => ("cluster.slow-stop", ServiceKeys::STOPS_IN, program.stops_in),
-                };
-                let (_, longest) = takes;
-                if !spent.is_explained_by(longest) {
-                    return None;
-                }
-                let reason = format!(
-                    ": `{key}` of the service {} is {}",
-                    program.name,
-                    amounts::between(takes)
-                );
-                let suspect = self.program_key(node, program, key, longest.to_exact_string(), "1s");
-                (code, reason, vec![suspect])
-            }
+        match (state, self.program(id, node), kind) {
+            (ResourceState::Failed, ..) => self.slow_restart(spent, &effect),
+            (_, Some(program), _) => self.slow_program(program, state, spent, &effect),
             (ResourceState::OnlinePending, _, ResourceKind::PhysicalDisk { .. }) => {
-                let phase =
-                    self.history.on(node).rfind(|event| event.state() == Some((id, state)))?;
-                let wait = self.plan.config.profile.data_disk_wait;
-                if phase.needs_check {
-                    let skip = self.resource_key(id, PropertyKeys::SKIP_CHKDSK, false, true);
-                    let reason = ": its volume is dirty, so chkdsk runs first".to_string();
-                    ("cluster.chkdsk", reason, Vec::from_iter(skip))
-                } else {
-                    let reason = format!(
-                        ": the node reserves and mounts the disk (`data_disk_wait` is {wait})"
-                    );
-                    let suspect = self.timer(ClusterProfile::DATA_DISK_WAIT, wait, "1s");
-                    ("cluster.slow-disk", reason, vec![suspect])
-                }
+                self.slow_disk(id, node, &effect)
             }
-            _ => ("cluster.slow-resource", String::new(), Vec::new()),
+            _ => self.report(node, Timer, "cluster.slow-resource", effect + ".", []),
+        }
+    }
+
+    /// Blames the restart delay, if it explains the time for which a resource stayed failed.
+    fn slow_restart(&mut self, spent: Spent, effect: &str) -> Option<Reported> {
+        let delay = self.plan.config.profile.restart_delay;
+        if !spent.is_explained_by(delay) {
+            return None;
+        }
+        let summary = format!("{effect}: `restart_delay` is {delay}.");
+        let suspect = self.timer(ClusterProfile::RESTART_DELAY, delay, "500ms");
+        self.report(spent.node, Timer, "cluster.restart-delay", summary, [suspect])
+    }
+
+    /// Blames the start or stop time of `program`, if it explains the time spent in `state`.
+    fn slow_program(
+        &mut self,
+        program: &ProgramSpec,
+        state: ResourceState,
+        spent: Spent,
+        effect: &str,
+    ) -> Option<Reported> {
+        let (code, key, takes) = match state {
+            ResourceState::OnlinePending => {
+                ("cluster.slow-start", ServiceKeys::STARTS_IN, program.starts_in)
+            }
+            _ => ("cluster.slow-stop", ServiceKeys::STOPS_IN, program.stops_in),
         };
-        self.report(node, Timer, code, format!("{effect}{reason}."), suspects)
+        let (_, longest) = takes;
+        if !spent.is_explained_by(longest) {
+            return None;
+        }
+        let range = amounts::between(takes);
+        let summary = format!("{effect}: `{key}` of the service {} is {range}.", program.name);
+        let suspect = self.program_key(spent.node, program, key, longest.to_exact_string(), "1s");
+        self.report(spent.node, Timer, code, summary, [suspect])
+    }
+
+    /// Explains the latest start of the Physical Disk resource `id` on `node`.
+    fn slow_disk(&mut self, id: ResourceId, node: NodeId, effect: &str) -> Option<Reported> {
+        let is_start =
+            |event: &NodeEvent| event.state() == Some((id, ResourceState::OnlinePending));
+        let start = self.history.on(node).rfind(is_start)?;
+        if start.needs_check {
+            let summary = format!("{effect}: its volume is dirty, so chkdsk runs first.");
+            let suspect = self.resource_key(id, PropertyKeys::SKIP_CHKDSK, false, true);
+            return self.report(node, Timer, "cluster.chkdsk", summary, suspect);
+        }
+        let wait = self.plan.config.profile.data_disk_wait;
+        let summary = format!(
+            "{effect}: the node reserves and mounts the disk (`data_disk_wait` is {wait})."
+        );
+        let suspect = self.timer(ClusterProfile::DATA_DISK_WAIT, wait, "1s");
+        self.report(node, Timer, "cluster.slow-disk", summary, [suspect])
     }
 
     /// Reports that a starting resource spent most of the time waiting for its registry
     /// checkpoints, if that is so. Its code starts only after they are restored.
-    fn slow_restore(&mut self, id: ResourceId, spent: Spent, effect: &str) -> Option<()> {
+    fn slow_restore(&mut self, id: ResourceId, spent: Spent, effect: &str) -> Option<Reported> {
         if self.keys_of(id).is_empty() {
             return None;
         }
@@ -617,7 +703,7 @@ impl Case<'_, '_> {
         let end = events.find(|event| {
             event.is_run_of(id)
                 || event.is_departure()
-                || event.state().is_some_and(|(of, _)| of == id)
+                || event.state().is_some_and(|(changed, _)| changed == id)
         });
         let until = end.map_or(self.now, |end| end.at);
         if !spent.is_explained_by(until.since(start.at)) {
@@ -641,7 +727,7 @@ impl Case<'_, '_> {
         let mut later =
             events.filter(|event| event.index > online.index && event.node == online.node);
         let end = later.find(|event| {
-            event.is_departure() || event.state().is_some_and(|(of, _)| of == disk)
+            event.is_departure() || event.state().is_some_and(|(changed, _)| changed == disk)
         })?;
         Some(end.at)
     }

@@ -20,7 +20,7 @@ use super::questions::{ClusterCheck, Subject};
 use super::resources::program_of;
 use super::{invariant, metrics};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
-use case::Case;
+use case::{Case, Reported};
 use std::any::Any;
 use winstorm_base::SimDuration;
 use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService, VacantRole};
@@ -45,7 +45,7 @@ pub(super) fn answer(
 }
 
 impl Case<'_, '_> {
-    fn answer(&mut self, question: &dyn Any) -> Option<()> {
+    fn answer(&mut self, question: &dyn Any) -> Option<Reported> {
         let config = &self.plan.config;
         if let Some(ClusterCheck(cluster, subject)) = question.downcast_ref() {
             if *cluster == self.cluster { self.check(subject) } else { None }
@@ -79,7 +79,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a condition about `subject` did not have the wanted outcome.
-    fn check(&mut self, subject: &Subject) -> Option<()> {
+    fn check(&mut self, subject: &Subject) -> Option<Reported> {
         match (subject, self.inquiry.is_wanted) {
             (Subject::Online(groups, on), true) => {
                 groups.iter().find_map(|&group| self.group_online(group, *on))
@@ -136,7 +136,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains the event `id` by the failure that accompanies it, if `node` has just logged it.
-    fn logged(&mut self, node: NodeId, id: u16) -> Option<()> {
+    fn logged(&mut self, node: NodeId, id: u16) -> Option<Reported> {
         let history = self.history;
         let now = self.now;
         let mut instant = history.on(node).filter(|event| event.at == now);
@@ -154,7 +154,7 @@ impl Case<'_, '_> {
         })
     }
 
-    fn resource_offline(&mut self, id: ResourceId) -> Option<()> {
+    fn resource_offline(&mut self, id: ResourceId) -> Option<Reported> {
         let Some(config) = resource(id, self.site, self.world) else {
             let summary = format!("A step has deleted {}.", name_of(id, self.site, self.world));
             return self.event(NodeId(1), "cluster.resource-deleted", summary);
@@ -176,7 +176,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains a metric that exceeds its upper limit by the worst or latest occurrence.
-    fn metric(&mut self, name: &str) -> Option<()> {
+    fn metric(&mut self, name: &str) -> Option<Reported> {
         let mut expects = self.inquiry.view.plan.expects.iter();
         let is_wanted = self.inquiry.is_wanted;
         let has_upper_limit = expects.any(|expect| match &expect.condition.evaluation {

@@ -1,6 +1,11 @@
 //! Explains why a node is not a member, and why the members were slow to notice it.
+//!
+//! [`Case::unavailable`] starts from a node's current state, and [`Case::departure`] from the event
+//! by which the node left. Both try explanations in turn, and several may fit the same node. An
+//! explanation that returns [`Reported`] has added a cause to the inquiry and usually ends the
+//! search, so a new explanation must go before any more general one.
 
-use super::case::Case;
+use super::case::{Case, Reported};
 use crate::model::ClusterProtocolEvent::{Down, Up};
 use crate::model::events::ENDED_WITH_ERROR;
 use crate::model::grammar::ClusterKeys;
@@ -14,12 +19,12 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted_key;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{
-    CrashedService, HostUnavailable, Port, Unreachable, amounts, unavailable_reason,
+    CrashedService, HostUnavailable, Port, Suspect, Unreachable, amounts, unavailable_reason,
 };
 use winstorm_sim::StopKind;
 
 /// The events that report a damaged or missing quorum log or cluster database.
-const DAMAGED_FILES: [u16; 5] = [1015, 1016, 1019, 1057, 1148];
+const DAMAGED_FILES: [u16; 5] = [1015, 1016, 1019, CLUSDB_UNREADABLE, 1148];
 /// The event that reports that a node cannot read its own copy of the database.
 const CLUSDB_UNREADABLE: u16 = 1057;
 
@@ -29,25 +34,33 @@ const JOIN_DENIED: u16 = 1079;
 /// and the arbitration with the default timers.
 const BEFORE_HALT: SimDuration = SimDuration::from_secs(30);
 
+/// A network that could have kept the nodes in contact if its role allowed heartbeats.
+struct SpareNetwork {
+    role: Suspect,
+    /// A sentence that ends in a space, to be put before the summary of a cause.
+    explanation: String,
+}
+
 impl Case<'_, '_> {
     /// Explains why some of `nodes`, or of all nodes if it is empty, are not members.
-    pub(super) fn missing_members(&mut self, nodes: &[NodeId]) -> Option<()> {
-        let all =
+    pub(super) fn missing_members(&mut self, nodes: &[NodeId]) -> Option<Reported> {
+        let wanted =
             self.plan.config.node_ids().filter(|node| nodes.is_empty() || nodes.contains(node));
-        let missing = Vec::from_iter(all.filter(|&node| !self.is_member(node)));
+        let missing = Vec::from_iter(wanted.filter(|&node| !self.is_member(node)));
         // A node that runs and still is no member says more than one that is switched off, and one
         // whose service has halted says more than one that is still starting.
         let mut running = missing.iter().copied().filter(|&node| self.is_on(node));
-        if let Some(node) = running.clone().find(|&node| self.has_halted(node)).or(running.next()) {
+        let halted = running.clone().find(|&node| self.has_halted(node));
+        if let Some(node) = halted.or(running.next()) {
             return self.unavailable(node);
         }
 
         // None of the missing nodes runs, so each gets a cause of its own.
-        let mut found = None;
+        let mut reported = None;
         for node in missing.into_iter().rev() {
-            found = self.unavailable(node).or(found);
+            reported = self.unavailable(node).or(reported);
         }
-        found
+        reported
     }
 
     /// Returns `true` if the cluster service of `node` has halted since the node last booted.
@@ -58,7 +71,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a node is not working for the cluster now.
-    pub(super) fn unavailable(&mut self, node: NodeId) -> Option<()> {
+    pub(super) fn unavailable(&mut self, node: NodeId) -> Option<Reported> {
         let host = self.plan.host(node);
         let name = self.name(node);
         let history = self.history;
@@ -67,11 +80,11 @@ impl Case<'_, '_> {
             let summary = format!("A step evicted {name}, so it can no longer join the cluster.");
             return self.event(node, "cluster.node-evicted", summary);
         }
-        if let Some(is) = unavailable_reason(host, self.world) {
+        if let Some(reason) = unavailable_reason(host, self.world) {
             return match history.on(node).rfind(|event| event.is_departure()) {
                 Some(event) => self.departure(event),
-                None if self.inquiry.ask(&HostUnavailable(host)).is_some() => Some(()),
-                None => self.event(node, "cluster.node-not-started", format!("{name} {is}.")),
+                None if self.inquiry.ask(&HostUnavailable(host)).is_some() => Some(Reported),
+                None => self.event(node, "cluster.node-not-started", format!("{name} {reason}.")),
             };
         }
         if self.world.host(host).cluster()?.hung {
@@ -88,36 +101,22 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a node whose host is running is not a member.
-    fn not_joined(&mut self, node: NodeId) -> Option<()> {
+    fn not_joined(&mut self, node: NodeId) -> Option<Reported> {
         let name = self.name(node);
         let history = self.history;
-        let profile = &self.plan.config.profile;
-        let wait = profile.challenge_wait;
-        let most = profile.arbitration_max;
-        if wait >= most
-            && history
-                .on(node)
-                .any(|event| event.is(ClusterObservation::ArbitrationBegan { challenge: true }))
-        {
-            let summary = format!(
-                "{name} cannot win the quorum disk: it must wait {wait} (`challenge_wait`), but an \
-                 arbitration ends after {most} (`arbitration_max`)."
-            );
-            let suspects = [
-                self.timer(ClusterProfile::CHALLENGE_WAIT, wait, "7s"),
-                self.timer(ClusterProfile::ARBITRATION_MAX, most, &(wait * 2).to_exact_string()),
-            ];
-            return self.report(node, Setting, "cluster.arbitration-too-short", summary, suspects);
+        if self.arbitration_too_short(node).is_some() {
+            return Some(Reported);
         }
 
         let booted = history.on(node).rfind(|event| event.kind == NodeEventKind::Booted)?;
-        let since = history.on(node).filter(|event| event.index > booted.index);
-        if let Some(event) = since.clone().rfind(|event| event.ends_service()) {
-            let found = self.departure(event);
-            return self.not_restarted(event).or(found);
+        let since_boot = history.on(node).filter(|event| event.index > booted.index);
+        if let Some(event) = since_boot.clone().rfind(|event| event.ends_service()) {
+            let reported = self.departure(event);
+            return self.not_restarted(event).or(reported);
         }
-        if let Some(event) =
-            since.clone().rfind(|event| event.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
+        if let Some(event) = since_boot
+            .clone()
+            .rfind(|event| event.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
         {
             let summary = format!(
                 "The cluster service on {name} could not start at {}, because all of the node's \
@@ -127,14 +126,35 @@ impl Case<'_, '_> {
             return self.event(node, "cluster.no-adapter", summary);
         }
         if self.no_majority(node, &format!("{name} cannot form the cluster")).is_some() {
-            return Some(());
+            return Some(Reported);
         }
-        let started = since.clone().rfind(|event| event.kind == NodeEventKind::Service(Up));
+        let started = since_boot.clone().rfind(|event| event.kind == NodeEventKind::Service(Up));
         self.late_start(node, booted.at, started.map(|event| event.at))
     }
 
+    /// Reports that `node` has challenged for the quorum disk under timers that never let a
+    /// challenger win, if that is so.
+    fn arbitration_too_short(&mut self, node: NodeId) -> Option<Reported> {
+        let wait = self.plan.config.profile.challenge_wait;
+        let limit = self.plan.config.profile.arbitration_max;
+        let challenge = ClusterObservation::ArbitrationBegan { challenge: true };
+        if wait < limit || !self.history.on(node).any(|event| event.is(challenge)) {
+            return None;
+        }
+        let name = self.name(node);
+        let summary = format!(
+            "{name} cannot win the quorum disk: it must wait {wait} (`challenge_wait`), but an \
+             arbitration ends after {limit} (`arbitration_max`)."
+        );
+        let suspects = [
+            self.timer(ClusterProfile::CHALLENGE_WAIT, wait, "7s"),
+            self.timer(ClusterProfile::ARBITRATION_MAX, limit, &(wait * 2).to_exact_string()),
+        ];
+        self.report(node, Setting, "cluster.arbitration-too-short", summary, suspects)
+    }
+
     /// Reports that Windows leaves a service stopped after the halt `end`, if that is so.
-    fn not_restarted(&mut self, end: NodeEvent) -> Option<()> {
+    fn not_restarted(&mut self, end: NodeEvent) -> Option<Reported> {
         let is_halt = matches!(end.kind, NodeEventKind::Service(Down(Some(_))));
         let runs = current::service(self.plan.host(end.node), self.world).is_some();
         if !is_halt || runs || self.site.spec().restarts_after.is_some() {
@@ -148,20 +168,21 @@ impl Case<'_, '_> {
         self.event(end.node, "cluster.not-restarted", summary)
     }
 
-    /// Explains why a node that booted at `booted` was not a member sooner.
+    /// Explains why a node that booted at `booted` was not a member sooner. `started` is the time
+    /// at which its cluster service last started, if it has.
     pub(super) fn late_start(
         &mut self,
         node: NodeId,
         booted: SimTime,
         started: Option<SimTime>,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let delay = self.plan.starts_after;
         let wait = self.plan.config.profile.join_wait;
         if let Some(started) = started
             && !self.is_member(node)
             && self.isolation(node, started, self.now, "has not joined the cluster").is_some()
         {
-            return Some(());
+            return Some(Reported);
         }
         let summary = format!(
             "{} booted at {booted}. Its cluster service starts {} later (`starts_after`), and \
@@ -179,22 +200,23 @@ impl Case<'_, '_> {
     }
 
     /// Explains an event by which a node ceased to work for the cluster.
-    pub(super) fn departure(&mut self, event: NodeEvent) -> Option<()> {
+    pub(super) fn departure(&mut self, event: NodeEvent) -> Option<Reported> {
         let NodeEvent { node, at, .. } = event;
         let host = self.plan.host(node);
         let name = self.name(node);
-        let stop = self.history.on(node).find_map(|other| match other.kind {
+        // A service reports its own end just before its host stops, at the same instant.
+        let host_stop = self.history.on(node).find_map(|other| match other.kind {
             NodeEventKind::Stopped(how) if other.at == at => Some(how),
             _ => None,
         });
-        let does = match (event.kind, stop) {
+        let predicate = match (event.kind, host_stop) {
             (NodeEventKind::Service(Down(Some(why))), _) => return self.halt(event, why),
             (NodeEventKind::Paused, _) => "is paused",
             (_, Some(how)) => how.description(),
             (_, None)
                 if self.inquiry.ask(&CrashedService::new(host, SERVICE, (at, at))).is_some() =>
             {
-                return Some(());
+                return Some(Reported);
             }
             (_, None) if self.is_on(node) => {
                 let summary = format!("A step stopped the cluster service on {name} at {at}.");
@@ -203,15 +225,14 @@ impl Case<'_, '_> {
             (_, None) => "stops its cluster service",
         };
         if !self.is_on(node) && self.inquiry.ask(&HostUnavailable(host)).is_some() {
-            return Some(());
+            return Some(Reported);
         }
-        self.event(node, "cluster.node-down", format!("{name} {does} at {at}."))
+        self.event(node, "cluster.node-down", format!("{name} {predicate} at {at}."))
     }
 
     /// Explains why the cluster service halted in `event`.
-    fn halt(&mut self, event: NodeEvent, why: HaltReason) -> Option<()> {
+    fn halt(&mut self, event: NodeEvent, why: HaltReason) -> Option<Reported> {
         let NodeEvent { node, at, .. } = event;
-        let config = &self.plan.config;
         let halted = format!("The cluster service on {} halted at {at}", self.name(node));
         if let Some(defect) = event.defect
             && why != HaltReason::Evicted
@@ -219,10 +240,32 @@ impl Case<'_, '_> {
             let summary = format!("{halted}, because the quorum disk {}.", defect.description());
             return self.event(node, "cluster.quorum-disk", summary);
         }
+        if self.logged_halt(event, &halted).is_some() {
+            return Some(Reported);
+        }
+        if self.no_majority(node, &halted).is_some() {
+            return Some(Reported);
+        }
+        if why == HaltReason::LostReplicas {
+            return self.lost_replicas(node, at, &halted);
+        }
+        let since = SimTime(at.0.saturating_sub(BEFORE_HALT.0));
+        let outcome = format!("halted its cluster service at {at}");
+        if why != HaltReason::Evicted && self.isolation(node, since, at, &outcome).is_some() {
+            return Some(Reported);
+        }
+        self.other_halt(node, why, &halted)
+    }
+
+    /// Explains the halt `event` by what its node logged at the same instant. `halted` is a
+    /// sentence without a period.
+    fn logged_halt(&mut self, event: NodeEvent, halted: &str) -> Option<Reported> {
+        let node = event.node;
         let is_abrupt_stop = |earlier: NodeEvent| {
             matches!(earlier.kind, NodeEventKind::Stopped(StopKind::PowerCut | StopKind::Crash))
         };
-        if !config.profile.database_atomic
+        // This case comes first, because `DAMAGED_FILES` includes its event.
+        if !self.plan.config.profile.database_atomic
             && self.history.logged_with(event, &[CLUSDB_UNREADABLE])
             && self.history.on(node).any(is_abrupt_stop)
         {
@@ -246,24 +289,12 @@ impl Case<'_, '_> {
             );
             return self.event(node, "cluster.join-denied", summary);
         }
-
-        if self.no_majority(node, &halted).is_some() {
-            return Some(());
-        }
-        if why == HaltReason::LostReplicas {
-            return self.lost_replicas(node, at, &halted);
-        }
-        let since = SimTime(at.0.saturating_sub(BEFORE_HALT.0));
-        let outcome = format!("halted its cluster service at {at}");
-        if why != HaltReason::Evicted && self.isolation(node, since, at, &outcome).is_some() {
-            return Some(());
-        }
-        self.other_halt(node, why, &halted)
+        None
     }
 
     /// Reports a halt without a more specific cause, and suspects the timers that the scenario
     /// sets. `halted` is a sentence without a period.
-    fn other_halt(&mut self, node: NodeId, why: HaltReason, halted: &str) -> Option<()> {
+    fn other_halt(&mut self, node: NodeId, why: HaltReason, halted: &str) -> Option<Reported> {
         let profile = &self.plan.config.profile;
         let timers = [
             self.timer(ClusterProfile::RESERVATION_RENEWAL, profile.reservation_renewal, "3s"),
@@ -281,7 +312,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports that too few voters run, if that is so. `outcome` is a sentence without a period.
-    fn no_majority(&mut self, node: NodeId, outcome: &str) -> Option<()> {
+    fn no_majority(&mut self, node: NodeId, outcome: &str) -> Option<Reported> {
         let votes = current::votes(self.site, self.world);
         // A service that has halted is restarted by Windows, but one that was stopped is not.
         let was_stopped = |voter| {
@@ -307,7 +338,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why the quorum owner `node` could not write to enough shares by the time `until`.
-    fn lost_replicas(&mut self, node: NodeId, until: SimTime, outcome: &str) -> Option<()> {
+    fn lost_replicas(&mut self, node: NodeId, until: SimTime, outcome: &str) -> Option<Reported> {
         let mut summary = format!("{outcome}: {}.", describe_halt(HaltReason::LostReplicas));
         let from = self.plan.host(node);
         let port = Port::Tcp(SHARE_PORT);
@@ -318,7 +349,7 @@ impl Case<'_, '_> {
                 && let Some(cause) = self.inquiry.ask(&Unreachable { from, to, port, since, until })
             {
                 cause.summary = format!("{summary} {}", cause.summary);
-                return Some(());
+                return Some(Reported);
             }
         }
         let is_full = |peer: &NodeId| {
@@ -340,28 +371,21 @@ impl Case<'_, '_> {
         since: SimTime,
         until: SimTime,
         outcome: &str,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let config = &self.plan.config;
         let history = self.history;
         let peer = config.node_ids().find(|&peer| peer != node && self.was_running(peer, until))?;
         let name = self.name(node);
-        let other = self.name(peer);
+        let peer_name = self.name(peer);
 
-        // A network whose role excludes heartbeats could have kept the nodes in contact.
-        let spare = config.networks.iter().find_map(|network| {
-            let role = match network.role {
-                NetworkRole::Client => "client",
-                NetworkRole::None => "none",
-                NetworkRole::Internal | NetworkRole::All => return None,
-            };
-            let key = self.key(&format!("networks.{}", quoted_key(&network.name)), role, "all");
-            let fix = format!("{}={}", key.path, key.remedy);
-            let text =
-                format!("Network {} carries no heartbeats: its role is {role}. ", network.name);
-            Some((self.inquiry.setting(key.path, Some(key.value), key.otherwise), fix, text))
+        // Look the setting up now, because the cause below borrows the inquiry.
+        let spare = self.spare_network().map(|SpareNetwork { role, explanation }| {
+            let fix = format!("{}={}", role.path, role.remedy);
+            (self.inquiry.setting(role.path, Some(role.value), role.otherwise), fix, explanation)
         });
 
-        let to = config.node(peer)?.addresses[usize::from(config.internal_networks().next()?.0)]?;
+        let network = config.internal_networks().next()?;
+        let to = config.node(peer)?.addresses[usize::from(network.0)]?;
         let from = self.plan.host(node);
         let port = Port::Udp(PORT);
         let lost_contact = |event: NodeEvent| match event.kind.observed() {
@@ -373,19 +397,37 @@ impl Case<'_, '_> {
         let cause = match self.inquiry.ask(&Unreachable { from, to, port, since, until }) {
             Some(cause) => {
                 cause.summary =
-                    format!("{name} cannot reach {other} and {outcome}. {}", cause.summary);
+                    format!("{name} cannot reach {peer_name} and {outcome}. {}", cause.summary);
                 cause
             }
             None if history.on(node).any(lost_contact) => {
-                let summary = format!("{name} received no heartbeats from {other} and {outcome}.");
+                let summary =
+                    format!("{name} received no heartbeats from {peer_name} and {outcome}.");
                 self.inquiry.stopped(from, Event, "cluster.heartbeats-lost", summary)
             }
             None => return None,
         };
-        if let Some((setting, fix, text)) = spare {
-            cause.blame(setting).suggest([fix]).summary.insert_str(0, &text);
+        if let Some((setting, fix, explanation)) = spare {
+            cause.blame(setting).suggest([fix]).summary.insert_str(0, &explanation);
         }
-        Some(())
+        Some(Reported)
+    }
+
+    /// Returns the first network whose role excludes heartbeats.
+    fn spare_network(&self) -> Option<SpareNetwork> {
+        for network in &self.plan.config.networks {
+            let role = match network.role {
+                NetworkRole::Client => "client",
+                NetworkRole::None => "none",
+                NetworkRole::Internal | NetworkRole::All => continue,
+            };
+            let name = &network.name;
+            return Some(SpareNetwork {
+                role: self.key(&format!("networks.{}", quoted_key(name)), role, "all"),
+                explanation: format!("Network {name} carries no heartbeats: its role is {role}. "),
+            });
+        }
+        None
     }
 
     /// Returns `true` if the host of `node` was running just before the time `at`.
@@ -399,7 +441,7 @@ impl Case<'_, '_> {
     }
 
     /// Blames the heartbeat timers. `effect` is a sentence without a period that states the delay.
-    pub(super) fn slow_detection(&mut self, node: NodeId, effect: &str) -> Option<()> {
+    pub(super) fn slow_detection(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
         let every = self.plan.config.profile.heartbeat;
         let missed = self.plan.config.profile.node_lost_after;
         let summary = format!(
@@ -415,7 +457,7 @@ impl Case<'_, '_> {
 
     /// Blames the arbitration timers. `effect` is a sentence without a period that states the
     /// delay.
-    pub(super) fn slow_arbitration(&mut self, node: NodeId, effect: &str) -> Option<()> {
+    pub(super) fn slow_arbitration(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
         let profile = &self.plan.config.profile;
         let wait = profile.challenge_wait;
         let least = profile.arbitration_min;
@@ -431,7 +473,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports a setting that lets two nodes believe that they have the quorum.
-    pub(super) fn split_brain(&mut self) -> Option<()> {
+    pub(super) fn split_brain(&mut self) -> Option<Reported> {
         let profile = &self.plan.config.profile;
         let switches = self.plan.switches;
         let wait = profile.challenge_wait;

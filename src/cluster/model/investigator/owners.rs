@@ -1,7 +1,12 @@
 //! Explains why a group is on one node rather than another.
+//!
+//! [`Case::wrong_owner`] reports the first of these causes that applies: the wanted node cannot
+//! take the group, the group is not online anywhere, a move was refused, a failure did not move the
+//! group, a failback was declined, and the preferred owners. The last of these fits any group, so
+//! it must stay last. A method that returns [`Reported`] has added a cause to the inquiry.
 
 use super::REQUEST_TIME;
-use super::case::Case;
+use super::case::{Case, Reported};
 use crate::model::ClusterProtocolEvent::Answer;
 use crate::model::current::{GroupState, group_online, group_state, resource, service};
 use crate::model::grammar::{GroupKeys, ResourceKeys};
@@ -18,7 +23,7 @@ use winstorm_sim::ProgramState;
 
 impl<'a> Case<'a, '_> {
     /// Explains why a group is not online, on the node `on` if one is given.
-    pub(super) fn group_online(&mut self, group: GroupId, on: Option<NodeId>) -> Option<()> {
+    pub(super) fn group_online(&mut self, group: GroupId, on: Option<NodeId>) -> Option<Reported> {
         if let Some(node) = on
             && self.site.owner(group) != Some(node)
         {
@@ -31,16 +36,16 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains why `wanted` does not own a group.
-    pub(super) fn wrong_owner(&mut self, group: GroupId, wanted: NodeId) -> Option<()> {
+    pub(super) fn wrong_owner(&mut self, group: GroupId, wanted: NodeId) -> Option<Reported> {
         if self.cannot_take(group, wanted).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         let name = self.name(wanted);
-        let what = self.group_name(group);
+        let group_name = self.group_name(group);
         self.passed(
             wanted,
             "cluster.possible-owner",
-            format!("{name} is a member and a possible owner of {what}"),
+            format!("{name} is a member and a possible owner of {group_name}"),
         );
         let owner = match self.site.owner(group) {
             Some(owner) if group_online(group, self.site, self.world) => owner,
@@ -54,22 +59,24 @@ impl<'a> Case<'a, '_> {
             && step.at >= taken.at
             && let Some(error) = self.refusal_of(step)
         {
-            let summary = format!("The request to move {what} at {} failed: {error}.", step.at);
+            let summary =
+                format!("The request to move {group_name} at {} failed: {error}.", step.at);
             return self.event(owner, "cluster.move-refused", summary);
         }
 
-        let mut since = history
+        let mut since_taken = history
             .on(owner)
             .filter(|event| event.index > taken.index && event.group == Some(group));
-        let failback = since.rfind(|event| match event.declined() {
+        let declined_failback = since_taken.rfind(|event| match event.declined() {
             Some(Inaction::FailbackPrevented(to) | Inaction::FailbackWaits(to, _)) => to == wanted,
             _ => false,
         });
+        // A fault was probably meant to move the group, so its placement settings are no cause.
         if self.awaits_fault() {
             return self.still_online(group);
         }
         self.still_online(group)
-            .or_else(|| self.inaction(failback?))
+            .or_else(|| self.inaction(declined_failback?))
             .or_else(|| self.not_preferred(group, taken, wanted))
     }
 
@@ -84,10 +91,10 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains why a group stays online on its owner although one of its resources has failed.
-    pub(super) fn still_online(&mut self, group: GroupId) -> Option<()> {
+    pub(super) fn still_online(&mut self, group: GroupId) -> Option<Reported> {
         let owner = self.site.owner(group)?;
         if self.unavailable(owner).or_else(|| self.unnoticed_crash(group)).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         let events = self.history.on(owner).rev().filter(|event| event.group == Some(group));
         let mut events =
@@ -119,7 +126,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports a resource that counts as online although its service has ended.
-    fn unnoticed_crash(&mut self, group: GroupId) -> Option<()> {
+    fn unnoticed_crash(&mut self, group: GroupId) -> Option<Reported> {
         let owner = self.site.owner(group)?;
         let system = self.world.host(self.plan.host(owner)).system()?;
         let (id, _) = self.resources().find(|&(id, config)| {
@@ -138,7 +145,12 @@ impl<'a> Case<'a, '_> {
 
     /// Blames the polling interval of a resource. `effect` is a sentence without a period that says
     /// what `owner` has missed.
-    pub(super) fn slow_poll(&mut self, id: ResourceId, owner: NodeId, effect: &str) -> Option<()> {
+    pub(super) fn slow_poll(
+        &mut self,
+        id: ResourceId,
+        owner: NodeId,
+        effect: &str,
+    ) -> Option<Reported> {
         let config = resource(id, self.site, self.world)?;
         let profile = &self.plan.config.profile;
         let (key, every) = std::cmp::min_by_key(
@@ -152,7 +164,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports what prevents `node` from taking a group.
-    pub(super) fn cannot_take(&mut self, group: GroupId, node: NodeId) -> Option<()> {
+    pub(super) fn cannot_take(&mut self, group: GroupId, node: NodeId) -> Option<Reported> {
         let mut resources = self.resources();
         if let Some((id, _)) =
             resources.find(|(_, config)| config.group == group && excludes(config, node))
@@ -166,13 +178,13 @@ impl<'a> Case<'a, '_> {
             return None;
         }
         let name = self.name(node);
-        let what = self.group_name(group);
-        let summary = format!("{name} does not accept {what}: a step has paused the node.");
+        let group_name = self.group_name(group);
+        let summary = format!("{name} does not accept {group_name}: a step has paused the node.");
         self.event(node, "cluster.node-paused", summary)
     }
 
     /// Reports that `node` is not a possible owner of the resource `id`.
-    fn not_possible_owner(&mut self, id: ResourceId, node: NodeId) -> Option<()> {
+    fn not_possible_owner(&mut self, id: ResourceId, node: NodeId) -> Option<Reported> {
         let config = resource(id, self.site, self.world)?;
         // Every resource of the group must allow the node.
         let mut suspects = Vec::new();
@@ -199,13 +211,13 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains a decision of a group's owner not to act.
-    pub(super) fn inaction(&mut self, event: NodeEvent) -> Option<()> {
-        let NodeEvent { node, at, .. } = event;
+    pub(super) fn inaction(&mut self, event: NodeEvent) -> Option<Reported> {
+        let node = event.node;
         let group = event.group?;
         let why = event.declined()?;
         let name = self.name(node);
-        let what = self.group_name(group);
-        let declines = describe_inaction(why, &what, &|id| self.resource_name(id), &|node| {
+        let group_name = self.group_name(group);
+        let declines = describe_inaction(why, &group_name, &|id| self.resource_name(id), &|node| {
             self.name(node).into()
         });
         let failback =
@@ -213,27 +225,17 @@ impl<'a> Case<'a, '_> {
         match (why, self.group(group).failback) {
             (Inaction::NotPossibleOwner(id), _) => self.not_possible_owner(id, node),
             (Inaction::SetOffline(_), _) if !self.was_wanted(group) => {
-                let summary =
-                    format!("{name} does not bring {what} online: `online_at_start` is false.");
+                let summary = format!(
+                    "{name} does not bring {group_name} online: `online_at_start` is false."
+                );
                 let suspect = self.group_key(group, GroupKeys::ONLINE_AT_START, false, true);
                 self.report(node, Setting, "cluster.offline-at-start", summary, [suspect])
             }
             (Inaction::SetOffline(id), _) => {
-                // Find the first such decision since the resource was last online.
-                let mut at = at;
-                for earlier in
-                    self.history.events().filter(|other| other.index <= event.index).rev()
-                {
-                    if earlier.state() == Some((id, ResourceState::Online)) {
-                        break;
-                    }
-                    if earlier.declined() == Some(why) {
-                        at = earlier.at;
-                    }
-                }
+                let at = self.set_offline_since(id, event);
                 let summary = format!(
-                    "A step took {} of {what} offline at {at}, and the cluster keeps it offline \
-                     until an administrator brings it online.",
+                    "A step took {} of {group_name} offline at {at}, and the cluster keeps it \
+                     offline until an administrator brings it online.",
                     self.resource_name(id)
                 );
                 self.event(node, "cluster.taken-offline", summary)
@@ -250,6 +252,21 @@ impl<'a> Case<'a, '_> {
         }
     }
 
+    /// Returns the time of the first decision to keep the resource `id` offline since it was last
+    /// online. The search goes back from `decision`, which is such a decision itself.
+    fn set_offline_since(&self, id: ResourceId, decision: NodeEvent) -> SimTime {
+        let mut since = decision.at;
+        for event in self.history.events().filter(|event| event.index <= decision.index).rev() {
+            if event.state() == Some((id, ResourceState::Online)) {
+                break;
+            }
+            if event.declined() == Some(Inaction::SetOffline(id)) {
+                since = event.at;
+            }
+        }
+        since
+    }
+
     /// Returns `true` if a group was configured to start online or has been online.
     fn was_wanted(&self, group: GroupId) -> bool {
         self.plan.config.groups[usize::from(group.0)].online_at_start
@@ -257,7 +274,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains why a group came to `node`, which should not own it.
-    pub(super) fn arrival(&mut self, group: GroupId, node: NodeId) -> Option<()> {
+    pub(super) fn arrival(&mut self, group: GroupId, node: NodeId) -> Option<Reported> {
         let taken =
             self.history.on(node).rfind(|event| event.is(ClusterObservation::GroupTaken(group)))?;
         let outage = self.outages(group).into_iter().rfind(|outage| outage.contains(taken.at));
@@ -269,15 +286,20 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports that nothing moves a group from the node that took it to `wanted`.
-    fn not_preferred(&mut self, group: GroupId, taken: NodeEvent, wanted: NodeId) -> Option<()> {
+    fn not_preferred(
+        &mut self,
+        group: GroupId,
+        taken: NodeEvent,
+        wanted: NodeId,
+    ) -> Option<Reported> {
         let config = self.group(group);
         let NodeEvent { node, at, .. } = taken;
         let name = self.name(node);
-        let other = self.name(wanted);
-        let what = self.group_name(group);
+        let wanted_name = self.name(wanted);
+        let group_name = self.group_name(group);
         let outage = self.outages(group).into_iter().rfind(|outage| outage.contains(taken.at));
         if let Some(step) = outage.and_then(|outage| self.move_that_began(outage)) {
-            let summary = format!("A step moved {what} to {name} at {}.", step.at);
+            let summary = format!("A step moved {group_name} to {name} at {}.", step.at);
             return self.event(node, "cluster.moved", summary);
         }
 
@@ -287,12 +309,13 @@ impl<'a> Case<'a, '_> {
         let reason = match first {
             None if preferred.is_empty() => "the group has no preferred owners".to_string(),
             Some(&first) if first == wanted => {
-                format!("{other} did not join the cluster after that")
+                format!("{wanted_name} did not join the cluster after that")
             }
             _ => format!("`preferred` is {list}"),
         };
-        let summary =
-            format!("{name} took {what} at {at}, and nothing moves it to {other}: {reason}.");
+        let summary = format!(
+            "{name} took {group_name} at {at}, and nothing moves it to {wanted_name}: {reason}."
+        );
 
         let rest = preferred.iter().copied().filter(|&owner| owner != wanted);
         let wanted_first = self.list([wanted].into_iter().chain(rest));

@@ -1,5 +1,9 @@
 //! Consistency checks across a cluster's configuration: quorum, dependencies, owners, paths and
 //! services.
+//!
+//! The checks run once all resources are lowered, even if errors have been reported. They must
+//! therefore cope with dependency cycles and placeholder resources, and should not report what only
+//! follows from an earlier error.
 
 use super::draft::Draft;
 use crate::model::explain::describe_profile;
@@ -15,7 +19,7 @@ use winstorm_sim::HostId;
 
 /// Reads and validates the quorum setting.
 pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let Some(node) = draft.keys.quorum.item() else { return };
+    let Some(item) = draft.keys.quorum.item() else { return };
     let Some(text) = draft.keys.quorum.value else { return };
     let profile = &draft.plan.config.profile;
     match text {
@@ -24,10 +28,10 @@ pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) 
                 "a local quorum supports only one node, but this cluster has {}",
                 draft.plan.hosts.len()
             );
-            let note = "a local quorum is meant for development on a single node, and nodes cannot be \
-                 added (Q245626)";
+            let note = "a local quorum is meant for development on a single node, and nodes \
+                 cannot be added (Q245626)";
             builder.out.add(
-                Diagnostic::new(node.span, message)
+                Diagnostic::new(item.span, message)
                     .hint("use a shared disk as the quorum")
                     .note(note),
             );
@@ -38,7 +42,7 @@ pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) 
                 let message =
                     format!("{} does not support a majority node set", describe_profile(profile));
                 let diagnostic =
-                    Diagnostic::new(node.span, message).hint("use a shared disk as the quorum");
+                    Diagnostic::new(item.span, message).hint("use a shared disk as the quorum");
                 builder.out.add(diagnostic.note(
                     "majority node sets were introduced in Server 2003; set profile = \"w2k3\"",
                 ));
@@ -46,41 +50,43 @@ pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) 
             draft.plan.config.quorum = QuorumKind::MajorityNodeSet;
         }
         name => {
-            if let Some(resource) = quorum_disk(builder, draft, name, node) {
+            if let Some(resource) = quorum_disk(builder, draft, name, item) {
                 draft.plan.config.quorum = QuorumKind::Disk(resource);
             }
         }
     }
 }
 
+/// Returns the Physical Disk resource of the shared disk `name`, and checks that the resource can
+/// be the quorum.
 fn quorum_disk(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     name: &str,
-    node: &Item,
+    item: &Item,
 ) -> Option<ResourceId> {
     let config = &draft.plan.config;
     let disk = draft.disk(name);
-    let found = draft.numbered().find(|(_, r)| {
-        matches!(r.kind, ResourceKind::PhysicalDisk { disk: own, .. } if Some(own) == disk)
+    let disk_resource = draft.numbered().find(|(_, resource)| {
+        matches!(resource.kind, ResourceKind::PhysicalDisk { disk: used, .. } if Some(used) == disk)
     });
-    let Some((id, resource)) = found else {
+    let Some((id, resource)) = disk_resource else {
         let known: Vec<&str> = config.disks.iter().map(|disk| disk.name.as_str()).collect();
-        let other = config.resources.iter().any(|resource| resource.name == name)
+        let names_other_object = config.resources.iter().any(|resource| resource.name == name)
             || config.networks.iter().any(|network| network.name == name);
-        let message = if other {
+        let message = if names_other_object {
             format!("the quorum `{name}` is not a disk")
         } else {
             format!("unknown shared disk `{name}`")
         };
         let words = known.iter().copied().chain(["local", "majority-node-set"]);
-        let diagnostic = Diagnostic::new(node.span, message).suggest(nearest(name, words));
+        let diagnostic = Diagnostic::new(item.span, message).suggest(nearest(name, words));
         let diagnostic = diagnostic.note(
             "a Physical Disk is the only built-in resource that can arbitrate; the alternatives \
              are \"local\" and \"majority-node-set\"",
         );
-        let none = "the cluster has no disks; add disk.quorum = { letter = \"Q\" }";
-        builder.out.add(diagnostic.list("disks", &known, none));
+        let if_none = "the cluster has no disks; add disk.quorum = { letter = \"Q\" }";
+        builder.out.add(diagnostic.list("disks", &known, if_none));
         return None;
     };
     if !resource.depends_on.is_empty() {
@@ -108,32 +114,40 @@ pub(super) fn check_cluster(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 
 /// Reports each dependency cycle once, as a path.
 fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
-    let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
+    /// A resource on the path of the depth-first search.
+    struct Visit<'a> {
+        id: ResourceId,
+        /// The dependencies that remain to be followed.
+        remaining: std::slice::Iter<'a, ResourceId>,
+    }
+
+    let visit = |id| Visit { id, remaining: draft.plan.resource(id).depends_on.iter() };
+    // A resource is on the path exactly while it is seen but not finished.
     let mut seen = SortedSet::new();
     let mut finished = SortedSet::new();
-    for (start, own) in draft.numbered() {
-        // Depth-first search: each stack entry is a resource and its dependencies that remain to be
-        // visited.
-        let mut path = Vec::new();
-        if seen.insert(start) {
-            path.push((start, own.depends_on.iter()));
+    for (start, _) in draft.numbered() {
+        if !seen.insert(start) {
+            continue;
         }
-        while let Some((at, next)) = path.last_mut().map(|(at, rest)| (*at, rest.next())) {
-            let Some(&to) = next else {
-                finished.insert(at);
+        let mut path = vec![visit(start)];
+        while let Some(last) = path.last_mut() {
+            let current = last.id;
+            let Some(&dependency) = last.remaining.next() else {
+                finished.insert(current);
                 path.pop();
                 continue;
             };
-            if seen.insert(to) {
-                path.push((to, of(to).depends_on.iter()));
-            } else if !finished.contains(&to)
-                && let Some(from) = path.iter().position(|(on, _)| *on == to)
+            if seen.insert(dependency) {
+                path.push(visit(dependency));
+            } else if !finished.contains(&dependency)
+                && let Some(first) = path.iter().position(|step| step.id == dependency)
             {
-                let cycle = path[from..].iter().map(|(on, _)| *on).chain([to]);
-                let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
+                let cycle = path[first..].iter().map(|step| step.id).chain([dependency]);
+                let names =
+                    Vec::from_iter(cycle.map(|id| &*draft.plan.resource(id).name)).join(" -> ");
                 let message = format!("these resources form a dependency cycle: {names}");
                 let hint = "remove one of the dependencies";
-                builder.out.refuse(draft.span_of(at, ResourceKeys::DEPENDS_ON), message, hint);
+                builder.out.refuse(draft.span_of(current, ResourceKeys::DEPENDS_ON), message, hint);
             }
         }
     }
@@ -155,7 +169,7 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
         .any(|needed| matches!(needed.kind, ResourceKind::IpAddress { netbios: true, .. }));
     let names =
         direct.iter().filter(|needed| matches!(needed.kind, ResourceKind::NetworkName { .. }));
-    let names = names.count();
+    let name_count = names.count();
 
     let name = &resource.name;
     let span = draft.span_of(id, ResourceKeys::DEPENDS_ON);
@@ -179,11 +193,11 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
         }
         ResourceKind::GenericService { use_network_name: true, .. }
         | ResourceKind::GenericApplication { use_network_name: true, .. }
-            if names != 1 =>
+            if name_count != 1 =>
         {
             let span = draft.span_of(id, PropertyKeys::USE_NETWORK_NAME);
-            let several = format!("{names} network names");
-            let names = if names == 0 { "no network name" } else { &several };
+            let several = format!("{name_count} network names");
+            let names = if name_count == 0 { "no network name" } else { &several };
             let message = format!("`{name}` depends on {names}");
             let hint =
                 "`use_network_name` requires a direct dependency on exactly one network name";
@@ -192,45 +206,58 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
             builder.out.add(Diagnostic::new(span, message).hint(hint).note(note));
         }
         ResourceKind::FileShare { .. }
-            if names == 0 && draft.config().profile.version == ClusterVersion::Nt40 =>
+            if name_count == 0 && draft.config().profile.version == ClusterVersion::Nt40 =>
         {
             let message =
                 format!("the file share `{name}` does not depend on a Network Name resource");
             builder.out.refuse(span, message, "NT 4.0 requires this dependency (Q171791)");
         }
-        ResourceKind::Wins { .. } => check_database(builder, draft, id, "WINS", has_address, true),
+        // WINS needs a direct dependency on an address, and no name.
+        ResourceKind::Wins { .. } => {
+            let server =
+                DatabaseServer { service: "WINS", lacks_address: !has_address, lacks_name: false };
+            check_database(builder, draft, id, server);
+        }
+        // DHCP needs both, but the dependencies may be indirect.
         ResourceKind::Dhcp { .. } => {
-            let address = draft.plan.address_below(id);
-            let name = draft.plan.name_below(id);
-            check_database(builder, draft, id, "DHCP", address.is_some(), name.is_some());
+            let server = DatabaseServer {
+                service: "DHCP",
+                lacks_address: draft.plan.address_below(id).is_none(),
+                lacks_name: draft.plan.name_below(id).is_none(),
+            };
+            check_database(builder, draft, id, server);
         }
         _ => {}
     }
 }
 
+/// A WINS or DHCP resource, and which of the dependencies that its type requires are missing.
+struct DatabaseServer {
+    /// The name of the service in messages.
+    service: &'static str,
+    lacks_address: bool,
+    lacks_name: bool,
+}
+
 /// Checks the dependencies and paths of a WINS or DHCP resource. The resource must depend on a
 /// disk, and its database and backup paths must be on such a disk.
-///
-/// `has_address` and `has_name` state whether the resource has the IP Address and Network Name
-/// dependencies that its type requires.
 fn check_database(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     id: ResourceId,
-    what: &str,
-    has_address: bool,
-    has_name: bool,
+    server: DatabaseServer,
 ) {
+    let DatabaseServer { service, lacks_address, lacks_name } = server;
     let name = draft.full_name(id);
     let letters = disk_letters(draft, id);
-    let needed = [
-        ("Physical Disk", !letters.is_empty()),
-        ("IP Address", has_address),
-        ("Network Name", has_name),
+    let missing = [
+        letters.is_empty().then_some("Physical Disk"),
+        lacks_address.then_some("IP Address"),
+        lacks_name.then_some("Network Name"),
     ];
-    for (kind, _) in needed.iter().filter(|(_, is_there)| !is_there) {
+    for kind in missing.into_iter().flatten() {
         let message =
-            format!("the {what} resource `{name}` does not depend on any {kind} resource");
+            format!("the {service} resource `{name}` does not depend on any {kind} resource");
         let hint = "add such a resource from the same group to `depends_on`";
         builder.out.refuse(draft.span_of(id, ResourceKeys::DEPENDS_ON), message, hint);
     }
@@ -241,6 +268,8 @@ fn check_database(
     }
 }
 
+/// Reports the first defect of a database or backup path. `letters` are the drives that the
+/// resource depends on. If there are none, that has been reported, and any drive is accepted.
 fn check_path(builder: &mut PlanBuilder<'_>, folder: Spanned<'_, Option<&str>>, letters: &[char]) {
     let Some(path) = folder.value else { return };
     let key = folder.name;
@@ -269,10 +298,14 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
     let config = draft.config();
     let resource = &config.resources[usize::from(id.0)];
     let ResourceKind::IpAddress { network, .. } = resource.kind else { return };
+    // A resource that the setup program creates has no `possible_owners` to correct.
+    if draft.resources[usize::from(id.0)].table.is_none() {
+        return;
+    }
     for node in owners(draft, resource).iter() {
-        let there =
-            config.node(node).and_then(|node| node.addresses.get(usize::from(network.0)).copied());
-        if there.flatten().is_none() && draft.resources[usize::from(id.0)].table.is_some() {
+        let address =
+            config.node(node).and_then(|node| *node.addresses.get(usize::from(network.0))?);
+        if address.is_none() {
             let network = &config.networks[usize::from(network.0)].name;
             let name = builder.plan.name_of(draft.plan.host(node));
             let span = draft.span_of(id, ResourceKeys::POSSIBLE_OWNERS);
@@ -309,9 +342,10 @@ fn warn_unused_checkpoints(
     }
     let programs = hosts.iter().flat_map(|&host| &builder.plan.group_of(host).programs);
     // A cluster-aware service writes to the cluster registry, which needs no checkpoint.
-    let own = programs
+    let instances = programs
         .filter(|program| program.name.eq_ignore_ascii_case(service) && program.hive.is_none());
-    let written = Vec::from_iter(own.flat_map(|program| &program.writes).map(|write| &write.key));
+    let written =
+        Vec::from_iter(instances.flat_map(|program| &program.writes).map(|write| &write.key));
     let is_covered = |key: &&KeyPath| checkpoints.iter().any(|above| key.is_within(above));
     if let Some(key) = written.first()
         && !written.iter().any(is_covered)
@@ -327,26 +361,41 @@ fn warn_unused_checkpoints(
 /// Checks that single-instance resource types occur only once, and that no disk belongs to more
 /// than one resource.
 fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
-    let mut first = SortedMap::new();
+    /// Something that only one resource may provide, with its name in messages.
+    #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+    enum Singleton<'a> {
+        Service(&'a str),
+        Disk(&'a str),
+    }
+
+    let mut first_providers = SortedMap::new();
     for (id, resource) in draft.numbered() {
-        let (key, what) = match resource.kind {
-            ResourceKind::TimeService => (ResourceKeys::TYPE, "Time Service"),
-            ResourceKind::Wins { .. } => (ResourceKeys::TYPE, "WINS service"),
-            ResourceKind::Dhcp { .. } => (ResourceKeys::TYPE, "DHCP service"),
+        let singleton = match resource.kind {
+            ResourceKind::TimeService => Singleton::Service("Time Service"),
+            ResourceKind::Wins { .. } => Singleton::Service("WINS service"),
+            ResourceKind::Dhcp { .. } => Singleton::Service("DHCP service"),
             ResourceKind::PhysicalDisk { disk, .. } => {
-                (PropertyKeys::DISK, &*draft.config().disks[usize::from(disk.0)].name)
+                Singleton::Disk(&draft.config().disks[usize::from(disk.0)].name)
             }
             _ => continue,
         };
-        let span = draft.span_of(id, key);
-        let other = *first.entry((key, what)).or_insert(&resource.name);
-        if *other != resource.name && key == PropertyKeys::DISK {
-            let message = format!("disk `{what}` is already used by resource `{other}`");
-            builder.out.refuse(span, message, "a disk can belong to only one resource");
-        } else if *other != resource.name {
-            let message =
-                format!("a cluster can have only one {what}, and `{other}` already provides it");
-            builder.out.refuse(span, message, "Windows rejects a second one with error 5017");
+        let first = *first_providers.entry(singleton).or_insert(&resource.name);
+        if *first == resource.name {
+            continue;
+        }
+        match singleton {
+            Singleton::Disk(disk) => {
+                let span = draft.span_of(id, PropertyKeys::DISK);
+                let message = format!("disk `{disk}` is already used by resource `{first}`");
+                builder.out.refuse(span, message, "a disk can belong to only one resource");
+            }
+            Singleton::Service(service) => {
+                let span = draft.span_of(id, ResourceKeys::TYPE);
+                let message = format!(
+                    "a cluster can have only one {service}, and `{first}` already provides it"
+                );
+                builder.out.refuse(span, message, "Windows rejects a second one with error 5017");
+            }
         }
     }
 }
@@ -359,31 +408,32 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     for (id, resource) in draft.numbered() {
         contents[usize::from(resource.group.0)].push(id);
     }
-    for (place, group) in config.groups.iter().enumerate() {
-        let mut can: NodeSet = config.node_ids().collect();
-        for &id in &contents[place] {
-            let resource = draft.plan.resource(id);
-            let before = can;
-            can = can.intersection(owners(draft, resource));
-            if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {
+    for (index, group) in config.groups.iter().enumerate() {
+        let mut candidates: NodeSet = config.node_ids().collect();
+        for &id in &contents[index] {
+            let allowed = owners(draft, draft.plan.resource(id));
+            let had_candidates = !candidates.is_empty();
+            candidates = candidates.intersection(allowed);
+            // Only the resource that rules out the last candidate is reported.
+            if had_candidates && candidates.is_empty() && !allowed.is_empty() {
                 let span = draft.span_of(id, ResourceKeys::POSSIBLE_OWNERS);
                 let message = format!("no node can run all resources of group `{}`", group.name);
                 let hint = "this resource shares no possible owner with the rest of the group";
-                let note = "a group can run only on a node that is a possible owner of all its resources \
-                     (Q224967)";
+                let note = "a group can run only on a node that is a possible owner of all its \
+                     resources (Q224967)";
                 builder.out.add(Diagnostic::new(span, message).hint(hint).note(note));
             }
         }
-        let out = group.preferred_owners.iter().find(|node| !can.contains(**node));
-        let node = draft.groups[place].keys.preferred;
-        if let (Some(node), Some(first)) = (node, out)
-            && !can.is_empty()
+        let excluded = group.preferred_owners.iter().find(|node| !candidates.contains(**node));
+        if let Some(&excluded) = excluded
+            && let Some(item) = draft.groups[index].keys.preferred
+            && !candidates.is_empty()
         {
-            let name = builder.plan.name_of(draft.plan.host(*first));
+            let name = builder.plan.name_of(draft.plan.host(excluded));
             let message = format!("`{name}` cannot run group `{}`", group.name);
             let hint =
                 "the node must be a possible owner of every resource in the group (error 5071)";
-            builder.out.refuse(node.span, message, hint);
+            builder.out.refuse(item.span, message, hint);
         }
     }
 }

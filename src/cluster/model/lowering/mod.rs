@@ -6,6 +6,10 @@
 //!
 //! A key that is missing or has the wrong type has already been reported by the grammar check, so
 //! the functions here skip it silently.
+//!
+//! Several lists of a [`ClusterPlan`] share their indices, and must grow together: `hosts` with
+//! `config.nodes`; `subnets` with `config.networks` and each node's `addresses`; and `disks` with
+//! `config.disks`.
 
 mod checks;
 mod draft;
@@ -50,17 +54,7 @@ const FIRST_SIGNATURE: u32 = 0x5743_0001;
 
 /// Reads all clusters of the scenario into the plan.
 pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
-    for (host, table) in builder.first_hosts() {
-        let group = builder.plan.hosts[host.index()].group;
-        let services = table.inner(HostKeys::SERVICE);
-        for program in &mut builder.plan.groups[group.index()].programs {
-            // A cluster-aware program writes through the cluster registry, so its changes reach
-            // every node.
-            if ClusterServiceKeys::read(services.inner(&program.name)).cluster_aware {
-                program.hive = Some(CLUSTER_KEY);
-            }
-        }
-    }
+    mark_cluster_aware_programs(builder);
     for entry in builder.named(ClusterScenarioKeys::CLUSTER) {
         let Some(table) = entry.node.table() else { continue };
         let keys = ClusterKeys::read(table);
@@ -83,6 +77,20 @@ pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
     }
 }
 
+/// Makes cluster-aware programs write through the cluster registry, so that their changes reach
+/// every node.
+fn mark_cluster_aware_programs(builder: &mut PlanBuilder<'_>) {
+    for (host, table) in builder.first_hosts() {
+        let group = builder.plan.hosts[host.index()].group;
+        let services = table.inner(HostKeys::SERVICE);
+        for program in &mut builder.plan.groups[group.index()].programs {
+            if ClusterServiceKeys::read(services.inner(&program.name)).cluster_aware {
+                program.hive = Some(CLUSTER_KEY);
+            }
+        }
+    }
+}
+
 /// Configures the hosts that are cluster nodes.
 ///
 /// NetBT is unbound from adapters on internal-only networks, as Microsoft advises, because clients
@@ -99,12 +107,12 @@ fn mark_nodes(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan) {
     };
     for &host in &cluster.hosts {
         builder.plan.add_service_to_host(host, service);
-        let own = &mut builder.plan.hosts[host.index()];
-        own.needs_registry = true;
-        own.has_server |= cluster.wins.is_some();
+        let node = &mut builder.plan.hosts[host.index()];
+        node.needs_registry = true;
+        node.has_server |= cluster.wins.is_some();
         for (subnet, network) in cluster.subnets.iter().zip(&cluster.config.networks) {
-            let there = own.interfaces.iter_mut().filter(|adapter| adapter.subnet == *subnet);
-            for adapter in there {
+            let adapters = node.interfaces.iter_mut().filter(|adapter| adapter.subnet == *subnet);
+            for adapter in adapters {
                 adapter.bound = network.role != NetworkRole::Internal;
             }
         }
@@ -123,6 +131,8 @@ pub(super) fn reserve_virtual_addresses(builder: &mut PlanBuilder<'_>) {
     }
 }
 
+/// Checks the cluster's network name, and returns an empty draft. The draft's profile and quorum
+/// are placeholders until they are read.
 fn read_draft<'a>(
     builder: &mut PlanBuilder<'_>,
     entry: &Entry,
@@ -168,8 +178,8 @@ fn read_draft<'a>(
 
 /// Reads the hosts that are the cluster's nodes, in file order.
 fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let Some(node) = draft.keys.nodes.item() else { return };
-    for item in node.items() {
+    let Some(list) = draft.keys.nodes.item() else { return };
+    for item in list.items() {
         let Some(text) = item.text() else { continue };
         for host in builder.select(text, item.span).unwrap_or_default() {
             let name = builder.plan.hosts[host.index()].name.clone();
@@ -185,13 +195,13 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
                 draft.plan.config.nodes.push(NodeConfig { name, addresses: Vec::new() });
             } else {
                 let message = format!("a cluster can have at most {} nodes", NodeId::MAX.0);
-                builder.report_error(node.span, message);
+                builder.report_error(list.span, message);
                 return;
             }
         }
     }
-    if node.items().is_empty() {
-        builder.report_error(node.span, "a cluster needs at least one node");
+    if list.items().is_empty() {
+        builder.report_error(list.span, "a cluster needs at least one node");
     }
 }
 
@@ -199,11 +209,11 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
 fn check_node_count(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let count = draft.plan.hosts.len();
     let most = usize::from(draft.plan.config.profile.nodes_max);
-    let Some(node) = draft.keys.nodes.item() else { return };
+    let Some(list) = draft.keys.nodes.item() else { return };
     if count > most && !draft.keys.study {
         let version = describe_profile(&draft.plan.config.profile);
         let message = format!("{version} does not support {count} nodes");
-        let diagnostic = Diagnostic::new(node.span, message).hint(format!("the maximum is {most}"));
+        let diagnostic = Diagnostic::new(list.span, message).hint(format!("the maximum is {most}"));
         builder.out.add(diagnostic.note("to simulate a larger cluster anyway, add study = true"));
     }
 }
@@ -211,8 +221,8 @@ fn check_node_count(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 /// Reads the cluster's networks, each of which names a subnet. Also records each node's address on
 /// each network where the node has an adapter.
 fn read_networks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let Some(node) = draft.keys.networks else { return };
-    let Some(table) = node.table() else { return };
+    let Some(item) = draft.keys.networks else { return };
+    let Some(table) = item.table() else { return };
     for entry in &table.entries {
         let Some(subnet) = builder.subnet(&text_node(&entry.key, entry.key_span)) else {
             continue;
@@ -226,19 +236,19 @@ fn read_networks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
             node.addresses.push(builder.plan.hosts[host.index()].address_on(subnet));
         }
     }
-    check_networks(builder, draft, node);
+    check_networks(builder, draft, item);
 }
 
 /// Checks that every pair of nodes shares an internal network. Otherwise the second node could
 /// never join (event 1079).
-fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item) {
+fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, item: &Item) {
     let config = &draft.plan.config;
     if draft.plan.hosts.len() < 2 {
         return;
     }
     let internal: Vec<NetworkId> = config.internal_networks().collect();
     if internal.is_empty() && !config.networks.is_empty() {
-        let diagnostic = Diagnostic::new(node.span, "no network carries traffic between nodes");
+        let diagnostic = Diagnostic::new(item.span, "no network carries traffic between nodes");
         let diagnostic = diagnostic.hint("set the role of a network to \"internal\" or \"all\"");
         builder.out.add(diagnostic.based_on(Basis::Around));
         return;
@@ -246,13 +256,23 @@ fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item)
     let hosts =
         Vec::from_iter(draft.plan.hosts.iter().map(|host| &builder.plan.hosts[host.index()]));
     let subnets = || internal.iter().map(|network| draft.plan.subnets[usize::from(network.0)]);
-    for (place, own) in hosts.iter().enumerate() {
-        let both_on = |other: usize, on| own.address_on(on).and(hosts[other].address_on(on));
-        let is_apart = |&at: &usize| at != place && subnets().all(|on| both_on(at, on).is_none());
-        if let Some(other) = (0..hosts.len()).find(is_apart).filter(|other| *other > place) {
-            let (a, b) = (&own.name, &hosts[other].name);
-            let message = format!("no internal network connects `{a}` and `{b}` (event 1079)");
-            let diagnostic = Diagnostic::new(node.span, message).based_on(Basis::Around);
+    let are_connected = |first: usize, second: usize| {
+        subnets().any(|subnet| {
+            hosts[first].address_on(subnet).is_some() && hosts[second].address_on(subnet).is_some()
+        })
+    };
+    for (index, host) in hosts.iter().enumerate() {
+        let first_unreachable =
+            (0..hosts.len()).find(|&other| other != index && !are_connected(index, other));
+        // Only the earlier node of a pair reports it, so that no pair is reported twice.
+        if let Some(other) = first_unreachable
+            && other > index
+        {
+            let message = format!(
+                "no internal network connects `{}` and `{}` (event 1079)",
+                host.name, hosts[other].name
+            );
+            let diagnostic = Diagnostic::new(item.span, message).based_on(Basis::Around);
             builder.out.add(diagnostic.note("give a host a second adapter with `also_on`"));
         }
     }
@@ -271,22 +291,23 @@ fn shared_disks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Reads a drive letter, and checks that no other shared or local disk uses it.
+/// Reads a drive letter, and checks that no other shared or local disk uses it. Returns `'?'` if
+/// the scenario gives no valid letter.
 fn read_letter(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     written: Option<&Item>,
     name: &str,
 ) -> char {
-    let Some(node) = written else { return '?' };
-    let text = node.text().unwrap_or_default().trim().trim_end_matches(':');
+    let Some(item) = written else { return '?' };
+    let text = item.text().unwrap_or_default().trim().trim_end_matches(':');
     let mut letters = text.chars();
     let letter = match (letters.next(), letters.next()) {
-        (Some(c), None) if c.is_ascii_alphabetic() => c.to_ascii_uppercase(),
+        (Some(letter), None) if letter.is_ascii_alphabetic() => letter.to_ascii_uppercase(),
         _ => {
             if !text.is_empty() {
                 let message = format!("`{text}` is not a drive letter");
-                builder.out.refuse(node.span, message, "write one letter from D to Z");
+                builder.out.refuse(item.span, message, "write one letter from D to Z");
             }
             return '?';
         }
@@ -294,26 +315,27 @@ fn read_letter(
     let other = draft.plan.config.disks.iter().find(|disk| disk.letter == letter);
     if letter < 'D' {
         let message = format!("drive letter {letter} is reserved for each node's local drives");
-        builder.out.refuse(node.span, message, "use a letter from D to Z for a shared disk");
+        builder.out.refuse(item.span, message, "use a letter from D to Z for a shared disk");
     } else if let Some(other) = other {
         let message = format!("disk `{name}` has the same drive letter as disk `{}`", other.name);
-        builder.out.refuse(node.span, message, "choose another letter");
+        builder.out.refuse(item.span, message, "choose another letter");
     }
     letter
 }
 
 /// Reads or generates the signature of the next shared disk.
 fn read_signature(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, written: Option<&Item>) -> u32 {
-    let Some(node) = written else {
+    let Some(item) = written else {
         // An earlier disk may have declared the signature that this one would get.
-        let is_free = |own: &u32| draft.config().disks.iter().all(|disk| disk.signature != *own);
+        let is_free =
+            |candidate: &u32| draft.config().disks.iter().all(|disk| disk.signature != *candidate);
         let first = FIRST_SIGNATURE + draft.plan.disks.len() as u32;
         return (first..).find(is_free).expect("disks are few");
     };
-    let Some(signature) = signature_in(builder, node) else { return 0 };
+    let Some(signature) = signature_in(builder, item) else { return 0 };
     if let Some(other) = draft.config().disks.iter().find(|disk| disk.signature == signature) {
         let message = format!("disk `{}` already has this signature", other.name);
-        let diagnostic = Diagnostic::new(node.span, message);
+        let diagnostic = Diagnostic::new(item.span, message);
         builder.out.add(
             diagnostic.note("the cluster identifies disks only by their signatures (Q243195)"),
         );
@@ -322,14 +344,15 @@ fn read_signature(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, written: Opt
 }
 
 /// Parses a disk signature of eight hexadecimal digits.
-pub(crate) fn signature_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<u32> {
-    let text = node.text()?;
-    let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
-    if !digits {
+pub(crate) fn signature_in(builder: &mut PlanBuilder<'_>, item: &Item) -> Option<u32> {
+    let text = item.text()?;
+    let is_valid = text.len() == 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if !is_valid {
         let hint = "write eight hexadecimal digits, such as \"1A2B3C4D\"";
-        builder.out.refuse(node.span, format!("`{text}` is not a valid disk signature"), hint);
+        builder.out.refuse(item.span, format!("`{text}` is not a valid disk signature"), hint);
+        return None;
     }
-    if digits { u32::from_str_radix(text, 16).ok() } else { None }
+    u32::from_str_radix(text, 16).ok()
 }
 
 /// Combines the service's start switches with the nodes on which the quorum is `forced`.
@@ -339,12 +362,12 @@ pub(crate) fn start_switches(
     switches: &[StartSwitch],
     forced: Option<&Item>,
 ) -> StartSwitches {
-    let force_quorum = forced.map(|node| node_list(builder, cluster, node).into_iter().collect());
-    if let Some(node) = forced
+    let force_quorum = forced.map(|item| node_list(builder, cluster, item).into_iter().collect());
+    if let Some(item) = forced
         && cluster.config.quorum != QuorumKind::MajorityNodeSet
     {
         let hint = "for a disk quorum, use the `fixquorum` switch (KB 258078)";
-        builder.out.refuse(node.span, "`force_quorum` applies only to a majority node set", hint);
+        builder.out.refuse(item.span, "`force_quorum` applies only to a majority node set", hint);
     }
     StartSwitches {
         fix_quorum: switches.contains(&StartSwitch::FixQuorum),
@@ -356,22 +379,22 @@ pub(crate) fn start_switches(
 }
 
 /// Reads the cluster nodes that a value names, in the order written.
-fn node_list(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<NodeId> {
-    let mut found = Vec::new();
-    for item in node.items() {
+fn node_list(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan, list: &Item) -> Vec<NodeId> {
+    let mut nodes = Vec::new();
+    for item in list.items() {
         let Some(text) = item.text() else { continue };
         for host in builder.select(text, item.span).unwrap_or_default() {
             match node_of(builder, cluster, host, item.span) {
-                Some(id) if found.contains(&id) => {
+                Some(id) if nodes.contains(&id) => {
                     let name = builder.plan.hosts[host.index()].name.clone();
                     builder.report_error(item.span, format!("node `{name}` is listed twice"));
                 }
-                Some(id) => found.push(id),
+                Some(id) => nodes.push(id),
                 None => {}
             }
         }
     }
-    found
+    nodes
 }
 
 /// Returns the node ID of `host` in `cluster`. Reports an error if the host is not one of its
@@ -382,16 +405,16 @@ pub(crate) fn node_of(
     host: HostId,
     span: Span,
 ) -> Option<NodeId> {
-    let place = cluster.hosts.iter().position(|&own| own == host);
-    if place.is_none() {
-        let name = |h: &HostId| builder.plan.hosts[h.index()].name.as_str();
+    let index = cluster.hosts.iter().position(|&node| node == host);
+    if index.is_none() {
+        let name = |host: &HostId| builder.plan.hosts[host.index()].name.as_str();
         let nodes: Vec<&str> = cluster.hosts.iter().map(name).collect();
         let message = format!("host `{}` is not a node of cluster `{}`", name(&host), cluster.name);
         let diagnostic = Diagnostic::new(span, message);
         let diagnostic = diagnostic.note(format!("nodes: {}", nodes.join(", ")));
         builder.out.add(diagnostic.based_on(Basis::Around));
     }
-    place.map(|place| NodeId(place as u8 + 1))
+    index.map(|index| NodeId(index as u8 + 1))
 }
 
 /// Returns the keys of the resources in all groups of `cluster`.

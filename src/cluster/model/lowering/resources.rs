@@ -1,4 +1,9 @@
 //! Lowers individual resources: their type, timers, checkpointed keys and dependencies.
+//!
+//! A [`ResourceId`] indexes both the draft's resources and those of the configuration, so every
+//! resource gets a configuration, in the draft's order. A resource whose type cannot be read gets a
+//! placeholder type. [`DraftResource::known`] then keeps later checks from reporting errors that
+//! only follow from the first one.
 
 use super::draft::{Draft, DraftResource};
 use super::groups::{CLUSTER_IP, CLUSTER_NAME};
@@ -6,9 +11,10 @@ use crate::model::explain::{describe_profile, version_name};
 use crate::model::grammar::{PropertyKeys, ResourceKeys};
 use crate::model::lowering::node_list;
 use crate::{
-    ClusterVersion, DiskId, NetworkId, NetworkRole, NodeId, ResourceConfig, ResourceId,
-    ResourceKind,
+    ClusterProfile, ClusterVersion, DiskId, NetworkId, NetworkRole, NodeId, ResourceConfig,
+    ResourceId, ResourceKind,
 };
+use std::net::Ipv4Addr;
 use winstorm_base::{EnumNames, SortedSet, keyword_of};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
@@ -79,10 +85,12 @@ impl ResourceType {
     }
 }
 
+/// Lowers every resource of `draft`. The networks, the disks and the names of all groups and
+/// resources must have been read, because resources refer to them.
 pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    for place in 0..draft.resources.len() {
-        let id = ResourceId(place as u16);
-        let DraftResource { group, table, .. } = draft.resources[place];
+    for index in 0..draft.resources.len() {
+        let id = ResourceId(index as u16);
+        let DraftResource { group, table, .. } = draft.resources[index];
         let keys = ResourceKeys::read(table.unwrap_or_default());
         let kind = resource_kind(builder, draft, id, &keys);
         let name = draft.full_name(id);
@@ -91,7 +99,7 @@ pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft
             None => setup_dependencies(draft, id),
         };
         let has_all_dependencies = table.is_none() || depends_on.len() == keys.depends_on.len();
-        draft.resources[place].known = kind.is_some() && has_all_dependencies;
+        draft.resources[index].known = kind.is_some() && has_all_dependencies;
         let config = ResourceConfig {
             name,
             kind: kind.unwrap_or_else(placeholder_kind),
@@ -107,7 +115,7 @@ pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft
             separate_monitor: keys.separate_monitor,
             checkpoints: read_checkpoints(builder, keys.checkpoints),
         };
-        draft.plan.config.resources.push(with_own_keys(config));
+        draft.plan.config.resources.push(with_service_keys(config));
     }
 }
 
@@ -119,10 +127,10 @@ fn resource_kind(
     keys: &ResourceKeys<'_>,
 ) -> Option<ResourceKind> {
     let properties = &keys.properties;
-    let own = &draft.resources[usize::from(id.0)];
-    let Some(table) = own.table else {
+    let resource = &draft.resources[usize::from(id.0)];
+    let Some(table) = resource.table else {
         // The resource was created by the setup program.
-        return match own.key.as_str() {
+        return match resource.key.as_str() {
             CLUSTER_IP => {
                 let properties = PropertyKeys { address: draft.keys.address, ..*properties };
                 virtual_address(builder, draft, &properties, CLUSTER_IP)
@@ -132,9 +140,12 @@ fn resource_kind(
         };
     };
     let resource_type = keys.r#type.value?;
-    if reject_unsupported_type(builder, draft, resource_type, keys.r#type.span())
-        || !check_resource_properties(builder, resource_type, table, own.span)
-    {
+    let profile = &draft.plan.config.profile;
+    if !is_supported(resource_type, profile) {
+        report_unsupported_type(builder, profile, resource_type, keys.r#type.span());
+        return None;
+    }
+    if !check_resource_properties(builder, resource_type, table, resource.span) {
         return None;
     }
 
@@ -148,9 +159,9 @@ fn resource_kind(
     };
     Some(match resource_type {
         ResourceType::PhysicalDisk => {
-            physical_disk(disk_of(builder, draft, own, properties.disk)?, properties)
+            physical_disk(disk_of(builder, draft, resource, properties.disk)?, properties)
         }
-        ResourceType::IpAddress => virtual_address(builder, draft, properties, &own.key)?,
+        ResourceType::IpAddress => virtual_address(builder, draft, properties, &resource.key)?,
         ResourceType::NetworkName => ResourceKind::NetworkName {
             name: netbios_uppercase(&text(properties.name), draft.plan.code_page),
         },
@@ -174,70 +185,61 @@ fn resource_kind(
     })
 }
 
-/// Returns `true` if the cluster's Windows version does not support `resource_type`. In
-/// that case, also reports an error that explains why the type was not available.
-fn reject_unsupported_type(
+/// Returns `true` if a cluster with this profile can have resources of `resource_type`.
+fn is_supported(resource_type: ResourceType, profile: &ClusterProfile) -> bool {
+    match resource_type {
+        ResourceType::Dns => false,
+        ResourceType::Wins | ResourceType::Dhcp => profile.clusters_wins_and_dhcp,
+        ResourceType::TimeService => profile.version == ClusterVersion::Nt40,
+        _ => true,
+    }
+}
+
+/// Reports why a type that [`is_supported`] rejects was not available.
+fn report_unsupported_type(
     builder: &mut PlanBuilder<'_>,
-    draft: &Draft<'_>,
+    profile: &ClusterProfile,
     resource_type: ResourceType,
     span: Span,
-) -> bool {
-    let profile = &draft.plan.config.profile;
-    let version = version_name(profile.version);
+) {
     let service = keyword_of(resource_type).to_uppercase();
-    match resource_type {
-        ResourceType::Dns | ResourceType::Wins | ResourceType::Dhcp
-            if profile.version == ClusterVersion::Nt40
-                && (resource_type == ResourceType::Dns || !profile.clusters_wins_and_dhcp) =>
-        {
-            let message = format!("{service} cannot be a resource in an NT 4.0 cluster");
-            let reason = [
-                "Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956), because their",
-                "databases and bindings belong to one node and do not fail over with a group",
-            ];
-            let advice: &[&str] = match resource_type {
-                ResourceType::Dns => {
-                    &["instead, run a secondary DNS server for each zone and configure clients \
-                         with both servers"]
-                }
-                _ => &[
+    if resource_type == ResourceType::TimeService {
+        let message = format!("a {} cluster has no Time Service", describe_profile(profile));
+        let hint = "Windows synchronizes the clocks of the nodes without this resource";
+        builder.out.refuse(span, message, hint);
+    } else if profile.version == ClusterVersion::Nt40 {
+        let message = format!("{service} cannot be a resource in an NT 4.0 cluster");
+        let diagnostic = Diagnostic::new(span, message)
+            .based_on(Basis::Around)
+            .note("Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956), because their")
+            .note("databases and bindings belong to one node and do not fail over with a group");
+        builder.out.add(match resource_type {
+            ResourceType::Dns => diagnostic.note(
+                "instead, run a secondary DNS server for each zone and configure clients with \
+                 both servers",
+            ),
+            _ => diagnostic
+                .note(
                     "instead, run two WINS servers as push and pull partners and configure \
                      clients with both,",
-                    "as primary and secondary; for DHCP, split the scope between two servers",
-                ],
-            };
-            let diagnostic = Diagnostic::new(span, message).based_on(Basis::Around);
-            builder
-                .out
-                .add(reason.iter().chain(advice).copied().fold(diagnostic, Diagnostic::note));
-        }
-        ResourceType::Dns => {
-            let message = format!("DNS cannot be a resource in a {version} cluster");
-            let notes = [
-                "no version has a DNS resource type, because DNS replicates its zones",
-                "to secondary servers or through the directory and does not need failover",
+                )
+                .note("as primary and secondary; for DHCP, split the scope between two servers"),
+        });
+    } else if resource_type == ResourceType::Dns {
+        let version = version_name(profile.version);
+        let message = format!("DNS cannot be a resource in a {version} cluster");
+        let diagnostic = Diagnostic::new(span, message)
+            .note("no version has a DNS resource type, because DNS replicates its zones")
+            .note("to secondary servers or through the directory and does not need failover")
+            .note(
                 "instead, run two DNS servers for each zone, or use a generic-service (not \
                  supported by Microsoft)",
-            ];
-            builder
-                .out
-                .add(notes.into_iter().fold(Diagnostic::new(span, message), Diagnostic::note));
-        }
-        ResourceType::Wins | ResourceType::Dhcp if !profile.clusters_wins_and_dhcp => {
-            let message = format!("{service} cannot be a resource in this cluster");
-            builder.out.refuse(span, message, "the profile has clusters_wins_and_dhcp = false");
-        }
-        ResourceType::TimeService if profile.version != ClusterVersion::Nt40 => {
-            let message = format!("a {} cluster has no Time Service", describe_profile(profile));
-            builder.out.refuse(
-                span,
-                message,
-                "Windows synchronizes the clocks of the nodes without this resource",
             );
-        }
-        _ => return false,
+        builder.out.add(diagnostic);
+    } else {
+        let message = format!("{service} cannot be a resource in this cluster");
+        builder.out.refuse(span, message, "the profile has clusters_wins_and_dhcp = false");
     }
-    true
 }
 
 /// Returns `true` if a resource has all required properties of its type. Reports an error for
@@ -278,18 +280,20 @@ fn check_resource_properties(
     is_complete
 }
 
+/// Resolves the `disk` property of a Physical Disk resource, which defaults to the key of the
+/// resource. Reports an error if the cluster has no such disk.
 fn disk_of(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
-    own: &DraftResource<'_>,
+    resource: &DraftResource<'_>,
     disk: Option<&Item>,
 ) -> Option<DiskId> {
     let (name, span) = match disk {
-        Some(node) => (node.text()?, node.span),
-        None => (own.key.as_str(), own.span),
+        Some(item) => (item.text()?, item.span),
+        None => (resource.key.as_str(), resource.span),
     };
-    let found = draft.disk(name);
-    if found.is_none() {
+    let id = draft.disk(name);
+    if id.is_none() {
         let known: Vec<&str> =
             draft.plan.config.disks.iter().map(|disk| disk.name.as_str()).collect();
         let diagnostic = Diagnostic::new(span, format!("unknown shared disk `{name}`"));
@@ -297,40 +301,65 @@ fn disk_of(
             Some(_) => diagnostic.suggest(nearest(name, known.iter().copied())),
             None => diagnostic.hint("specify the disk with `disk`"),
         };
-        let none = "the cluster has no disks; add disk.data = { letter = \"F\" }";
-        builder.out.add(diagnostic.list("disks", &known, none));
+        let if_none = "the cluster has no disks; add disk.data = { letter = \"F\" }";
+        builder.out.add(diagnostic.list("disks", &known, if_none));
     }
-    found
+    id
 }
 
-/// Reads an IP Address resource and determines its network.
+/// Reads an IP Address resource, and claims its address for the resource `key`.
 fn virtual_address(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     properties: &PropertyKeys<'_>,
     key: &str,
 ) -> Option<ResourceKind> {
-    let node = properties.address.item()?;
+    let address_item = properties.address.item()?;
     let address = properties.address.value?;
+    let network = network_of(builder, draft, address, address_item.span, properties.network)?;
+    let config = &draft.plan.config.networks[usize::from(network.0)];
+    if matches!(config.role, NetworkRole::Internal | NetworkRole::None) {
+        let span = properties.network.unwrap_or(address_item).span;
+        let message = format!("network `{}` does not allow client access", config.name);
+        let hint = "set its role to \"all\" or \"client\", or use another network";
+        builder.out.refuse(span, message, hint);
+    }
+    let owner = format!("resource `{key}` of cluster `{}`", draft.plan.name);
+    let subnet = draft.plan.subnets[usize::from(network.0)];
+    builder.take_address(subnet, address, &owner, address_item.span);
+    Some(ResourceKind::IpAddress { address, network, netbios: properties.netbios })
+}
+
+/// Returns the network that `network_item` names, or by default the first that contains `address`.
+/// Reports an error if there is no such network, or if the address lies outside it.
+fn network_of(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    address: Ipv4Addr,
+    address_span: Span,
+    network_item: Option<&Item>,
+) -> Option<NetworkId> {
     let networks = &draft.plan.config.networks;
-    let subnet =
-        |n: NetworkId| builder.plan.subnets[draft.plan.subnets[usize::from(n.0)].index()].prefix;
-    let fits = (0..networks.len() as u8).map(NetworkId).find(|id| subnet(*id).contains(address));
-    let text = properties.network;
-    let network = match text.and_then(Item::text) {
+    let name_of = |id: NetworkId| networks[usize::from(id.0)].name.as_str();
+    let prefix_of =
+        |id: NetworkId| builder.plan.subnets[draft.plan.subnets[usize::from(id.0)].index()].prefix;
+    let containing =
+        (0..networks.len() as u8).map(NetworkId).find(|&id| prefix_of(id).contains(address));
+    let written_name = network_item.and_then(Item::text);
+    let network = match written_name {
         Some(name) => networks
             .iter()
             .position(|network| network.name == name)
             .map(|index| NetworkId(index as u8)),
-        None => fits,
+        None => containing,
     };
     let Some(network) = network else {
         let known: Vec<&str> = networks.iter().map(|network| network.name.as_str()).collect();
-        let diagnostic = match text.and_then(|item| Some((item.span, item.text()?))) {
-            Some((span, name)) => Diagnostic::new(span, format!("unknown network `{name}`"))
+        let diagnostic = match network_item.zip(written_name) {
+            Some((item, name)) => Diagnostic::new(item.span, format!("unknown network `{name}`"))
                 .suggest(nearest(name, known.iter().copied())),
             None => Diagnostic::new(
-                node.span,
+                address_span,
                 format!("{address} is not in any of the cluster's networks"),
             ),
         };
@@ -338,59 +367,48 @@ fn virtual_address(
         builder.out.add(diagnostic.based_on(Basis::Around));
         return None;
     };
-    let place = subnet(network);
-    let name = &networks[usize::from(network.0)].name;
-    if !place.contains(address) {
-        let message = format!("{address} is not in network `{name}` ({place})");
-        let diagnostic = Diagnostic::new(node.span, message);
-        let diagnostic = match fits {
-            Some(n) => diagnostic
-                .hint(format!("the address is in network `{}`", networks[usize::from(n.0)].name)),
-            None => diagnostic,
-        };
+
+    let prefix = prefix_of(network);
+    if !prefix.contains(address) {
+        let message = format!("{address} is not in network `{}` ({prefix})", name_of(network));
+        let mut diagnostic = Diagnostic::new(address_span, message);
+        if let Some(other) = containing {
+            diagnostic = diagnostic.hint(format!("the address is in network `{}`", name_of(other)));
+        }
         let note = "the address could not come online on any adapter on that network (event 1045)";
         builder.out.add(diagnostic.note(note));
         return None;
     }
-    let role = networks[usize::from(network.0)].role;
-    if matches!(role, NetworkRole::Internal | NetworkRole::None) {
-        let span = text.unwrap_or(node).span;
-        let message = format!("network `{name}` does not allow client access");
-        let hint = "set its role to \"all\" or \"client\", or use another network";
-        builder.out.refuse(span, message, hint);
-    }
-    let owner = format!("resource `{key}` of cluster `{}`", draft.plan.name);
-    let subnet = draft.plan.subnets[usize::from(network.0)];
-    builder.take_address(subnet, address, &owner, node.span);
-    Some(ResourceKind::IpAddress { address, network, netbios: properties.netbios })
+    Some(network)
 }
 
+/// Reads `possible_owners`. An empty result allows every node, so an empty list is an error.
 fn possible_owners(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     owners: Option<&Item>,
 ) -> Vec<NodeId> {
-    let Some(node) = owners else { return Vec::new() };
-    if node.items().is_empty() {
-        let diagnostic = Diagnostic::new(node.span, "this resource has no possible owner");
+    let Some(item) = owners else { return Vec::new() };
+    if item.items().is_empty() {
+        let diagnostic = Diagnostic::new(item.span, "this resource has no possible owner");
         let note = "a group can run only on a node that is a possible owner of all its resources \
              (Q224967, error 5071)";
         builder.out.add(
             diagnostic.hint("omit the key to allow every node to run the resource").note(note),
         );
     }
-    node_list(builder, &draft.plan, node)
+    node_list(builder, &draft.plan, item)
 }
 
 /// Reads the keys to checkpoint, relative to `HKLM`, and rejects duplicates.
 fn read_checkpoints(builder: &mut PlanBuilder<'_>, checkpoints: &[Item]) -> Vec<String> {
     let mut keys: Vec<KeyPath> = Vec::new();
-    for node in checkpoints {
-        let Some(key) = builder.registry_key(node) else { continue };
+    for item in checkpoints {
+        let Some(key) = builder.registry_key(item) else { continue };
         if keys.contains(&key) {
             let message = format!("`{key}` is checkpointed twice for this resource");
             let hint = "remove the duplicate; Windows rejects it with error 183 (already exists)";
-            builder.out.refuse(node.span, message, hint);
+            builder.out.refuse(item.span, message, hint);
             continue;
         }
         keys.push(key);
@@ -405,55 +423,74 @@ fn read_dependencies(
     id: ResourceId,
     depends_on: &[Item],
 ) -> Vec<ResourceId> {
-    let own = &draft.resources[usize::from(id.0)];
-    let group = |r: &DraftResource<'_>| draft.groups[usize::from(r.group.0)].key.as_str();
-    let here = group(own);
-    let mut found = Vec::new();
+    let resource = &draft.resources[usize::from(id.0)];
+    let mut dependencies = Vec::new();
     let mut seen = SortedSet::new();
-    for node in depends_on {
-        let Some(text) = node.text() else { continue };
-        let is = |r: &DraftResource<'_>| {
-            r.key == text || text.split_once('/') == Some((group(r), &r.key))
+    for item in depends_on {
+        let Some(name) = item.text() else { continue };
+        let Some(dependency) = find_in_same_group(draft, resource, name) else {
+            report_unknown_dependency(builder, draft, resource, name, item.span);
+            continue;
         };
-        let qualified = text.split_once('/').filter(|(of, _)| *of == here).map(|(_, key)| key);
-        let keys = [text].into_iter().chain(qualified);
-        let in_group = keys.filter_map(|key| draft.resource_in(own.group, key)).min();
-        match in_group.ok_or_else(|| draft.resources.iter().find(|other| is(other)).map(group)) {
-            Ok(on) if on == id => {
-                builder.report_error(node.span, format!("`{text}` cannot depend on itself"));
-            }
-            Ok(on) if !seen.insert(on) => {
-                builder.report_error(node.span, "this resource is listed twice");
-            }
-            Ok(on) => found.push(on),
-            Err(Some(other)) => {
-                let message = format!("`{text}` is in group `{other}`, not in `{here}`");
-                builder.out.refuse(
-                    node.span,
-                    message,
-                    "a resource can depend only on resources in its own group (Q171791)",
-                );
-            }
-            Err(None) => {
-                let near = draft
-                    .resources
-                    .iter()
-                    .filter(|other| other.group == own.group)
-                    .map(|other| &other.key);
-                let known = Vec::from_iter(near.filter(|key| **key != own.key));
-                let message = format!("group `{here}` has no resource `{text}`");
-                let diagnostic = Diagnostic::new(node.span, message);
-                let none = "the group has no other resources";
-                builder.out.add(diagnostic.suggest_or(
-                    text,
-                    "resources in the group",
-                    &known,
-                    none,
-                ));
-            }
+        if dependency == id {
+            builder.report_error(item.span, format!("`{name}` cannot depend on itself"));
+        } else if seen.insert(dependency) {
+            dependencies.push(dependency);
+        } else {
+            builder.report_error(item.span, "this resource is listed twice");
         }
     }
-    found
+    dependencies
+}
+
+/// Looks up `name`, written as `key` or `group/key`, in the group of `resource`. If both readings
+/// match a resource, the one with the lower ID wins.
+fn find_in_same_group(
+    draft: &Draft<'_>,
+    resource: &DraftResource<'_>,
+    name: &str,
+) -> Option<ResourceId> {
+    let plain = draft.resource_in(resource.group, name);
+    let qualified = match name.split_once('/') {
+        Some((group, key)) if group == group_key_of(draft, resource) => {
+            draft.resource_in(resource.group, key)
+        }
+        _ => None,
+    };
+    plain.into_iter().chain(qualified).min()
+}
+
+/// Reports that the dependency `name` of `resource` is in another group, or does not exist.
+fn report_unknown_dependency(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    resource: &DraftResource<'_>,
+    name: &str,
+    span: Span,
+) {
+    let group = group_key_of(draft, resource);
+    let elsewhere = draft.resources.iter().find(|other| {
+        other.key == name || name.split_once('/') == Some((group_key_of(draft, other), &other.key))
+    });
+    if let Some(other) = elsewhere {
+        let other_group = group_key_of(draft, other);
+        let message = format!("`{name}` is in group `{other_group}`, not in `{group}`");
+        let hint = "a resource can depend only on resources in its own group (Q171791)";
+        builder.out.refuse(span, message, hint);
+        return;
+    }
+
+    let in_group = draft.resources.iter().filter(|other| other.group == resource.group);
+    let known =
+        Vec::from_iter(in_group.map(|other| &other.key).filter(|key| **key != resource.key));
+    let diagnostic = Diagnostic::new(span, format!("group `{group}` has no resource `{name}`"));
+    let if_none = "the group has no other resources";
+    builder.out.add(diagnostic.suggest_or(name, "resources in the group", &known, if_none));
+}
+
+/// Returns the scenario key of the group that contains `resource`.
+fn group_key_of<'a>(draft: &'a Draft<'_>, resource: &DraftResource<'_>) -> &'a str {
+    &draft.groups[usize::from(resource.group.0)].key
 }
 
 /// Returns the default WINS server settings for the cluster's Windows version. The scenario's own
@@ -474,20 +511,20 @@ fn setup_dependencies(draft: &Draft<'_>, id: ResourceId) -> Vec<ResourceId> {
     }
     let ip =
         draft.resources.iter().position(|other| other.table.is_none() && other.key == CLUSTER_IP);
-    ip.map(|place| ResourceId(place as u16)).into_iter().collect()
+    ip.map(|index| ResourceId(index as u16)).into_iter().collect()
 }
 
 /// Adds the registry keys of the DHCP or WINS service to the checkpoints of a resource of that
 /// type. These keys move with the resource even if the administrator does not list them, as KB
 /// 816913 shows for DHCP.
-fn with_own_keys(mut config: ResourceConfig) -> ResourceConfig {
+fn with_service_keys(mut config: ResourceConfig) -> ResourceConfig {
     let keys = match config.kind {
         ResourceKind::Dhcp { .. } => &dhcp::CHECKPOINT_KEYS[..],
         ResourceKind::Wins { .. } => &wins::CHECKPOINT_KEYS[..],
         _ => &[],
     };
     for key in keys {
-        if !config.checkpoints.iter().any(|own| own.eq_ignore_ascii_case(key)) {
+        if !config.checkpoints.iter().any(|listed| listed.eq_ignore_ascii_case(key)) {
             config.checkpoints.push(key.to_string());
         }
     }
