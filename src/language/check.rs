@@ -2,6 +2,13 @@
 //!
 //! Reports unknown and missing keys, wrong types and bad units. A document that passes can be read
 //! without further type checks. Whether names exist and settings are consistent is checked later.
+//!
+//! The checker walks the document and the grammar together, and continues after an error. One
+//! mistake should give one error, so a change must keep two rules:
+//!
+//! - A key is not reported as missing if an unknown key in the same table may stand for it.
+//! - An error from [`check_scalar`] has [`Basis::Value`]. The loader then drops the errors that
+//!   later stages find in the same value.
 
 use super::diagnose::{Basis, Diagnostic, Diagnostics, has_word, listed, nearest, nearest_key};
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
@@ -78,54 +85,82 @@ pub fn meant_key(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Op
     }
 }
 
-/// Builds the diagnostic for an unknown key, and returns it with the key of this table that was
-/// most likely meant.
+/// The error for an unknown key.
+struct UnknownKey {
+    diagnostic: Diagnostic,
+    /// The key of the same table that was most likely meant.
+    meant: Option<&'static str>,
+}
+
+/// What the unknown keys of one table may have been meant to be.
+#[derive(Default)]
+struct Misspellings {
+    /// The valid keys that were suggested in their place.
+    meant: Vec<&'static str>,
+    /// Whether an unknown key resembles no valid key, and so could stand for any missing one.
+    is_unclear: bool,
+}
+
+impl Misspellings {
+    fn may_stand_for(&self, key: &Key) -> bool {
+        self.is_unclear || self.meant.contains(&key.name)
+    }
+}
+
+/// Builds the error for the unknown `key` of `table`.
+///
+/// The first explanation that applies is given: a removed key, a misplaced key, an alias of a key
+/// of this table, a misspelling, and last a key or alias of another table.
 fn unknown_key(
     vocabulary: &Vocabulary,
     key: &str,
     span: Span,
     spec: &'static Spec,
     table: &Table,
-) -> (Diagnostic, Option<&'static str>) {
+) -> UnknownKey {
     let diagnostic = Diagnostic::new(span, format!("unknown key `{key}`"));
     let mut names = Vec::from_iter(spec.all_keys(vocabulary).map(|key| key.name));
     // The list of keys is cut off, so those that contain the unknown word come first.
     winstorm_base::sort_by_key(&mut names, |name| !has_word(name, key));
-    let takes = |near| {
+    let accepted_keys = |near| {
         format!("{} accepts: {}", spec.what, listed(near, names.iter().copied(), KEYS_LISTED))
     };
     if REMOVED_KEYS.contains(&key) {
         let hint = "to simulate the failure of a service, use the fault `service_crash`";
-        return (Diagnostic::new(span, format!("`{key}` has been removed")).hint(hint), None);
+        let diagnostic = Diagnostic::new(span, format!("`{key}` has been removed")).hint(hint);
+        return UnknownKey { diagnostic, meant: None };
     }
     if key == ScenarioKeys::INCLUDE {
-        return (diagnostic.hint("move `include` above the first [table] of the file"), None);
+        let diagnostic = diagnostic.hint("move `include` above the first [table] of the file");
+        return UnknownKey { diagnostic, meant: None };
     }
     if let Some(inner) = belongs_in(vocabulary, key, spec, table) {
-        return (diagnostic.hint(format!("this key belongs in `{inner}`")).note(takes(None)), None);
+        let diagnostic = diagnostic.hint(format!("this key belongs in `{inner}`"));
+        return UnknownKey { diagnostic: diagnostic.note(accepted_keys(None)), meant: None };
     }
-    let lead = resolve_alias(vocabulary, key, spec);
-    if let Some(AliasTarget::Here(same)) = lead {
-        let diagnostic = diagnostic.suggest(Some(same.name));
-        let diagnostic = diagnostic.note(format!("`{}`: {}", same.name, same.doc));
-        return (diagnostic.note(takes(Some(same.name))), Some(same.name));
+    let alias = resolve_alias(vocabulary, key, spec);
+    if let Some(AliasTarget::Here(target)) = alias {
+        let diagnostic = diagnostic.suggest(Some(target.name));
+        let diagnostic = diagnostic.note(format!("`{}`: {}", target.name, target.doc));
+        let meant = Some(target.name);
+        return UnknownKey { diagnostic: diagnostic.note(accepted_keys(meant)), meant };
     }
     let near = nearest_key(key, &names);
-    let diagnostic = match (near, lead) {
-        (None, Some(AliasTarget::Inside(inner, same))) => diagnostic
-            .hint(format!("did you mean `{}` in `{inner}`?", same.name))
-            .note(format!("`{}`: {}", same.name, same.doc)),
-        (None, Some(AliasTarget::Elsewhere(same, tables))) => {
+    let diagnostic = match (near, alias) {
+        (None, Some(AliasTarget::Inside(inner, target))) => diagnostic
+            .hint(format!("did you mean `{}` in `{inner}`?", target.name))
+            .note(format!("`{}`: {}", target.name, target.doc)),
+        (None, Some(AliasTarget::Elsewhere(target, tables))) => {
             let tables = listed(None, tables.into_iter(), TABLES_LISTED);
-            diagnostic.hint(if same == key {
+            diagnostic.hint(if target == key {
                 format!("this is a key of {tables}")
             } else {
-                format!("did you mean `{same}`? it is a key of {tables}")
+                format!("did you mean `{target}`? it is a key of {tables}")
             })
         }
         _ => diagnostic.suggest(near),
     };
-    (diagnostic.note(takes(near)), near)
+    UnknownKey { diagnostic: diagnostic.note(accepted_keys(near)), meant: near }
 }
 
 /// Finds the nested table in which the misplaced `key` belongs, and returns that table's name.
@@ -138,13 +173,13 @@ fn belongs_in(
     spec: &'static Spec,
     table: &Table,
 ) -> Option<&'static str> {
-    let takes = |outer: &'static Key| {
+    let accepts_key = |outer: &'static Key| {
         tables_of(&outer.kind).any(|inner| inner.find(vocabulary, key).is_some())
     };
-    let keys = spec.all_keys(vocabulary).filter(|&outer| takes(outer));
+    let keys = spec.all_keys(vocabulary).filter(|&outer| accepts_key(outer));
     let inner: Vec<&'static str> = keys.map(|outer| outer.name).collect();
-    let there = inner.iter().find(|name| table.get(name).is_some()).copied();
-    there.or(if let [one] = inner.as_slice() { Some(*one) } else { None })
+    let present = inner.iter().find(|name| table.get(name).is_some()).copied();
+    present.or(if let [one] = inner.as_slice() { Some(*one) } else { None })
 }
 
 /// Checks tables and values against the grammar, and adds any errors to `out`.
@@ -154,31 +189,24 @@ struct Checker<'a> {
     hosts: &'a Table,
     templates: HostTemplates,
     /// The tables of host templates with which the value being checked will be merged.
+    /// `check_table` sets this for each value, and a nested `check_table` takes it. The items of
+    /// arrays and of named tables inherit nothing, so `check` clears it for them.
     inherited: Vec<&'a Table>,
     out: &'a mut Diagnostics,
 }
 
-impl Checker<'_> {
+impl<'a> Checker<'a> {
     /// Checks the table called `name` against its specification. Missing keys are reported at
     /// `span`.
     fn check_table(&mut self, table: &Table, spec: &'static Spec, name: &str, span: Span) {
         let vocabulary = self.vocabulary;
         // An entry for some members of a template inherits the template's keys, also nested ones.
         let mut inherited = std::mem::take(&mut self.inherited);
-        let mut entry = table;
-        let mut entry_name = name;
-        while std::ptr::eq(spec, HostKeys::SPEC)
-            && entry.get(HostKeys::ON).is_none()
-            && let Some(index) = self.templates.enclosing(entry_name)
-        {
-            let template = &self.hosts.entries[index];
-            inherited.push(template.node.keys());
-            (entry, entry_name) = (template.node.keys(), &template.key);
+        if std::ptr::eq(spec, HostKeys::SPEC) {
+            self.push_host_templates(table, name, &mut inherited);
         }
-        // Keys that were probably misspelled are not also reported as missing.
-        let mut meant = Vec::new();
-        // An unknown key that resembles no valid key could stand for any missing one.
-        let mut is_unclear = false;
+
+        let mut misspellings = Misspellings::default();
         for Entry { key, key_span, node } in &table.entries {
             if let Some(known) = spec.find(vocabulary, key) {
                 self.inherited = inherited
@@ -190,30 +218,66 @@ impl Checker<'_> {
                 self.inherited.clear();
                 continue;
             }
-            let (diagnostic, near) = unknown_key(vocabulary, key, *key_span, spec, table);
+            let UnknownKey { diagnostic, meant } =
+                unknown_key(vocabulary, key, *key_span, spec, table);
             self.out.add(diagnostic);
-            meant.extend(near);
-            is_unclear |= near.is_none() && belongs_in(vocabulary, key, spec, table).is_none();
+            match meant {
+                Some(meant) => misspellings.meant.push(meant),
+                None => {
+                    misspellings.is_unclear |= belongs_in(vocabulary, key, spec, table).is_none()
+                }
+            }
         }
-        let may_be_meant = |key: &Key| is_unclear || meant.contains(&key.name);
-        let inherits = !inherited.is_empty();
-        let required = spec.required(vocabulary, inherits || table.get(EACH_OF).is_some());
-        for key in required.filter(|key| table.get(key.name).is_none() && !may_be_meant(key)) {
+
+        let is_partial = !inherited.is_empty() || table.get(EACH_OF).is_some();
+        for key in spec.required(vocabulary, is_partial) {
+            if table.get(key.name).is_some() || misspellings.may_stand_for(key) {
+                continue;
+            }
             let error = Diagnostic::new(
                 span,
                 format!("missing required key `{}` in {}", key.name, spec.what),
             );
             self.out.add(error.note(format!("`{}`: {}", key.name, key.doc)));
         }
+        self.check_choices(table, spec, &misspellings, span);
+    }
+
+    /// Appends to `out` the templates from which the host entry `name` inherits, innermost first.
+    /// The chain ends at the first entry that has `on`.
+    fn push_host_templates(&self, host: &Table, name: &str, out: &mut Vec<&'a Table>) {
+        let mut entry = host;
+        let mut entry_name = name;
+        while entry.get(HostKeys::ON).is_none()
+            && let Some(index) = self.templates.enclosing(entry_name)
+        {
+            let template = &self.hosts.entries[index];
+            out.push(template.node.keys());
+            entry = template.node.keys();
+            entry_name = &template.key;
+        }
+    }
+
+    /// Checks that `table` has exactly one key of each set of mutually exclusive keys.
+    fn check_choices(
+        &mut self,
+        table: &Table,
+        spec: &'static Spec,
+        misspellings: &Misspellings,
+        span: Span,
+    ) {
         for choice in spec.choices {
-            let keys = choice.keys(vocabulary);
-            let mut given = table.entries.iter().filter(|e| keys.iter().any(|k| k.name == e.key));
+            let keys = choice.keys(self.vocabulary);
+            let may_be_misspelled =
+                misspellings.is_unclear || keys.iter().any(|key| misspellings.may_stand_for(key));
+            let mut given =
+                table.entries.iter().filter(|entry| keys.iter().any(|key| key.name == entry.key));
             let (first, second) = (given.next(), given.next());
             if let (Some(first), Some(second)) = (first, second) {
                 let message =
                     format!("{} cannot have both `{}` and `{}`", spec.what, first.key, second.key);
                 self.out.refuse(second.key_span, message, "move this key to a separate entry");
-            } else if first.is_none() && !is_unclear && !keys.iter().any(|key| may_be_meant(key)) {
+            } else if first.is_none() && !may_be_misspelled {
                 let names = listed(None, keys.iter().map(|key| key.name), KEYS_LISTED);
                 let message = format!("{} must specify {}", spec.what, choice.decides);
                 self.out.add(Diagnostic::new(span, message).note(format!("add one of: {names}")));
@@ -254,6 +318,7 @@ impl Checker<'_> {
         }
     }
 
+    /// Checks that `node` is a valid value of one of `kinds`.
     fn check_either(&mut self, node: &Item, kinds: &[Kind], key: &str, key_span: Span) {
         // Structured alternatives are distinguished by type, and scalar ones by whether they parse.
         let same_type = |kind: &Kind| match (&node.value, kind) {
@@ -291,39 +356,35 @@ impl Checker<'_> {
     /// Builds the diagnostic for a value that [`check_scalar`] rejected.
     fn value_error(&self, node: &Item, kind: &Kind, key: &str, error: ParseError) -> Diagnostic {
         if let (Toml::Switch(on), Kind::Table(spec)) = (&node.value, kind) {
-            // Many services are installed by `true`, so users try it for the others too.
             let has_defaults =
                 spec.choices.is_empty() && spec.required(self.vocabulary, false).next().is_none();
-            let hint = (*on && has_defaults).then(|| "write {} to use the defaults".into());
-            let hint = hint.or_else(|| Some(format!("write {}", self.wrapped(node, kind)?)));
+            // Many services are installed by `true`, so users try it for the others too.
+            let hint = if *on && has_defaults {
+                Some("write {} to use the defaults".into())
+            } else {
+                self.wrapped(node, kind).map(|corrected| format!("write {corrected}"))
+            };
             let message = format!("expected {} for `{key}`, found `{on}`", describe(kind));
             return Diagnostic { hint, ..Diagnostic::new(node.span, message) };
         }
+
         let ParseError { why, meant } = self.range_error(node, kind, key).unwrap_or(error);
         let is_blank = node.text().is_some_and(|text| text.trim().is_empty());
-        let message = match node.text() {
-            _ if is_blank => format!("`{key}` is empty"),
-            _ if why.is_empty() => {
+        let has_wrong_type = why.is_empty();
+        if is_blank || has_wrong_type {
+            let message = if is_blank {
+                format!("`{key}` is empty")
+            } else {
                 format!("expected {} for `{key}`, found {}", describe(kind), node.type_name())
-            }
+            };
+            let hint = self.wrong_type_hint(node, kind, key);
+            return Diagnostic { hint, ..Diagnostic::new(node.span, message) };
+        }
+
+        let message = match node.text() {
             Some(text) => format!("invalid value `{text}` for `{key}`"),
             None => format!("invalid value for `{key}`"),
         };
-        let diagnostic = Diagnostic::new(node.span, message);
-        if is_blank || why.is_empty() {
-            let top_level = ScenarioKeys::SPEC.find(self.vocabulary, key);
-            let is_entry = top_level.is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
-            let hint = match node.table() {
-                Some(_) if is_entry => Some(format!("write [[{key}]] above each entry")),
-                None if is_entry
-                    && matches!((kind, &node.value), (Kind::Named(..), Toml::List(_))) =>
-                {
-                    Some(format!("write [{key}.NAME] above each entry"))
-                }
-                _ => self.wrapped(node, kind).map(|right| format!("write {right}")),
-            };
-            return Diagnostic { hint, ..diagnostic };
-        }
         let allowed = match kind {
             Kind::Keyword(words) if words.len() > 1 => {
                 format!("one of: {}", listed(meant.as_deref(), words.iter().copied(), words.len()))
@@ -331,7 +392,24 @@ impl Checker<'_> {
             kind => describe(kind),
         };
         let suggestion = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
-        diagnostic.hint(why + &suggestion).note(format!("write {allowed}"))
+        Diagnostic::new(node.span, message).hint(why + &suggestion).note(format!("write {allowed}"))
+    }
+
+    /// Suggests how to write `node` so that it has the type that `kind` requires.
+    fn wrong_type_hint(&self, node: &Item, kind: &Kind, key: &str) -> Option<String> {
+        // The name alone does not identify a top-level key: a nested key may share it, and the
+        // items of an array are checked under the array's name.
+        let top_level = ScenarioKeys::SPEC.find(self.vocabulary, key);
+        let is_top_level = top_level.is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
+        match (&node.value, kind) {
+            (Toml::Table(_), _) if is_top_level => {
+                Some(format!("write [[{key}]] above each entry"))
+            }
+            (Toml::List(_), Kind::Named(..)) if is_top_level => {
+                Some(format!("write [{key}.NAME] above each entry"))
+            }
+            _ => self.wrapped(node, kind).map(|corrected| format!("write {corrected}")),
+        }
     }
 
     /// Explains a rejected value that is a range: either `key` takes no range, or the range is
@@ -343,8 +421,8 @@ impl Checker<'_> {
         let (low, high) = (low.trim(), high.trim());
         // In `5-10ms`, the unit applies to both ends.
         let (_, unit) = split_unit(high);
-        let low = [low.to_string(), format!("{low}{unit}")];
-        let low = low.into_iter().find(|low| accepts(low) && accepts(high))?;
+        let spellings = [low.to_string(), format!("{low}{unit}")];
+        let low = spellings.into_iter().find(|low| accepts(low) && accepts(high))?;
         let range = format!("{low}..{high}");
         let (why, meant) = if !kind.is_range() {
             (format!("`{key}` takes a single value, not a range"), low)

@@ -5,6 +5,14 @@
 //! alternatives, each a table of paths and values in which `remove` lists paths to delete. Every
 //! value and every combination must yield a scenario as valid as the file itself: the value is
 //! substituted and the whole file is checked again. Any new error is reported at that value.
+//!
+//! Each entry of `vary` is read into an [`Axis`], and each of its values or alternatives into a
+//! [`Variant`]. The `[small]` table and the alternatives of guesses are variants too. Order matters
+//! in two places: a variant removes paths before it sets any, and a combination applies its
+//! variants in the order of the axes, so the later axis wins.
+//!
+//! The options `--set` and `--vary` edit the document's `vary` table, not the axes. The functions
+//! that apply them ignore errors in that table, which are reported when the document is checked.
 
 use super::diagnose::{Diagnostic, Diagnostics, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, bare_value, span_of, write_value};
@@ -24,6 +32,8 @@ pub const REMOVE: &str = "remove";
 /// The override that selects the scaled-down version of a scenario, which its `[small]` table
 /// defines.
 pub const SMALL_PICK: &str = "small=true";
+/// The start of an override that selects a named alternative, as in `vary.NAME=ALTERNATIVE`.
+const ALTERNATIVE_PREFIX: &str = "vary.";
 
 /// A parameter that a sweep can vary.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -65,28 +75,23 @@ pub struct Variant {
     /// The location of the variant in the source.
     pub span: Span,
     /// The paths to delete before anything is set.
-    removed: Vec<(String, Span)>,
+    removed: Vec<RemovedPath>,
     /// The new values. The key of each entry is a path.
     set: Vec<Entry>,
+}
+
+/// A path that an alternative lists under `remove`.
+#[derive(Clone)]
+struct RemovedPath {
+    path: String,
+    span: Span,
 }
 
 impl Axis {
     /// Converts the axis to its representation in the plan.
     pub fn plan(&self) -> VaryPlan {
-        let value = |v: &Variant| {
-            let removed = v.removed.iter().map(|(path, _)| format!("without {path}"));
-            let set = v.set.iter().map(|entry| match &entry.node.value {
-                // Arrays of tables, such as all steps, are too long to read on one line.
-                Toml::List(items) if items.iter().any(|item| item.table().is_some()) => {
-                    let noun = if items.len() == 1 { "entry" } else { "entries" };
-                    format!("replaces [[{}]] with {} {noun}", entry.key, items.len())
-                }
-                _ => format!("{} = {}", entry.key, write_value(&entry.node)),
-            });
-            let changes = removed.chain(set).collect();
-            VaryValue { name: v.name.clone(), pick: v.pick.clone(), changes }
-        };
-        VaryPlan { name: self.name.clone(), values: self.variants.iter().map(value).collect() }
+        let values = self.variants.iter().map(Variant::plan).collect();
+        VaryPlan { name: self.name.clone(), values }
     }
 }
 
@@ -102,40 +107,7 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec
     let mut axes = Vec::new();
     for entry in &table.entries {
         let name = &entry.key;
-        let span = entry.key_span;
-        let variants: Vec<Variant> = match &entry.node.value {
-            Toml::List(items) => {
-                if items.is_empty() {
-                    out.add(Diagnostic::new(entry.node.span, "the array of values is empty"));
-                }
-                let all = items.iter().enumerate();
-                all.map(|(i, node)| one_value(name, span, i, node)).collect()
-            }
-            Toml::Table(_) if ScenarioKeys::SPEC.find(vocabulary, name).is_some() => {
-                let message =
-                    format!("`{name}` is a top-level key, so it cannot name a set of alternatives");
-                let hint = "quote the whole path: \"link.wan.delay\" = [\"5ms\", \"50ms\"]";
-                out.refuse(span, message, hint);
-                continue;
-            }
-            Toml::Table(alternatives) => {
-                if alternatives.entries.is_empty() {
-                    let message = format!("`{name}` has no alternatives");
-                    out.add(Diagnostic::new(entry.node.span, message));
-                }
-                let all = alternatives.entries.iter();
-                all.filter_map(|entry| alternative(vocabulary, name, entry, out)).collect()
-            }
-            _ => {
-                let message = "expected an array of values or a range with a step";
-                out.refuse(
-                    entry.node.span,
-                    message,
-                    "write [\"5ms\", \"50ms\"] or \"5ms..50ms step 5ms\"",
-                );
-                continue;
-            }
-        };
+        let Some(variants) = read_variants(vocabulary, entry, out) else { continue };
         refuse_duplicates(name, &variants, out);
         let mut settings = variants.iter().flat_map(|variant| &variant.set);
         if let Some(seed) = settings.find(|entry| entry.key == ScenarioKeys::SEED) {
@@ -150,15 +122,64 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec
     axes
 }
 
+/// Reads the values or alternatives of one entry of `vary`. Reports an error and returns `None` if
+/// the entry cannot be an axis.
+fn read_variants(
+    vocabulary: &Vocabulary,
+    axis: &Entry,
+    out: &mut Diagnostics,
+) -> Option<Vec<Variant>> {
+    let Entry { key: name, key_span, node } = axis;
+    match &node.value {
+        Toml::List(items) => {
+            if items.is_empty() {
+                out.add(Diagnostic::new(node.span, "the array of values is empty"));
+            }
+            let values = items.iter().enumerate();
+            Some(values.map(|(index, value)| one_value(name, *key_span, index, value)).collect())
+        }
+        // TOML reads an unquoted path as nested tables.
+        Toml::Table(_) if ScenarioKeys::SPEC.find(vocabulary, name).is_some() => {
+            let message =
+                format!("`{name}` is a top-level key, so it cannot name a set of alternatives");
+            let hint = "quote the whole path: \"link.wan.delay\" = [\"5ms\", \"50ms\"]";
+            out.refuse(*key_span, message, hint);
+            None
+        }
+        Toml::Table(alternatives) => {
+            if alternatives.entries.is_empty() {
+                out.add(Diagnostic::new(node.span, format!("`{name}` has no alternatives")));
+            }
+            Some(read_alternatives(vocabulary, name, alternatives, out))
+        }
+        _ => {
+            let message = "expected an array of values or a range with a step";
+            let hint = "write [\"5ms\", \"50ms\"] or \"5ms..50ms step 5ms\"";
+            out.refuse(node.span, message, hint);
+            None
+        }
+    }
+}
+
+/// Reads each entry of `table` as an alternative of `axis`, and reports those that are invalid.
+fn read_alternatives(
+    vocabulary: &Vocabulary,
+    axis: &str,
+    table: &Table,
+    out: &mut Diagnostics,
+) -> Vec<Variant> {
+    table.entries.iter().filter_map(|entry| alternative(vocabulary, axis, entry, out)).collect()
+}
+
 /// Reports the values or alternatives that the axis `name` has more than once.
 fn refuse_duplicates(name: &str, variants: &[Variant], out: &mut Diagnostics) {
     let mut known = SortedMap::new();
     for variant in variants {
         // Names of alternatives end up in file and column names, so compare their slugs. Values
         // are compared as written.
-        let is_alternative = variant.pick.starts_with("vary.");
         let slug = slug(&variant.name);
-        let identity = if is_alternative && !slug.is_empty() { slug } else { variant.pick.clone() };
+        let identity =
+            if variant.is_alternative() && !slug.is_empty() { slug } else { variant.pick.clone() };
         if let Some(duplicate) = known.insert(identity, &variant.name) {
             let message = if *duplicate == variant.name {
                 format!("`{name}` has the value `{duplicate}` twice")
@@ -183,8 +204,7 @@ pub fn guess_axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) 
             out.refuse(node.span, "expected a table with at least one alternative", hint);
         }
         let name = guess.unknown.unwrap_or_default();
-        let all = alternatives.entries.iter();
-        let variants = all.filter_map(|entry| alternative(vocabulary, name, entry, out)).collect();
+        let variants = read_alternatives(vocabulary, name, alternatives, out);
         axes.push(Axis { name: name.into(), variants });
     }
     axes
@@ -200,6 +220,7 @@ pub fn without_guesses(root: &Table) -> Table {
     base
 }
 
+/// Returns the variant that sets `path` to `node`, the value at `index` in the list of an axis.
 fn one_value(path: &str, path_span: Span, index: usize, node: &Item) -> Variant {
     let value = bare_value(node);
     Variant {
@@ -212,6 +233,8 @@ fn one_value(path: &str, path_span: Span, index: usize, node: &Item) -> Variant 
     }
 }
 
+/// Reads one named alternative of `axis`. Reports an error and returns `None` if the name is
+/// invalid or the value is not a table.
 fn alternative(
     vocabulary: &Vocabulary,
     axis: &str,
@@ -232,14 +255,16 @@ fn alternative(
         out.refuse(node.span, message, hint);
         return None;
     };
-    let pick = format!("vary.{axis}={name}");
+    let pick = format!("{ALTERNATIVE_PREFIX}{axis}={name}");
     let mut variant =
         Variant { name: name.to_string(), pick, span, removed: Vec::new(), set: Vec::new() };
     for entry in &table.entries {
         if entry.key == REMOVE {
             for item in entry.node.items() {
                 match item.text() {
-                    Some(path) => variant.removed.push((path.to_string(), item.span)),
+                    Some(path) => variant
+                        .removed
+                        .push(RemovedPath { path: path.to_string(), span: item.span }),
                     None => {
                         out.add(Diagnostic::new(item.span, "`remove` must be an array of paths"))
                     }
@@ -267,7 +292,7 @@ impl Variant {
 
     /// Returns the changes of this variant as `path=value` overrides.
     pub fn overrides(&self) -> Vec<String> {
-        let removed = self.removed.iter().map(|(path, _)| format!("{path}="));
+        let removed = self.removed.iter().map(|removed| format!("{}=", removed.path));
         let set =
             self.set.iter().map(|entry| format!("{}={}", entry.key, write_value(&entry.node)));
         removed.chain(set).collect()
@@ -279,21 +304,51 @@ impl Variant {
     /// unchanged. Otherwise, if the variant is a named alternative, a note with its name is added.
     /// If the variant is a plain value, the diagnostic is changed to point at that value.
     pub fn locate(&self, diagnostic: Diagnostic) -> Diagnostic {
-        let own = |Entry { key_span, node, .. }: &Entry| {
+        let span = diagnostic.span;
+        let is_pointed_at = |Entry { key_span, node, .. }: &Entry| {
+            let is_in_value = node.span.source == span.source
+                && (node.span.start..node.span.end).contains(&span.start);
             // An unknown key at the end of a path is reported once, not once per value.
-            let within = node.span.start..node.span.end;
-            *key_span == diagnostic.span
-                || node.span.source == diagnostic.span.source
-                    && within.contains(&diagnostic.span.start)
+            *key_span == span || is_in_value
         };
-        if self.set.iter().any(own) {
+        if self.set.iter().any(is_pointed_at) {
             return diagnostic;
         }
-        if self.pick.starts_with("vary.") {
+        if self.is_alternative() {
             return diagnostic
                 .note(format!("this error occurs with the alternative `{}`", self.name));
         }
         Diagnostic { span: self.span, ..diagnostic }
+    }
+
+    /// Returns `true` for a named alternative, and `false` for a plain value and for `[small]`.
+    fn is_alternative(&self) -> bool {
+        self.pick.starts_with(ALTERNATIVE_PREFIX)
+    }
+
+    /// Returns `true` if the variant sets or removes exactly `path`.
+    fn replaces(&self, path: &str) -> bool {
+        self.set.iter().any(|entry| entry.key == path)
+            || self.removed.iter().any(|removed| removed.path == path)
+    }
+
+    /// Converts the variant to its representation in the plan.
+    fn plan(&self) -> VaryValue {
+        let mut changes = Vec::new();
+        for removed in &self.removed {
+            changes.push(format!("without {}", removed.path));
+        }
+        for Entry { key: path, node, .. } in &self.set {
+            changes.push(match &node.value {
+                // Arrays of tables, such as all steps, are too long to read on one line.
+                Toml::List(items) if items.iter().any(|item| item.table().is_some()) => {
+                    let noun = if items.len() == 1 { "entry" } else { "entries" };
+                    format!("replaces [[{path}]] with {} {noun}", items.len())
+                }
+                _ => format!("{path} = {}", write_value(node)),
+            });
+        }
+        VaryValue { name: self.name.clone(), pick: self.pick.clone(), changes }
     }
 }
 
@@ -308,18 +363,19 @@ pub fn apply(
     variant: &Variant,
 ) -> Result<Table, Diagnostic> {
     let mut changed = root.clone();
-    for (path, span) in &variant.removed {
+    for RemovedPath { path, span } in &variant.removed {
         take(&mut changed, path, *span)?;
     }
     for Entry { key, key_span, node } in &variant.set {
         put(vocabulary, &mut changed, key, *key_span, node.clone())?;
     }
+    // The gaps are closed last, so that a removal does not renumber items that later paths name.
     remove_gaps(&mut changed);
-    // A variant that replaces all faults or steps keeps those that were added on top of the scenario.
-    let removed = variant.removed.iter().map(|(path, _)| path);
-    let paths = variant.set.iter().map(|entry| &entry.key).chain(removed);
+
+    // A variant that replaces all faults or steps keeps those that were added on top of the
+    // scenario.
     for key in [ScenarioKeys::FAULT, ScenarioKeys::STEP] {
-        if !paths.clone().any(|path| path == key) {
+        if !variant.replaces(key) {
             continue;
         }
         for manual in root.items(key).iter().filter(|item| ManualKey::read(item.keys()).manual) {
@@ -360,24 +416,25 @@ pub fn choose(
     if path == ScenarioKeys::SMALL {
         return Some(choose_small(vocabulary, root, span));
     }
-    let axis = path.strip_prefix("vary.")?;
-    let known = root.get(ScenarioKeys::VARY).and_then(Item::table);
-    let Some(alternatives) = known.and_then(|table| table.get(axis)) else {
-        let named_axes = known?.entries.iter().filter(|entry| entry.node.table().is_some());
+    let axis = path.strip_prefix(ALTERNATIVE_PREFIX)?;
+    let vary = root.get(ScenarioKeys::VARY).and_then(Item::table);
+    let Some(alternatives) = vary.and_then(|table| table.get(axis)) else {
+        let named_axes = vary?.entries.iter().filter(|entry| entry.node.table().is_some());
         let near = nearest(axis, named_axes.map(|entry| entry.key.as_str()))?;
         let diagnostic = Diagnostic::new(span, format!("`vary` has no entry `{axis}`"));
         return Some(Err(diagnostic.suggest(Some(near))));
     };
+    // An axis of plain values has no alternatives to choose from.
     alternatives.table()?;
     let mut errors = Diagnostics::default();
-    let all = axes(vocabulary, root, &mut errors);
+    let axes = axes(vocabulary, root, &mut errors);
     if !errors.is_empty() {
         // The entry stays in the document, whose check then reports the errors.
         return Some(Ok(()));
     }
-    let found = all.into_iter().find(|known| known.name == axis)?;
-    let Some(variant) = found.variants.iter().find(|v| v.name == value) else {
-        return Some(Err(no_alternative(&found, value, span)));
+    let chosen_axis = axes.into_iter().find(|known| known.name == axis)?;
+    let Some(variant) = chosen_axis.variants.iter().find(|variant| variant.name == value) else {
+        return Some(Err(no_alternative(&chosen_axis, value, span)));
     };
     Some(apply(vocabulary, root, variant).map(|changed| {
         *root = changed;
@@ -405,16 +462,20 @@ pub fn apply_vary(
     values: Vec<Item>,
 ) -> Result<(), Diagnostic> {
     // Structural errors are reported when the file itself is checked.
-    let all = axes(vocabulary, root, &mut Diagnostics::default());
-    let known = all.into_iter().find(|axis| axis.name == name);
+    let axes = axes(vocabulary, root, &mut Diagnostics::default());
     let mut table = root.inner(ScenarioKeys::VARY).clone();
-    if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Item::table)) {
-        let chosen = values.iter().map(|value| {
+    if let Some(axis) = axes.iter().find(|axis| axis.name == name)
+        && let Some(alternatives) = table.get(name).and_then(Item::table)
+    {
+        let mut entries = Vec::new();
+        for value in &values {
             let wanted = bare_value(value);
-            let found = all.entries.iter().find(|e| e.key == wanted).cloned();
-            found.ok_or_else(|| no_alternative(&axis, &wanted, value.span))
-        });
-        let chosen = Toml::Table(Table { entries: chosen.collect::<Result<_, _>>()? });
+            match alternatives.entries.iter().find(|entry| entry.key == wanted) {
+                Some(entry) => entries.push(entry.clone()),
+                None => return Err(no_alternative(axis, &wanted, value.span)),
+            }
+        }
+        let chosen = Toml::Table(Table { entries });
         table.or_insert(name, span, Toml::List(Vec::new())).value = chosen;
     } else {
         let node = Item { span, value: Toml::List(values) };
@@ -450,42 +511,79 @@ pub fn check_options(
     paths: &[String],
     out: &mut Diagnostics,
 ) {
-    let path = |index: usize| {
-        let path = Some(paths[index].trim()).filter(|path| !path.is_empty())?;
-        Some(path.strip_prefix("vary.").unwrap_or(path))
-    };
-    let span = |n: usize, text: &str| span_of(n as u32 + 1, 0..text.find('=').unwrap_or(0));
+    let mut set_options = Vec::new();
+    for (index, text) in overrides.iter().enumerate() {
+        set_options.extend(PathOption::new(index, text, &paths[index]));
+    }
+    let mut vary_options = Vec::new();
+    for (index, text) in (overrides.len()..).zip(varied) {
+        vary_options.extend(PathOption::new(index, text, &paths[index]));
+    }
+    check_set_options(&set_options, out);
+    check_vary_options(&vary_options, &set_options, out);
+}
 
-    for (n, text) in overrides.iter().enumerate() {
-        // A removal states that it undoes the earlier options.
-        let is_removal = text.split_once('=').is_some_and(|(_, value)| value.is_empty());
-        if is_removal {
-            continue;
+/// A `--set` or `--vary` option.
+struct PathOption<'a> {
+    /// The whole argument, `path=value`.
+    text: &'a str,
+    /// The path, or the name of a set of alternatives without the `vary.` before it.
+    name: &'a str,
+    /// The text after `=`, if there is one.
+    value: Option<&'a str>,
+    /// The location of the path.
+    span: Span,
+}
+
+impl<'a> PathOption<'a> {
+    /// Describes the option at `index` among all options. Returns `None` if `path` is blank.
+    fn new(index: usize, text: &'a str, path: &'a str) -> Option<Self> {
+        let path = path.trim();
+        if path.is_empty() {
+            return None;
         }
-        let Some(name) = path(n) else { continue };
-        let lost = (0..n).filter_map(path).find(|p| is_within(p, name));
-        if let Some(lost) = lost {
+        // Source 0 is the scenario file, and each option is a source of its own.
+        let source = index as u32 + 1;
+        Some(PathOption {
+            text,
+            name: path.strip_prefix(ALTERNATIVE_PREFIX).unwrap_or(path),
+            value: text.split_once('=').map(|(_, value)| value),
+            span: span_of(source, 0..text.find('=').unwrap_or(0)),
+        })
+    }
+}
+
+/// Returns the path of the first of `options` whose effect is lost if `path` is set afterwards.
+fn first_overwritten<'a>(options: &[PathOption<'a>], path: &str) -> Option<&'a str> {
+    options.iter().map(|option| option.name).find(|name| is_within(name, path))
+}
+
+fn check_set_options(options: &[PathOption<'_>], out: &mut Diagnostics) {
+    for (index, &PathOption { name, value, span, .. }) in options.iter().enumerate() {
+        // A removal states that it undoes the earlier options.
+        let is_removal = value == Some("");
+        if !is_removal && let Some(lost) = first_overwritten(&options[..index], name) {
             let message = if lost == name {
                 format!("`{name}` is set twice")
             } else {
                 format!("this option overwrites `{lost}`, which an earlier --set changes")
             };
-            out.add(
-                Diagnostic::new(span(n, text), message).hint("remove one of the --set options"),
-            );
+            out.refuse(span, message, "remove one of the --set options");
         }
     }
+}
 
-    for (n, text) in varied.iter().enumerate() {
-        let Some(name) = path(overrides.len() + n) else { continue };
-        let span = span(overrides.len() + n, text);
-        if let Some(first) = (0..n).find(|other| path(overrides.len() + other) == Some(name)) {
-            let values = text.split_once('=').map_or("", |(_, values)| values);
-            let hint = format!("write --vary {},{values}", varied[first]);
+fn check_vary_options(
+    options: &[PathOption<'_>],
+    set_options: &[PathOption<'_>],
+    out: &mut Diagnostics,
+) {
+    for (index, &PathOption { name, value, span, .. }) in options.iter().enumerate() {
+        if let Some(first) = options[..index].iter().find(|earlier| earlier.name == name) {
+            let hint = format!("write --vary {},{}", first.text, value.unwrap_or_default());
             out.refuse(span, format!("`{name}` is varied twice"), hint);
         }
-        let lost = (0..overrides.len()).filter_map(path).find(|set| is_within(set, name));
-        if let Some(lost) = lost {
+        if let Some(lost) = first_overwritten(set_options, name) {
             let message = if lost == name {
                 format!("`{name}` is both set and varied")
             } else {
@@ -526,8 +624,13 @@ pub fn combined(
 /// Returns all combinations of variant indices, with the last axis varying fastest. Returns one
 /// empty combination if nothing varies.
 pub fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
-    axes.iter().fold(vec![Vec::new()], |all, axis| {
-        let variants = || 0..axis.variants.len();
-        all.iter().flat_map(|choice| variants().map(|i| [&choice[..], &[i]].concat())).collect()
-    })
+    let mut choices = vec![Vec::new()];
+    for axis in axes {
+        for prefix in std::mem::take(&mut choices) {
+            for index in 0..axis.variants.len() {
+                choices.push([&prefix[..], &[index]].concat());
+            }
+        }
+    }
+    choices
 }
