@@ -2,9 +2,15 @@
 //!
 //! The page is written by walking the grammar from its root, so it cannot omit a key. Only the
 //! description of value syntax (`reference/values.md`) and a few supplements are written by hand.
+//!
+//! The walk is depth first. A table that occurs in several places is described at the first, and is
+//! recognized at the others by its `Spec::what`, so different tables need different descriptions.
+//! Links are derived from section titles, which must therefore be unique. [`key_index`] makes the
+//! same walk and discards the text.
 
 use crate::plugin::keyword::KeywordSelector;
 use crate::plugin::list::Plugins;
+use winstorm_base::SortedMap;
 use winstorm_language::check::describe;
 use winstorm_language::grammar::{Key, KeywordKind, Kind, Spec};
 use winstorm_language::tables::ScenarioKeys;
@@ -20,31 +26,43 @@ For an introduction with examples, see [Writing scenarios](scenarios.md).
 This page is generated from the program by `cargo xtask regenerate`.
 ";
 
-/// The top-level keys that have a section, in page order, with the section's title and the noun
-/// that starts the titles of its subsections. Tables that are not listed follow at the end.
-const SECTIONS: &[(&str, &str, &str)] = &[
-    (ScenarioKeys::SUBNET, "Subnets", "Subnet"),
-    (ScenarioKeys::LINK, "Links", "Link"),
-    (ScenarioKeys::ROUTER, "Routers", "Router"),
-    (ScenarioKeys::HOST, "Hosts", "Host"),
-    ("domain", "Domains", "Domain"),
-    ("cluster", "Clusters", "Cluster"),
-    (ScenarioKeys::FAULT, "Faults", "Fault"),
-    (ScenarioKeys::STEP, "Steps", "Step"),
-    (ScenarioKeys::WORKLOAD, "Workloads", "Workload"),
-    (ScenarioKeys::EXPECT, "Expectations and conditions", "Condition"),
-    (ScenarioKeys::PROBE, "Probes", "Probe"),
-    (ScenarioKeys::VARY, "Vary", "Vary"),
-    (ScenarioKeys::SMALL, "Small", "Small"),
-    (ScenarioKeys::SWARM, "Swarm", "Swarm"),
-    (ScenarioKeys::IMPACT, "Impact", "Impact"),
-    (ScenarioKeys::KB, "Knowledge Base failures", "KB"),
+/// A main section of the page.
+struct Section {
+    /// The dotted path of the table that the section describes.
+    path: &'static str,
+    title: &'static str,
+    /// The first word of the titles of subsections.
+    noun: &'static str,
+}
+
+/// The sections of top-level keys, in page order. Tables that are not listed follow at the end.
+const SECTIONS: &[Section] = &[
+    Section { path: ScenarioKeys::SUBNET, title: "Subnets", noun: "Subnet" },
+    Section { path: ScenarioKeys::LINK, title: "Links", noun: "Link" },
+    Section { path: ScenarioKeys::ROUTER, title: "Routers", noun: "Router" },
+    Section { path: ScenarioKeys::HOST, title: "Hosts", noun: "Host" },
+    Section { path: "domain", title: "Domains", noun: "Domain" },
+    Section { path: "cluster", title: "Clusters", noun: "Cluster" },
+    Section { path: ScenarioKeys::FAULT, title: "Faults", noun: "Fault" },
+    Section { path: ScenarioKeys::STEP, title: "Steps", noun: "Step" },
+    Section { path: ScenarioKeys::WORKLOAD, title: "Workloads", noun: "Workload" },
+    Section { path: ScenarioKeys::EXPECT, title: "Expectations and conditions", noun: "Condition" },
+    Section { path: ScenarioKeys::PROBE, title: "Probes", noun: "Probe" },
+    Section { path: ScenarioKeys::VARY, title: "Vary", noun: "Vary" },
+    Section { path: ScenarioKeys::SMALL, title: "Small", noun: "Small" },
+    Section { path: ScenarioKeys::SWARM, title: "Swarm", noun: "Swarm" },
+    Section { path: ScenarioKeys::IMPACT, title: "Impact", noun: "Impact" },
+    Section { path: ScenarioKeys::KB, title: "Knowledge Base failures", noun: "KB" },
 ];
 
 /// Nested tables that are important enough for a section of their own, by path.
-const NESTED_SECTIONS: &[(&str, &str, &str)] = &[
-    ("cluster.NAME.group.NAME", "Cluster groups", "Group"),
-    ("cluster.NAME.group.NAME.resource.NAME", "Resources and resource types", "Resource"),
+const NESTED_SECTIONS: &[Section] = &[
+    Section { path: "cluster.NAME.group.NAME", title: "Cluster groups", noun: "Group" },
+    Section {
+        path: "cluster.NAME.group.NAME.resource.NAME",
+        title: "Resources and resource types",
+        noun: "Resource",
+    },
 ];
 
 /// Markdown for what the grammar does not describe, by the path of its section.
@@ -94,8 +112,9 @@ pub fn key_index(plugins: &Plugins) -> Vec<KeyHelp> {
 struct ReferencePage<'a> {
     plugins: &'a Plugins,
     text: String,
-    /// The description and section title of each table that has been given a section.
-    known: Vec<(&'static str, String)>,
+    /// The title of the first section of each table, by the table's `Spec::what`.
+    titles: SortedMap<&'static str, String>,
+    /// The keys described so far.
     index: Vec<KeyHelp>,
 }
 
@@ -122,10 +141,16 @@ struct Place {
 }
 
 impl Place {
+    /// Returns the place of a main section.
     fn section(path: &str, title: &str, noun: &'static str) -> Place {
         Place { path: path.into(), is_array: false, title: title.into(), noun, keys: Vec::new() }
     }
 
+    fn is_main_section(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    /// Returns the place of `key` in the table at this place.
     fn of_key(&self, key: &Key) -> Place {
         let keys = [&self.keys[..], &[key.name]].concat();
         let title = format!("{} `{}`", self.noun, keys.join("."));
@@ -135,11 +160,13 @@ impl Place {
     /// Returns the tables that a value of `kind` at this place can contain directly.
     fn tables(&self, kind: &Kind) -> Vec<(Place, &'static Spec)> {
         match kind {
-            Kind::Table(spec) => match NESTED_SECTIONS.iter().find(|(path, ..)| *path == self.path)
-            {
-                Some((path, title, noun)) => vec![(Place::section(path, title, noun), spec)],
-                None => vec![(self.clone(), spec)],
-            },
+            Kind::Table(spec) => {
+                let place = match NESTED_SECTIONS.iter().find(|section| section.path == self.path) {
+                    Some(Section { path, title, noun }) => Place::section(path, title, noun),
+                    None => self.clone(),
+                };
+                vec![(place, spec)]
+            }
             Kind::List(item) => Place { is_array: true, ..self.clone() }.tables(item),
             Kind::Named(_, item) => {
                 Place { path: format!("{}.NAME", self.path), ..self.clone() }.tables(item)
@@ -156,19 +183,20 @@ impl Place {
 
 impl<'a> ReferencePage<'a> {
     fn new(plugins: &'a Plugins) -> Self {
-        ReferencePage { plugins, text: String::new(), known: Vec::new(), index: Vec::new() }
+        ReferencePage { plugins, text: String::new(), titles: SortedMap::new(), index: Vec::new() }
     }
 
     /// Lists the top-level keys, and then writes the sections of all tables.
     fn write_top_level(&mut self) {
         let keys = Vec::from_iter(ScenarioKeys::SPEC.all_keys(self.plugins.vocabulary()));
         let mut sections = Vec::new();
-        for (name, title, noun) in SECTIONS {
-            if let Some(&key) = keys.iter().find(|key| key.name == *name) {
-                sections.push((key, Place::section(name, title, noun)));
+        for Section { path, title, noun } in SECTIONS {
+            if let Some(&key) = keys.iter().find(|key| key.name == *path) {
+                sections.push((key, Place::section(path, title, noun)));
             }
         }
-        for key in keys.iter().filter(|key| SECTIONS.iter().all(|(name, ..)| *name != key.name)) {
+        for key in keys.iter().filter(|key| SECTIONS.iter().all(|section| section.path != key.name))
+        {
             let place = Place::section(key.name, &format!("Table `{}`", key.name), key.name);
             if !place.tables(&key.kind).is_empty() {
                 sections.push((key, place));
@@ -178,7 +206,7 @@ impl<'a> ReferencePage<'a> {
         self.text +=
             "\n## Top-level keys\n\nWrite single values before the first table header.\n\n";
         for key in &keys {
-            let section = sections.iter().find(|(own, _)| own.name == key.name);
+            let section = sections.iter().find(|(described, _)| described.name == key.name);
             self.write_key(key, key.name.into(), section.map(|(_, place)| place.title.as_str()));
         }
         for (key, place) in sections {
@@ -189,9 +217,12 @@ impl<'a> ReferencePage<'a> {
     /// Writes the section for `key`. `real_life` is the additional help text of a keyword.
     fn write_section(&mut self, key: &Key, place: &Place, real_life: Option<&str>) {
         let tables = place.tables(&key.kind);
-        let Place { title, keys, .. } = tables.first().map_or(place, |(place, _)| place);
-        let level = if keys.is_empty() { "##" } else { "###" };
+        // A table in `NESTED_SECTIONS` brings its own title and level.
+        let heading = tables.first().map_or(place, |(place, _)| place);
+        let title = &heading.title;
+        let level = if heading.is_main_section() { "##" } else { "###" };
         self.text += &format!("\n{level} {title}\n\n{}\n", escape(&key.help()));
+        // A keyword does not pass through `write_key`, so it is indexed here.
         if let Some(help) = real_life {
             self.index.push(KeyHelp {
                 path: place.path.clone(),
@@ -199,9 +230,9 @@ impl<'a> ReferencePage<'a> {
                 description: key.help(),
             });
             self.text += &format!("\nIn a real network: {}\n", escape(help));
-        }
-        if real_life.is_some() && !matches!(key.kind, Kind::Table(_)) {
-            self.text += &format!("\nValue: {}.\n", type_name(&key.kind));
+            if !matches!(key.kind, Kind::Table(_)) {
+                self.text += &format!("\nValue: {}.\n", type_name(&key.kind));
+            }
         }
         if let Some((_, supplement)) = SUPPLEMENTS.iter().find(|(path, _)| *path == place.path) {
             self.text += &format!("\n{supplement}");
@@ -213,8 +244,9 @@ impl<'a> ReferencePage<'a> {
 
     /// Lists the keys of a table, and then writes the sections of its keywords and nested tables.
     fn write_table(&mut self, place: &Place, spec: &'static Spec) {
-        let (vocabulary, Place { path, title, .. }) = (self.plugins.vocabulary(), place);
-        self.known.push((spec.what, title.clone()));
+        let vocabulary = self.plugins.vocabulary();
+        let Place { path, title, .. } = place;
+        self.titles.entry(spec.what).or_insert(title.clone());
         let header = if place.is_array { format!("[[{path}]]") } else { format!("[{path}]") };
         self.text += &format!("\nKeys of `{header}`:\n\n");
 
@@ -226,10 +258,10 @@ impl<'a> ReferencePage<'a> {
             let mut section = None;
             // A table that occurs in several places gets its section at the first.
             if let Some((inner, spec)) = place.tables(&key.kind).into_iter().next() {
-                if let Some((_, title)) = self.known.iter().find(|(what, _)| *what == spec.what) {
+                if let Some(title) = self.titles.get(spec.what) {
                     section = Some(title.clone());
                 } else {
-                    self.known.push((spec.what, inner.title.clone()));
+                    self.titles.insert(spec.what, inner.title.clone());
                     nested.push((key, place));
                     section = Some(inner.title);
                 }
@@ -238,14 +270,15 @@ impl<'a> ReferencePage<'a> {
         }
         self.write_choices(place, spec, &keywords);
 
-        if place.keys.is_empty() {
+        // Keywords are described under a main section only. Nested tables link to them.
+        if place.is_main_section() {
             for KeywordHelp { key, real_life } in keywords {
                 self.write_section(key, &place.of_key(key), Some(real_life));
             }
         }
         // Subsections come before a nested table that starts a main section.
         let is_main = |(key, place): &(&Key, Place)| {
-            place.tables(&key.kind).iter().any(|(inner, _)| inner.keys.is_empty())
+            place.tables(&key.kind).iter().any(|(inner, _)| inner.is_main_section())
         };
         let (main, minor): (Vec<_>, Vec<_>) = nested.into_iter().partition(is_main);
         for (key, place) in minor.iter().chain(&main) {

@@ -4,6 +4,10 @@
 //! Sections appear in the order in which a network is usually drawn: topology, hosts, actions,
 //! expectations. Columns are aligned within a section, and lines are wrapped at column [`WIDTH`]
 //! where possible. The text depends only on the plan.
+//!
+//! [`explain`] lists the sections. The other functions turn parts of the plan into rows of cells,
+//! and only `section` lays them out. All rows of a section must have the same number of cells, and
+//! only the last cell may contain line breaks.
 
 pub mod amounts;
 mod describer;
@@ -16,7 +20,7 @@ use crate::plan::scenario_plan::Plan;
 use crate::plan::swarm::{FaultFamily, SwarmPlan};
 use crate::plan::types::{BundleRef, KbPlan, VaryPlan, VaryValue};
 use crate::plan::workload::ProbePlan;
-use crate::plan::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
+use crate::plan::world_plan::{LinkPlan, RouterPlan};
 use crate::plugin::setup::{Cells, ExplainSections};
 use amounts::{clock, drawn, odds, plural, size, time};
 pub use describer::{Describer, describe_hosts, hosts_by_name};
@@ -40,6 +44,37 @@ pub fn explain(plan: &Plan) -> String {
     let _ = writeln!(out, "{}", plan.title);
     let hosts = plural(plan.host_count(), "host");
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
+    let from_plugins = plugin_sections(plan);
+    if plan.code_page != CodePage::DEFAULT || from_plugins.needs_code_page {
+        let _ = writeln!(out, "names in code page {}", plan.code_page.number());
+    }
+    section(&mut out, "reproduced failure", plan.kb.iter().flat_map(failure));
+    section(&mut out, "subnets", subnets(plan));
+    section(&mut out, "routers", plan.routers.iter().map(|router| router_row(plan, router)));
+    section(&mut out, "links", plan.links.iter().map(|link| link_row(plan, link)));
+    for (title, rows) in from_plugins.before_hosts {
+        section(&mut out, title, rows);
+    }
+    section(&mut out, "hosts", hosts::groups(plan, from_plugins.host_lines));
+    section(&mut out, "failure domains", failure_domains(plan));
+    section(&mut out, "services", programs::services(&describer));
+    for (title, rows) in from_plugins.after_hosts {
+        section(&mut out, title, rows);
+    }
+    section(&mut out, "workloads", workloads(plan));
+    section(&mut out, "faults", plan.faults.iter().map(fault_row));
+    section(&mut out, "swarm", plan.swarm.iter().flat_map(swarm));
+    section(&mut out, "services", installed_services(plan));
+    section(&mut out, "steps", steps(plan));
+    section(&mut out, "bundles", bundles(plan));
+    section(&mut out, "probes", plan.probes.iter().map(probe_row));
+    section(&mut out, "expectations", plan.expects.iter().map(|expect| expect_row(plan, expect)));
+    section(&mut out, "values varied by a sweep", plan.vary.iter().map(vary_row));
+    out
+}
+
+/// Collects the text that the plugins contribute, with names decoded in the plan's code page.
+fn plugin_sections(plan: &Plan) -> ExplainSections {
     let mut text = ExplainSections::default();
     for setup in plan.plugins.setups() {
         setup.explain(plan, &mut text);
@@ -49,54 +84,52 @@ pub fn explain(plan: &Plan) -> String {
     for cell in rows.flatten() {
         plan.code_page.decode_escapes(cell);
     }
-    if plan.code_page != CodePage::DEFAULT || text.needs_code_page {
-        let _ = writeln!(out, "names in code page {}", plan.code_page.number());
-    }
-    section(&mut out, "reproduced failure", plan.kb.iter().flat_map(failure));
-    section(&mut out, "subnets", (0..).map(SubnetId).zip(&plan.subnets).map(|s| subnet(plan, s)));
-    section(&mut out, "routers", plan.routers.iter().map(|one| router(plan, one)));
-    section(&mut out, "links", plan.links.iter().map(|one| link(plan, one)));
-    for (title, rows) in text.before_hosts {
-        section(&mut out, title, rows);
-    }
-    section(&mut out, "hosts", hosts::groups(plan, text.host_lines));
-    let domains = plan.failure_domains.iter();
-    let rows = domains.map(|domain| {
-        vec![format!("{} {}", domain.kind.noun(), domain.name), describer.hosts(domain.hosts)]
-    });
-    section(&mut out, "failure domains", rows);
-    section(&mut out, "services", programs::services(&describer));
-    for (title, rows) in text.after_hosts {
-        section(&mut out, title, rows);
-    }
-    let rows =
-        plan.workloads.iter().map(|w| action_row(&w.name, &w.workload.description, &w.background));
-    section(&mut out, "workloads", rows);
-    section(&mut out, "faults", plan.faults.iter().map(fault));
-    section(&mut out, "swarm", plan.swarm.iter().flat_map(swarm));
-    let rows =
-        plan.installed.iter().map(|i| vec![describer.hosts(&i.hosts), i.what.description.clone()]);
-    section(&mut out, "services", rows);
+    text
+}
+
+fn failure_domains(plan: &Plan) -> impl Iterator<Item = Cells> {
+    plan.failure_domains.iter().map(move |domain| {
+        let name = format!("{} {}", domain.kind.noun(), domain.name);
+        vec![name, Describer { plan }.hosts(domain.hosts)]
+    })
+}
+
+fn workloads(plan: &Plan) -> impl Iterator<Item = Cells> {
+    plan.workloads
+        .iter()
+        .map(|entry| action_row(&entry.name, &entry.workload.description, &entry.background))
+}
+
+fn installed_services(plan: &Plan) -> impl Iterator<Item = Cells> {
+    plan.installed.iter().map(move |service| {
+        vec![Describer { plan }.hosts(&service.hosts), service.what.description.clone()]
+    })
+}
+
+/// Returns the rows of the steps in order of time. A step with a trigger is listed at the time at
+/// which it begins to wait.
+fn steps(plan: &Plan) -> impl Iterator<Item = Cells> {
     let mut steps: Vec<_> = plan.steps.iter().collect();
     sort_by_key(&mut steps, |step| step.at);
-    let rows = steps.iter().map(|step| {
+    steps.into_iter().map(|step| {
         let mut when = clock(step.at);
         let mut text = step.action.description.clone();
         if let Some((trigger, _)) = &step.trigger {
-            (when, text) = (format!("from {when}"), format!("{text}, {}", trigger.describe()));
+            when = format!("from {when}");
+            text = format!("{text}, {}", trigger.describe());
         }
         action_row(&when, &text, &step.background)
-    });
-    section(&mut out, "steps", rows);
-    let rows = (0..).map(BundleRef).zip(&plan.bundles);
-    let rows =
-        rows.map(|(at, b)| action_row(&b.label, &plan.parts_of(at).join("; "), &b.background));
-    section(&mut out, "bundles", rows);
-    let probe = |p: &ProbePlan| format!("every {}: {}", time(p.every), p.probe.description);
-    section(&mut out, "probes", plan.probes.iter().map(|p| vec![p.name.clone(), probe(p)]));
-    section(&mut out, "expectations", plan.expects.iter().map(|one| expectation(plan, one)));
-    section(&mut out, "values varied by a sweep", plan.vary.iter().map(varied));
-    out
+    })
+}
+
+fn bundles(plan: &Plan) -> impl Iterator<Item = Cells> {
+    (0..).map(BundleRef).zip(&plan.bundles).map(move |(id, bundle)| {
+        action_row(&bundle.label, &plan.parts_of(id).join("; "), &bundle.background)
+    })
+}
+
+fn probe_row(probe: &ProbePlan) -> Cells {
+    vec![probe.name.clone(), format!("every {}: {}", time(probe.every), probe.probe.description)]
 }
 
 fn swarm(swarm: &SwarmPlan) -> Vec<Cells> {
@@ -121,22 +154,24 @@ fn swarm(swarm: &SwarmPlan) -> Vec<Cells> {
 
 /// Returns the table row for a setting that a sweep varies. Plain values are listed on one line.
 /// Named alternatives get one line each, which lists the changes that the alternative makes.
-fn varied(vary: &VaryPlan) -> Cells {
-    let plain = |v: &VaryValue| v.pick.strip_prefix(&vary.name).is_some_and(|r| r.starts_with('='));
-    let text = if vary.values.iter().all(plain) {
-        let value = |v: &VaryValue| v.pick[vary.name.len() + 1..].to_string();
-        vary.values.iter().map(value).collect::<Vec<_>>().join(", ")
-    } else {
-        let one = |v: &VaryValue| {
-            if v.changes.is_empty() {
-                format!("{}: no changes", v.name)
-            } else {
-                format!("{}: {}", v.name, v.changes.join("; "))
-            }
-        };
-        vary.values.iter().map(one).collect::<Vec<_>>().join("\n")
+fn vary_row(vary: &VaryPlan) -> Cells {
+    // A plain value is selected by `PATH=VALUE`, and an alternative by `vary.NAME=ALTERNATIVE`.
+    let prefix = format!("{}=", vary.name);
+    let plain_values: Option<Vec<&str>> =
+        vary.values.iter().map(|value| value.pick.strip_prefix(&prefix)).collect();
+    let text = match plain_values {
+        Some(values) => values.join(", "),
+        None => Vec::from_iter(vary.values.iter().map(alternative)).join("\n"),
     };
     vec![vary.name.clone(), text]
+}
+
+fn alternative(value: &VaryValue) -> String {
+    if value.changes.is_empty() {
+        format!("{}: no changes", value.name)
+    } else {
+        format!("{}: {}", value.name, value.changes.join("; "))
+    }
 }
 
 /// Returns the table rows that describe the Knowledge Base problem that a scenario reproduces: its
@@ -162,10 +197,9 @@ fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Cells>)
         return;
     }
     let _ = writeln!(out, "\n{title}");
-    let columns = rows.iter().map(Vec::len).max().unwrap_or(0).saturating_sub(1);
-    let width = |c: usize| rows.iter().filter_map(|r| r.get(c)).map(|s| s.chars().count()).max();
-    let widths: Vec<usize> = (0..columns).map(|c| width(c).unwrap_or(0)).collect();
-    let indent = 2 + widths.iter().map(|w| w + 2).sum::<usize>();
+    let widths = padded_widths(&rows);
+    // The last column starts after a margin of two spaces, and two more after each other column.
+    let indent = 2 + widths.iter().map(|width| width + 2).sum::<usize>();
     for row in &rows {
         let Some((last, cells)) = row.split_last() else { continue };
         let mut line = "  ".to_string();
@@ -185,20 +219,36 @@ fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Cells>)
     }
 }
 
+/// Returns the width of every column but the last, which is wrapped instead of padded.
+fn padded_widths(rows: &[Cells]) -> Vec<usize> {
+    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
+    let mut widths = vec![0; columns.saturating_sub(1)];
+    for row in rows {
+        for (width, cell) in widths.iter_mut().zip(row) {
+            *width = cell.chars().count().max(*width);
+        }
+    }
+    widths
+}
+
 /// Wraps `text` at spaces to `room` columns. A longer word is not split.
 fn wrap(text: &str, room: usize) -> Vec<String> {
     winstorm_base::text::wrap_indented(text.trim_start_matches(' ').split(' '), " ", "  ", room)
 }
 
-fn subnet(plan: &Plan, (id, own): (SubnetId, &SubnetPlan)) -> Cells {
-    let count = plan.hosts.iter().filter(|host| host.address_on(id).is_some()).count();
-    vec![own.name.clone(), own.prefix.to_string(), plural(count, "host"), medium(&own.medium)]
+fn subnets(plan: &Plan) -> impl Iterator<Item = Cells> {
+    (0..).map(SubnetId).zip(&plan.subnets).map(move |(id, subnet)| {
+        let count = plan.hosts.iter().filter(|host| host.address_on(id).is_some()).count();
+        let hosts = plural(count, "host");
+        vec![subnet.name.clone(), subnet.prefix.to_string(), hosts, medium(&subnet.medium)]
+    })
 }
 
-fn router(plan: &Plan, router: &RouterPlan) -> Cells {
-    let on =
-        |(s, address): &(SubnetId, _)| format!("{address} on {}", plan.subnets[s.index()].name);
-    let mut text = router.attached.iter().map(on).collect::<Vec<_>>().join(", ");
+fn router_row(plan: &Plan, router: &RouterPlan) -> Cells {
+    let interface = |(subnet, address): &(SubnetId, _)| {
+        format!("{address} on {}", plan.subnets[subnet.index()].name)
+    };
+    let mut text = router.attached.iter().map(interface).collect::<Vec<_>>().join(", ");
     if router.config.forward_broadcasts {
         text += "; forwards broadcasts";
     }
@@ -211,7 +261,7 @@ fn router(plan: &Plan, router: &RouterPlan) -> Cells {
     vec![router.name.clone(), text]
 }
 
-fn link(plan: &Plan, link: &LinkPlan) -> Cells {
+fn link_row(plan: &Plan, link: &LinkPlan) -> Cells {
     let ends = link.ends.map(|end| plan.routers[end.index()].name.as_str());
     vec![link.name.clone(), ends.join(" -- "), medium(&link.medium)]
 }
@@ -240,7 +290,7 @@ fn medium(medium: &MediumConfig) -> String {
     parts.join(", ")
 }
 
-fn fault(fault: &FaultPlan) -> Cells {
+fn fault_row(fault: &FaultPlan) -> Cells {
     let when = match fault.schedule {
         FaultSchedule::At(at) => clock(at),
         FaultSchedule::Between(low, high) => amounts::span(low, high),
@@ -268,7 +318,7 @@ fn action_row(label: &str, text: &str, background: &Option<String>) -> Cells {
     vec![label.to_string(), format!("{text}{reason}")]
 }
 
-fn expectation(plan: &Plan, expect: &ExpectPlan) -> Cells {
+fn expect_row(plan: &Plan, expect: &ExpectPlan) -> Cells {
     let condition = &expect.condition.description;
     let (kind, when) = match &expect.kind {
         ExpectKind::Never(period) => ("never", between(plan, period)),
@@ -300,12 +350,12 @@ fn moment(plan: &Plan, moment: Moment) -> String {
         Moment::At(SimTime::ZERO) => "the start".to_string(),
         Moment::At(at) if at == SimTime::ZERO + plan.duration => "the end".to_string(),
         Moment::At(at) => clock(at),
-        Moment::FaultBegins(f) => {
-            format!("the start of `{}`", plan.faults[f.index()].label)
+        Moment::FaultBegins(fault) => {
+            format!("the start of `{}`", plan.faults[fault.index()].label)
         }
-        Moment::FaultHeals(f) => format!("the end of `{}`", plan.faults[f.index()].label),
+        Moment::FaultHeals(fault) => format!("the end of `{}`", plan.faults[fault.index()].label),
         Moment::LastHeal => "the end of the last fault".to_string(),
-        Moment::Step(s) => format!("the step `{}`", plan.steps[s.index()].label),
+        Moment::Step(step) => format!("the step `{}`", plan.steps[step.index()].label),
     }
 }
 

@@ -1,6 +1,7 @@
 //! The `loss`, `delay` and `duplicate` faults: datagrams are impaired on some links, on some
 //! subnets, or to and from some hosts.
 
+use crate::lower::NetworkPart;
 use crate::{AffectedPart, Fault, Keyword, PlanBuilder, Undo, amounts, table_keyword};
 use winstorm_base::{ActorId, DurationRange, Odds};
 use winstorm_language::diagnose::{Diagnostic, nearest};
@@ -165,7 +166,7 @@ fn bursts(builder: &mut PlanBuilder<'_>, keys: &LossKeys<'_>) -> Option<Effect> 
 /// only hosts. Returns a rule scope for each place, and a description of the whole list.
 fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
     let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
-    let link = |n: &&str| builder.network_part("link", n).is_some();
+    let link = |n: &&str| builder.network_part(NetworkPart::Link, n).is_some();
     if !names.is_empty() && names.iter().all(link) {
         let (links, description) = builder.target_links(node);
         return Some((links.into_iter().map(RuleScope::Link).collect(), description));

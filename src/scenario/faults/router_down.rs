@@ -1,5 +1,6 @@
 //! The `router_down` fault: a router forwards nothing.
 
+use crate::lower::NetworkPart;
 use crate::{AffectedPart, Fault, Keyword, Undo, keyword};
 use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::net::{Carrier, RouterId};
@@ -8,7 +9,7 @@ pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
     key("router_down", Kind::Refs("router"), "Stops routers from forwarding any packets."),
     "A router loses power or its configuration, which isolates the subnets that it connects.",
     |builder, entry| {
-        let routers = builder.network_parts_in(&entry.node, "router");
+        let routers = builder.network_parts_in(&entry.node, NetworkPart::Router);
         let names = routers.iter().map(|&router| &*builder.plan.routers[router as usize].name);
         let names = Vec::from_iter(names);
         let description = format!("router {} is down", names.join(", "));

@@ -4,12 +4,21 @@
 //! Errors in items that refer to it, or that depend on it ([`Basis`]), are therefore dropped until
 //! the root cause is fixed. An undefined name is always an error, and is reported once with all its
 //! locations.
+//!
+//! The filter first builds an `Outline`, which maps the location of an error to its entity and
+//! table. It then visits the errors once, in the order in which they were reported. Each error is
+//! judged by the earlier errors only, and then marks its entity and that entity's dependents as
+//! broken. A root cause must therefore be reported before its consequences.
+//!
+//! References are guessed from the strings in the document, not resolved. A wrong guess hides an
+//! error until another is fixed, or shows one too many. Structural errors are always kept.
 
 use crate::lower::{ReadFile, default_label, default_step_label, lower};
 use crate::metrics::values::slug;
 use crate::plan::scenario_plan::Plan;
 use crate::plugin::list::Plugins;
 use crate::plugin::setup::{EntityKind, Setup};
+use std::ops::RangeInclusive;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 use winstorm_language::check::meant_key;
 use winstorm_language::diagnose::{Basis, Diagnostic, Diagnostics, nearest};
@@ -41,10 +50,18 @@ struct Entity<'a> {
     /// The strings in the entity's own table, excluding nested tables. Any of them may refer to
     /// another entity.
     references: Vec<&'a str>,
-    /// Whether the entity has an error, or depends on one that does.
-    broken: bool,
-    /// Whether the entity depends on one that has an error.
-    has_broken_dependency: bool,
+    state: EntityState,
+}
+
+/// How the errors visited so far affect an entity. The state only ever moves down this list.
+#[derive(Copy, Clone, PartialEq)]
+enum EntityState {
+    Intact,
+    /// The entity or one of its parts has an error.
+    HasError,
+    /// The entity depends on a broken entity, or is defined under a misspelled top-level key. It
+    /// may have errors of its own as well.
+    HasBrokenDependency,
 }
 
 /// The position of a key in the scenario document. The slots of one table are adjacent in order.
@@ -66,13 +83,16 @@ impl TableSlot {
 /// A key or value in the scenario document, together with the entity and table that contain it.
 struct Token<'a> {
     span: Span,
+    /// The index in [`Outline::entities`] of the innermost entity around the token.
     entity: Option<usize>,
+    /// The key, or the value if it is a string.
     text: Option<&'a str>,
     slot: TableSlot,
     /// If the token is a key whose value is a table, the index of that table.
-    below: Option<usize>,
+    value_table: Option<usize>,
 }
 
+/// A table of the document, or a wrapper around one entity.
 struct OutlineTable<'a> {
     /// The strings in the table itself, excluding nested tables.
     strings: Vec<&'a str>,
@@ -85,9 +105,10 @@ struct OutlineTable<'a> {
 struct Outline<'a> {
     setups: Vec<&'static dyn Setup>,
     entities: Vec<Entity<'a>>,
+    /// The keys and values, sorted by location once the outline is complete.
     tokens: Vec<Token<'a>>,
     tables: Vec<OutlineTable<'a>>,
-    /// The keys that have an error.
+    /// The keys that have a structural error or an undefined name.
     faulty: SortedSet<TableSlot>,
     /// The scenario keys whose value is a table that defines further named entities, such as the
     /// key for a host's services.
@@ -131,6 +152,7 @@ fn drop_cascading_errors(
     let mut outline = Outline::read(plugins, root);
     // Undefined names, each with the locations where it is used.
     let mut undefined: SortedMap<&str, Vec<Span>> = SortedMap::new();
+    // Any further error at the location of a malformed value is a consequence.
     let mut malformed_values = SortedSet::new();
     let mut visited = 0;
     out.retain(|diagnostic| {
@@ -153,6 +175,7 @@ fn drop_cascading_errors(
         {
             let spans = undefined.entry(name).or_default();
             spans.push(diagnostic.span);
+            // The first error stays, and is given the other locations below.
             keep = spans.len() == 1;
         }
 
@@ -187,7 +210,8 @@ impl<'a> Outline<'a> {
             let kind = key.and_then(|key| entity_kind_of(plugins, key));
             let first_added = outline.entities.len();
             outline.add_top_level_entry(vocabulary, entry, kind);
-            if key != Some(&*entry.key) {
+            let is_misspelled = key != Some(&*entry.key);
+            if is_misspelled {
                 for entity in first_added..outline.entities.len() {
                     outline.mark_dependent_broken(entity);
                 }
@@ -223,7 +247,7 @@ impl<'a> Outline<'a> {
             _ => {
                 let span = entry.key_span;
                 let slot = self.add_wrapper_table(None);
-                self.tokens.push(Token { span, entity: None, text: None, slot, below: None });
+                self.tokens.push(Token { span, entity: None, text: None, slot, value_table: None });
                 self.walk(&entry.node, None, slot);
             }
         }
@@ -262,14 +286,14 @@ impl<'a> Outline<'a> {
         names.extend(others.into_iter().flatten().map(str::to_string));
         let entity = self.add_entity(kind, names, &entry.node, parent);
         let slot = self.add_wrapper_table(slot);
-        // Missing keys are reported at the table's name.
+        // Missing keys are reported at the table's name. `walk` gives the table the next index.
         let is_table = entry.node.table().is_some();
         self.tokens.push(Token {
             span: entry.key_span,
             entity: Some(entity),
             text: Some(&entry.key),
             slot: if is_table { TableSlot::whole(self.tables.len()) } else { slot },
-            below: None,
+            value_table: None,
         });
         self.walk(&entry.node, Some(entity), slot);
     }
@@ -284,6 +308,7 @@ impl<'a> Outline<'a> {
         TableSlot { table: self.tables.len() - 1, key: Some(0) }
     }
 
+    /// Adds the entity that `node` defines, without its tokens, and returns the entity's index.
     fn add_entity(
         &mut self,
         kind: EntityKind,
@@ -300,20 +325,19 @@ impl<'a> Outline<'a> {
                 references.extend(inner.entries.iter().map(|entry| &*entry.key));
             }
         }
-        self.entities.push(Entity {
-            kind,
-            parent,
-            names,
-            references,
-            broken: false,
-            has_broken_dependency: false,
-        });
+        self.entities.push(Entity { kind, parent, names, references, state: EntityState::Intact });
         self.entities.len() - 1
     }
 
     /// Adds the tokens of the value `node` at `slot`, and of everything nested in it.
     fn walk(&mut self, node: &'a Item, entity: Option<usize>, slot: TableSlot) {
-        self.tokens.push(Token { span: node.span, entity, text: node.text(), slot, below: None });
+        self.tokens.push(Token {
+            span: node.span,
+            entity,
+            text: node.text(),
+            slot,
+            value_table: None,
+        });
         match &node.value {
             Toml::Text(text) => self.tables[slot.table].strings.push(text),
             Toml::List(items) => {
@@ -335,7 +359,7 @@ impl<'a> Outline<'a> {
     /// Adds the tokens of the key at `slot` and of its value.
     fn walk_entry(&mut self, entry: &'a Entry, entity: Option<usize>, slot: TableSlot) {
         let token =
-            Token { span: entry.key_span, entity, text: Some(&entry.key), slot, below: None };
+            Token { span: entry.key_span, entity, text: Some(&entry.key), slot, value_table: None };
         let has_parts = entity.is_some_and(|entity| self.has_parts(entity, &entry.key));
         if has_parts && let Some(parts) = entry.node.table() {
             self.tokens.push(token);
@@ -344,8 +368,8 @@ impl<'a> Outline<'a> {
             }
         } else {
             // If the value is a table, `walk` gives it the next index.
-            let below = entry.node.table().map(|_| self.tables.len());
-            self.tokens.push(Token { below, ..token });
+            let value_table = entry.node.table().map(|_| self.tables.len());
+            self.tokens.push(Token { value_table, ..token });
             self.walk(&entry.node, entity, slot);
         }
     }
@@ -368,33 +392,37 @@ impl<'a> Outline<'a> {
 
     /// Returns whether `diagnostic`, which points at `token`, may follow from an earlier error.
     fn is_cascading(&self, diagnostic: &Diagnostic, token: usize) -> bool {
-        let Token { entity, text, slot, below, .. } = &self.tokens[token];
-        let broken = |kinds: std::ops::RangeInclusive<EntityKind>| {
-            self.entities.iter().any(|other| other.broken && kinds.contains(&other.kind))
-        };
+        let Token { entity, text, slot, value_table, .. } = &self.tokens[token];
         let names_broken = |text: &&str| self.refers_to_broken(text, *entity);
-        match diagnostic.basis {
+        let has_broken_basis = match diagnostic.basis {
             // An undefined name is a root error, unless it may refer to a broken entity.
             Basis::Name => {
                 return text
                     .is_some_and(|text| names_in(&self.setups, text).iter().any(names_broken));
             }
             Basis::Literal => return false,
-            Basis::Scenario if broken(EntityKind::Host..=EntityKind::Workload) => return true,
-            Basis::Faults if broken(EntityKind::Action..=EntityKind::Action) => return true,
-            Basis::Network if broken(EntityKind::Subnet..=EntityKind::Link) => return true,
-            _ => {}
-        }
-
-        let around = || {
-            self.self_and_ancestors(*entity)
-                .any(|entity| self.entities[entity].has_broken_dependency)
-                || self.has_sibling_error(*slot)
+            Basis::Scenario => self.is_any_broken(EntityKind::Host..=EntityKind::Workload),
+            Basis::Faults => self.is_any_broken(EntityKind::Action..=EntityKind::Action),
+            Basis::Network => self.is_any_broken(EntityKind::Subnet..=EntityKind::Link),
+            Basis::Around => self.has_broken_dependency(*entity) || self.has_sibling_error(*slot),
+            Basis::Nearby | Basis::Value => false,
         };
-        let texts = |table: usize| self.tables[table].strings.iter();
-        diagnostic.basis == Basis::Around && around()
-            || texts(slot.table).any(names_broken)
-            || below.is_some_and(|table| texts(table).any(names_broken))
+
+        // These errors also depend on whatever the neighbouring strings refer to.
+        let table_names_broken = |table: usize| self.tables[table].strings.iter().any(names_broken);
+        has_broken_basis
+            || table_names_broken(slot.table)
+            || value_table.is_some_and(table_names_broken)
+    }
+
+    fn is_any_broken(&self, kinds: RangeInclusive<EntityKind>) -> bool {
+        self.entities.iter().any(|entity| entity.is_broken() && kinds.contains(&entity.kind))
+    }
+
+    /// Returns `true` if `entity` or an entity around it depends on a broken entity.
+    fn has_broken_dependency(&self, entity: Option<usize>) -> bool {
+        self.self_and_ancestors(entity)
+            .any(|index| self.entities[index].state == EntityState::HasBrokenDependency)
     }
 
     /// Returns `true` if any table that encloses `slot` has an error that is unrelated to `slot`.
@@ -415,46 +443,69 @@ impl<'a> Outline<'a> {
     /// Returns `true` if `text` may refer to an entity that has an error or depends on an entity
     /// with an error.
     ///
-    /// `own` is the entity in which `text` appears. That entity and the entities that enclose it
-    /// are not considered.
-    fn refers_to_broken(&self, text: &str, own: Option<usize>) -> bool {
-        let is_around = |entity: usize| self.self_and_ancestors(own).any(|outer| outer == entity);
-        let is_broken = |entity: &Entity<'_>| {
-            let outer = entity.parent.filter(|&outer| !is_around(outer));
-            entity.broken || outer.is_some_and(|outer| self.entities[outer].broken)
-        };
-        let mut all = self.entities.iter().enumerate();
-        all.any(|(i, entity)| {
-            is_broken(entity) && !is_around(i) && entity.may_be_named_by(&self.setups, text)
+    /// `referrer` is the entity in which `text` appears. That entity and the entities that enclose
+    /// it are not considered.
+    fn refers_to_broken(&self, text: &str, referrer: Option<usize>) -> bool {
+        let encloses_text =
+            |index: usize| self.self_and_ancestors(referrer).any(|outer| outer == index);
+        self.entities.iter().enumerate().any(|(index, entity)| {
+            let has_broken_parent = entity
+                .parent
+                .is_some_and(|parent| !encloses_text(parent) && self.entities[parent].is_broken());
+            (entity.is_broken() || has_broken_parent)
+                && !encloses_text(index)
+                && entity.may_be_named_by(&self.setups, text)
         })
     }
 
     /// Marks `entity` as having an error, and with it every entity that depends on `entity`.
     fn mark_broken(&mut self, entity: usize) {
-        if std::mem::replace(&mut self.entities[entity].broken, true) {
-            return;
-        }
-        let root = &self.entities[entity];
-        let depends_on_root = |other: &Entity<'_>| {
-            !other.has_broken_dependency
-                && (other.kind > root.kind
-                    || other.kind == EntityKind::Part && root.kind == EntityKind::Part)
-                && other.references.iter().any(|text| root.may_be_named_by(&self.setups, text))
-        };
-        let all = self.entities.iter().enumerate();
-        let found = all.filter(|(i, other)| *i != entity && depends_on_root(other)).map(|(i, _)| i);
-        for other in Vec::from_iter(found) {
-            self.mark_dependent_broken(other);
+        if !self.entities[entity].is_broken() {
+            self.entities[entity].state = EntityState::HasError;
+            self.propagate_from(entity);
         }
     }
 
+    /// Marks `entity`, and every entity that depends on it, as having a broken dependency.
     fn mark_dependent_broken(&mut self, entity: usize) {
-        self.entities[entity].has_broken_dependency = true;
-        self.mark_broken(entity);
+        let was_broken = self.entities[entity].is_broken();
+        self.entities[entity].state = EntityState::HasBrokenDependency;
+        if !was_broken {
+            self.propagate_from(entity);
+        }
+    }
+
+    /// Marks the dependents of the entity `cause`. Call this only when `cause` stops being intact,
+    /// so that the recursion ends even if parts refer to each other.
+    fn propagate_from(&mut self, cause: usize) {
+        let mut dependents = Vec::new();
+        for (index, entity) in self.entities.iter().enumerate() {
+            if index != cause
+                && entity.state != EntityState::HasBrokenDependency
+                && entity.may_depend_on(&self.setups, &self.entities[cause])
+            {
+                dependents.push(index);
+            }
+        }
+        for dependent in dependents {
+            self.mark_dependent_broken(dependent);
+        }
     }
 }
 
 impl Entity<'_> {
+    fn is_broken(&self) -> bool {
+        self.state != EntityState::Intact
+    }
+
+    /// Returns `true` if this entity may refer to `other`. An entity depends only on entities of
+    /// earlier kinds, except that parts can depend on each other.
+    fn may_depend_on(&self, setups: &[&dyn Setup], other: &Entity<'_>) -> bool {
+        let are_parts = self.kind == EntityKind::Part && other.kind == EntityKind::Part;
+        (self.kind > other.kind || are_parts)
+            && self.references.iter().any(|text| other.may_be_named_by(setups, text))
+    }
+
     /// Returns `true` if `text` may refer to this entity, either directly or as one of a set of
     /// entities, such as `hosts` or `wins-*`.
     fn may_be_named_by(&self, setups: &[&dyn Setup], text: &str) -> bool {
@@ -469,15 +520,15 @@ impl Entity<'_> {
         if setups.iter().any(|setup| setup.may_refer_to(text, self.kind)) {
             return true;
         }
-        let called = |word: &str| self.names.iter().any(|name| may_mean(word, name));
+        let is_called = |word: &str| self.names.iter().any(|name| may_mean(word, name));
         // Handle forms such as `one of wins-*`, `owner-of files`, `heal of the cut` and
         // `mars/files/disk`.
         let rest = text.rsplit_once(" of ").or(text.split_once(' ')).map(|(_, rest)| rest);
-        let dotted = || self.names.iter().any(|name| has_part(text, &slug(name)));
-        called(text)
-            || rest.is_some_and(called)
-            || rest.unwrap_or(text).split('/').any(called)
-            || text.contains('.') && dotted()
+        let is_in_dotted_name = || self.names.iter().any(|name| has_part(text, &slug(name)));
+        is_called(text)
+            || rest.is_some_and(is_called)
+            || rest.unwrap_or(text).split('/').any(is_called)
+            || (text.contains('.') && is_in_dotted_name())
     }
 }
 
@@ -506,15 +557,15 @@ fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
 ///
 /// The result includes any explicit label, even under a misspelled key, and the default label that
 /// is derived from the table's contents.
-fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
-    let made = if kind == ScenarioKeys::STEP {
+fn labels(vocabulary: &Vocabulary, top_level_key: &str, table: &Table) -> Vec<String> {
+    let derived = if top_level_key == ScenarioKeys::STEP {
         default_step_label(table)
     } else {
         default_label(vocabulary, table)
     };
     let is_label = |key: &str| nearest(key, ["label", "name", "title"].into_iter()).is_some();
-    let text = table.entries.iter().filter(|entry| is_label(&entry.key));
-    text.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()
+    let written = table.entries.iter().filter(|entry| is_label(&entry.key));
+    written.filter_map(|entry| entry.node.text().map(str::to_string)).chain([derived]).collect()
 }
 
 /// Returns `true` if the reference `word` could refer to an entity called `name`.
@@ -523,21 +574,25 @@ fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
 /// Where an exact match cannot be determined, only the text before the first wildcard or
 /// placeholder is compared.
 fn may_mean(word: &str, name: &str) -> bool {
-    let fixed = |text: &str| text.find(['*', '{']).map(|at| text[..at].to_lowercase());
-    let plain = word.split_once('#').map_or(word, |(base, _)| base).to_lowercase();
-    match (fixed(word), fixed(name)) {
-        (None, None) => plain == name.to_lowercase(),
+    let fixed_prefix = |text: &str| text.find(['*', '{']).map(|at| text[..at].to_lowercase());
+    let without_suffix = word.split_once('#').map_or(word, |(base, _)| base).to_lowercase();
+    match (fixed_prefix(word), fixed_prefix(name)) {
+        (None, None) => without_suffix == name.to_lowercase(),
         (Some(_), None) if !word.contains('{') => matches(word, name),
         (Some(word), None) => name.to_lowercase().starts_with(&word),
-        (None, Some(name)) => plain.starts_with(&name),
+        (None, Some(name)) => without_suffix.starts_with(&name),
         (Some(word), Some(name)) => word.starts_with(&name) || name.starts_with(&word),
     }
 }
 
 /// Returns `true` if a dotted name, such as a metric's, has the component `part`.
 fn has_part(text: &str, part: &str) -> bool {
-    let mut at = text.match_indices(part);
-    let ends = |i: usize| i == text.len() || text[i..].starts_with('.');
-    !part.is_empty()
-        && at.any(|(i, _)| (i == 0 || text[..i].ends_with('.')) && ends(i + part.len()))
+    if part.is_empty() {
+        return false;
+    }
+    text.match_indices(part).any(|(start, _)| {
+        let before = &text[..start];
+        let after = &text[start + part.len()..];
+        (before.is_empty() || before.ends_with('.')) && (after.is_empty() || after.starts_with('.'))
+    })
 }

@@ -4,6 +4,10 @@
 //! merge key by key, the arrays in [`APPENDED`] are concatenated, and any other value of the
 //! including file replaces the included one. A host template that contains a template of an earlier
 //! file takes its place and inherits its keys.
+//!
+//! Included files are merged depth first in the order listed, and the including file last. A file
+//! counts only where it is first included. Each file is normalized before it is merged, and the
+//! limits on expansion are checked before every merge, because merging expands host templates.
 
 use super::expansion_limits::check_expansion;
 use super::normalize::Normalizer;
@@ -74,23 +78,11 @@ impl<'a> Includer<'a> {
     }
 
     /// Parses the text of source number `source`, and merges it onto the files that it includes.
+    /// Sets `has_gaps` and returns an empty table if a merge would exceed the limits on expansion.
     pub(crate) fn document(&mut self, source: u32, text: &str) -> Table {
-        let mut found = Diagnostics::default();
-        let mut own = document::parse_source(source, text, &mut found);
-        let mut errors = found.sorted().into_iter().cloned();
-        if let Some(first) = errors.next() {
-            self.has_gaps = true;
-            self.syntax_errors.push(first.span);
-            self.out
-                .add(first.note("the keys and values in the rest of the file were not checked"));
-        }
-        for error in errors {
-            self.out.add(error);
-        }
-        Normalizer { plugins: self.plugins, out: self.out }.document(&mut own);
-
-        let Some(include) = own.remove(ScenarioKeys::INCLUDE) else { return own };
-        if !self.is_within_limits(&own) {
+        let mut root = self.parse(source, text);
+        let Some(include) = root.remove(ScenarioKeys::INCLUDE) else { return root };
+        if !self.is_within_limits(&root) {
             return Table::default();
         }
         let mut merged = Table::default();
@@ -111,8 +103,26 @@ impl<'a> Includer<'a> {
         }
         // `kb` describes what one particular file demonstrates.
         merged.remove(ScenarioKeys::KB);
-        merge_files(&mut merged, own, self.out);
+        merge_files(&mut merged, root, self.out);
         merged
+    }
+
+    /// Parses and normalizes one file, and reports its syntax errors.
+    fn parse(&mut self, source: u32, text: &str) -> Table {
+        let mut diagnostics = Diagnostics::default();
+        let mut root = document::parse_source(source, text, &mut diagnostics);
+        let mut errors = diagnostics.sorted().into_iter().cloned();
+        if let Some(first) = errors.next() {
+            self.has_gaps = true;
+            self.syntax_errors.push(first.span);
+            self.out
+                .add(first.note("the keys and values in the rest of the file were not checked"));
+        }
+        for error in errors {
+            self.out.add(error);
+        }
+        Normalizer { plugins: self.plugins, out: self.out }.document(&mut root);
+        root
     }
 
     /// Checks the limits on expansion, because merging files expands their host templates.
@@ -134,6 +144,7 @@ impl<'a> Includer<'a> {
             |why: &str| Diagnostic::new(item.span, format!("cannot include `{name}`")).hint(why);
         let path =
             confined(self.out.sources.folder_of(item.span), name).ok_or_else(|| error(OUTSIDE))?;
+        // An open file can also be in `seen`, so a cycle must be detected first.
         if let Some(first) = self.open.iter().position(|open| *open == path) {
             let cycle = format!("the cycle is {} -> {path}", self.open[first..].join(" -> "));
             return Err(error("the file includes itself").note(cycle));
@@ -174,10 +185,12 @@ pub(crate) fn confined(folder: &str, name: &str) -> Option<String> {
 
 /// Merges the top-level table of a later file into `base`.
 fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
-    let old = base.inner(ScenarioKeys::HOST).entries.iter().map(|entry| entry.key.as_str());
-    let old = PrefixIndex::new(&mut old.enumerate());
-    let new = later.inner(ScenarioKeys::HOST).entries.iter().map(|entry| &entry.key);
-    for key in Vec::from_iter(new.filter(|key| !old.candidates(key).is_empty()).cloned()) {
+    // Templates come first, because extending one renames it in the paths of `vary`.
+    let old_hosts = base.inner(ScenarioKeys::HOST).entries.iter().map(|entry| entry.key.as_str());
+    let old_hosts = PrefixIndex::new(&mut old_hosts.enumerate());
+    let new_hosts = later.inner(ScenarioKeys::HOST).entries.iter().map(|entry| &entry.key);
+    let overlapping = new_hosts.filter(|key| !old_hosts.candidates(key).is_empty());
+    for key in Vec::from_iter(overlapping.cloned()) {
         if let Err(error) = extend_template(base, &mut later, &key) {
             out.add(error);
         }
@@ -186,8 +199,7 @@ fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
     // Like `--set`, a value in the later file stops its path from varying.
     let axes = &base.inner(ScenarioKeys::VARY).entries;
     for path in Vec::from_iter(axes.iter().map(|axis| axis.key.clone())) {
-        let mut keys = split_path(0, &path).into_iter();
-        if keys.try_fold(&later, |table, (key, _)| table.get(&key).map(Item::keys)).is_some() {
+        if has_path(&later, &path) {
             pin(base, &path);
         }
     }
@@ -195,6 +207,21 @@ fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
     for entry in later.entries {
         merge_entry(base, entry);
     }
+}
+
+/// Returns `true` if `root` has a value at the dotted `path`.
+fn has_path(root: &Table, path: &str) -> bool {
+    let mut table = root;
+    for (key, _) in split_path(0, path) {
+        let Some(item) = table.get(&key) else { return false };
+        table = item.keys();
+    }
+    true
+}
+
+/// Returns `true` if the keys of the top-level table `key` are paths into the scenario.
+fn holds_paths(key: &str) -> bool {
+    key == ScenarioKeys::VARY || key == ScenarioKeys::SMALL
 }
 
 /// Merges one top-level entry of a later file into `base`.
@@ -206,9 +233,7 @@ fn merge_entry(base: &mut Table, mut entry: Entry) {
             old.append(new);
             return;
         }
-        (Some(Toml::Table(old)), Toml::Table(new))
-            if key == ScenarioKeys::VARY || key == ScenarioKeys::SMALL =>
-        {
+        (Some(Toml::Table(old)), Toml::Table(new)) if holds_paths(key) => {
             // An entry of these tables is replaced as a whole instead of being merged.
             old.entries.retain(|old| new.get(&old.key).is_none());
         }
@@ -232,53 +257,29 @@ fn merge_entry(base: &mut Table, mut entry: Entry) {
 /// Fails if the template adds hosts, and `base` has no single template for them to inherit from.
 fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(), Diagnostic> {
     let (old, new) = (base.inner(ScenarioKeys::HOST), later.inner(ScenarioKeys::HOST));
-    let is_outermost = |hosts, key| enclosing_template(hosts, key).is_none();
     if !key.contains('{') || old.get(key).is_some() {
         return Ok(());
     }
-    let Some(own_size) = size(key) else { return Ok(()) };
+    let Some(host_count) = size(key) else { return Ok(()) };
     if !is_outermost(old, key) || !is_outermost(new, key) {
         return Ok(());
     }
 
-    // An entry without `on` defines no hosts, and is meant as an override.
-    let contained = old.entries.iter().filter(|entry| {
-        entry.node.keys().get(HostKeys::ON).is_some()
-            && size(&entry.key) <= Some(own_size)
-            && may_overlap(&entry.key, key)
-            && expand(&entry.key)
-                .is_ok_and(|hosts| hosts.iter().all(|host| covers(key, &host.name)))
-            && is_outermost(old, &entry.key)
-    });
-    let contained = Vec::from_iter(contained.map(|entry| entry.key.clone()));
+    let contained = contained_entries(old, key, host_count);
     let span = new.key_span(key).unwrap_or_default();
-    let (Some(old), Some(new)) =
-        (base.inner_mut(ScenarioKeys::HOST), later.inner_mut(ScenarioKeys::HOST))
-    else {
-        return Ok(());
-    };
-
     match &contained[..] {
         [] => {}
-        // The new template takes the place of the old one, and so inherits its keys.
-        [template] if template.contains('{') => {
-            for entry in old.entries.iter_mut().filter(|entry| entry.key == *template) {
-                (entry.key, entry.key_span) = (key.to_string(), span);
-                if let Toml::Table(keys) = &mut entry.node.value {
-                    // The old count would exclude the added hosts.
-                    keys.remove(HostKeys::COUNT);
-                }
-            }
-            for entry in &mut base.entries {
-                if entry.key == ScenarioKeys::VARY || entry.key == ScenarioKeys::SMALL {
-                    rename_host(&mut entry.node, template, key);
-                }
-            }
-        }
+        [template] if template.contains('{') => replace_template(base, template, key, span),
         // The keys of the new template are merged into each entry that it contains.
         several => {
+            let (Some(old), Some(new)) =
+                (base.inner_mut(ScenarioKeys::HOST), later.inner_mut(ScenarioKeys::HOST))
+            else {
+                return Ok(());
+            };
             let entry = new.remove(key).expect("`key` is a key of the later file");
-            if several.iter().filter_map(|old_key| size(old_key)).sum::<usize>() < own_size {
+            let old_host_count: usize = several.iter().filter_map(|old_key| size(old_key)).sum();
+            if old_host_count < host_count {
                 let message = format!("`{key}` contains both new hosts and hosts of another file");
                 let hint = "give the new hosts a table of their own";
                 let note = format!("the other file defines `{}`", several.join("`, `"));
@@ -289,6 +290,51 @@ fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(),
         }
     }
     Ok(())
+}
+
+/// Returns `true` if no template in `hosts` encloses the entry `key`.
+fn is_outermost(hosts: &Table, key: &str) -> bool {
+    enclosing_template(hosts, key).is_none()
+}
+
+/// Returns the keys of the outermost entries of `hosts` that define only hosts of `template`, which
+/// has `host_count` hosts.
+fn contained_entries(hosts: &Table, template: &str, host_count: usize) -> Vec<String> {
+    let mut contained = Vec::new();
+    for Entry { key, node, .. } in &hosts.entries {
+        // An entry without `on` defines no hosts, and is meant as an override.
+        if node.keys().get(HostKeys::ON).is_none() {
+            continue;
+        }
+        // These tests rule out an entry without expanding it.
+        if size(key).is_some_and(|size| size > host_count) || !may_overlap(key, template) {
+            continue;
+        }
+        let Ok(members) = expand(key) else { continue };
+        if members.iter().all(|host| covers(template, &host.name)) && is_outermost(hosts, key) {
+            contained.push(key.clone());
+        }
+    }
+    contained
+}
+
+/// Renames the template `old` of `base` to `new`, which is written at `span`. The new template
+/// thus takes the place of the old one, and inherits its keys when the files are merged.
+fn replace_template(base: &mut Table, old: &str, new: &str, span: Span) {
+    let Some(hosts) = base.inner_mut(ScenarioKeys::HOST) else { return };
+    for entry in hosts.entries.iter_mut().filter(|entry| entry.key == old) {
+        entry.key = new.to_string();
+        entry.key_span = span;
+        if let Toml::Table(keys) = &mut entry.node.value {
+            // The old count would exclude the added hosts.
+            keys.remove(HostKeys::COUNT);
+        }
+    }
+    for entry in &mut base.entries {
+        if holds_paths(&entry.key) {
+            rename_host(&mut entry.node, old, new);
+        }
+    }
 }
 
 /// Replaces the host entry `old` by `new` in the paths of a `vary` or `small` table.

@@ -1,4 +1,16 @@
 //! Loads a scenario file into a plan, or reports all its errors.
+//!
+//! Every entry point that takes text ends in `load_checked`, whose stages run in this order:
+//!
+//! 1. Parse the file and merge its includes. A gap in the document ends the load.
+//! 2. Apply `--set` and `--vary`, so that their values are checked like those of the file.
+//! 3. Check the limits on expansion and the required plugins. A failure ends the load.
+//! 4. Check the structure, and lower the document to a plan even if that check found errors.
+//! 5. Check the variants: `vary`, guesses, `small` and `kb`.
+//!
+//! Code that changes a document must check the limits again before lowering it (`within_limits`).
+//! A [`Loader`] passes every file name through `Loader::locate`, which confines it to the
+//! scenario's folder. A plan keeps the files that it has read, and is reloaded from those copies.
 
 use super::cascading_errors::plan_of;
 use super::expansion_limits::check_expansion;
@@ -25,6 +37,8 @@ use winstorm_language::vary::{
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
 /// far smaller.
 const FILE_BYTES_MAX: u64 = 16 << 20;
+/// The number by which spans refer to the scenario file, as opposed to options and included files.
+const SCENARIO_SOURCE: u32 = 0;
 
 /// Loads a scenario from its text.
 ///
@@ -78,8 +92,9 @@ fn load_checked(
     let mut diagnostics = Diagnostics::new(path, &text, overrides, varied);
     let name = Path::new(path).file_name().unwrap_or_default().to_string_lossy().into();
     let mut includer = Includer::new(plugins, name, read_included, &mut diagnostics);
-    let mut root = includer.document(0, &text);
-    let start = span_of(0, 0..text.lines().next().map_or(0, str::len));
+    let mut root = includer.document(SCENARIO_SOURCE, &text);
+    // Errors that have no location, such as a missing top-level key, point at the first line.
+    let start = span_of(SCENARIO_SOURCE, 0..text.lines().next().map_or(0, str::len));
     if includer.has_gaps {
         let syntax_errors = includer.syntax_errors;
         check_incomplete(plugins, &root, start, &syntax_errors, &mut diagnostics);
@@ -126,8 +141,8 @@ fn load_checked(
 impl Plan {
     /// Returns a loader for other texts in place of this plan's scenario file.
     pub fn loader(&self) -> Loader {
-        let named = || self.source.texts.sources.scenario.path.clone().into();
-        let path = self.files.first().cloned().unwrap_or_else(named);
+        let path_in_messages = || self.source.texts.sources.scenario.path.clone().into();
+        let path = self.files.first().cloned().unwrap_or_else(path_in_messages);
         Loader { plugins: self.plugins.clone(), path, files: self.source.file_source }
     }
 
@@ -196,7 +211,7 @@ impl Plan {
     ///
     /// Panics if an index is out of range.
     pub fn with_alternatives(&self, chosen: &[(usize, usize)]) -> Result<Plan, Diagnostics> {
-        let ScenarioSource { root, texts, files, .. } = &*self.source;
+        let ScenarioSource { root, texts, .. } = &*self.source;
         let plugins = &self.plugins;
         let mut errors = texts.clone();
         let axes = guess_axes(plugins.vocabulary(), root, &mut errors);
@@ -206,7 +221,7 @@ impl Plan {
         let root = within_limits(plugins, changed, &errors)?;
 
         check_scenario(plugins.vocabulary(), &root, Span::default(), &mut errors);
-        let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
+        let read_file = |file: &str| self.stored_file(file);
         let plan = plan_of(plugins, &root, Vec::new(), &mut errors, &read_file);
         if errors.is_empty() { Ok(plan) } else { Err(errors) }
     }
@@ -220,20 +235,26 @@ impl Plan {
         Some(format!("{path}={}", value.unwrap_or_default()))
     }
 
+    /// Returns `file` as it was when the plan was loaded.
+    fn stored_file(&self, file: &str) -> Result<InputFile, String> {
+        self.source.files.get(file).cloned().ok_or_else(not_read)
+    }
+
     /// Loads the scenario with the earlier overrides that `keeps` accepts, and then `overrides`.
     fn reload(
         &self,
         keeps: impl Fn(&str) -> bool,
         overrides: &[String],
     ) -> Result<Plan, Diagnostics> {
-        let ScenarioSource { texts, picks, files, file_source, .. } = &*self.source;
+        let ScenarioSource { texts, picks, file_source, .. } = &*self.source;
         let texts = &texts.sources;
-        let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
+        let read_file = |file: &str| self.stored_file(file);
         let read_included = |file: &str| {
             let (_, included) =
                 texts.included.iter().find(|(path, _)| path == file).ok_or_else(not_read)?;
             Ok((file.into(), included.text.clone()))
         };
+        // The plan of a sweep's combination is reproduced by applying its picks as overrides.
         let kept = texts.overrides.iter().chain(picks).filter(|old| keeps(old));
         let overrides = Vec::from_iter(kept.chain(overrides).cloned());
         let path = &texts.scenario.path;
@@ -282,12 +303,12 @@ fn check_incomplete(
     {
         return;
     }
-    let mut found = out.emptied();
-    check_scenario(plugins.vocabulary(), root, start, &mut found);
-    for error in found.sorted() {
+    let mut candidates = out.emptied();
+    check_scenario(plugins.vocabulary(), root, start, &mut candidates);
+    for error in candidates.sorted() {
         let gap = syntax_errors.iter().find(|gap| gap.source == error.span.source);
-        let is_above = gap.is_none_or(|gap| out.line_of(error.span) < out.line_of(*gap));
-        if is_above && matches!(error.basis, Basis::Value | Basis::Name) {
+        let is_above_gap = gap.is_none_or(|gap| out.line_of(error.span) < out.line_of(*gap));
+        if is_above_gap && matches!(error.basis, Basis::Value | Basis::Name) {
             out.add(error.clone());
         }
     }
@@ -320,7 +341,9 @@ pub struct SweepPlan {
     /// An empty collection of diagnostics that knows the sources of `base`.
     sources: Diagnostics,
     loader: Loader,
+    /// The document without its `vary` table.
     base: Table,
+    /// The varied settings, in the order of the plan's `vary` list.
     axes: Vec<Axis>,
 }
 
@@ -401,7 +424,8 @@ impl Loader {
             return (Err(unreadable(path, &why)), files.take());
         }
 
-        let recorded = |file: &str| -> Result<PathBuf, String> {
+        // A file is listed before it is read, so that the list includes unreadable files.
+        let locate_and_list = |file: &str| -> Result<PathBuf, String> {
             let path = self.locate(file)?;
             let mut files = files.borrow_mut();
             if !files.contains(&path) {
@@ -409,22 +433,24 @@ impl Loader {
             }
             Ok(path)
         };
-        let read_file = |file: &str| self.read(&recorded(file)?);
-        let read_included = |file: &str| match (self.files, recorded(file)?) {
-            (FileSource::Disk, path) => read_included(&path),
-            (FileSource::Embedded(_), path) => Ok((path.clone(), decode(self.read(&path)?.bytes)?)),
-        };
+        let read_file = |file: &str| self.read(&locate_and_list(file)?);
+        let read_included = |file: &str| self.read_included(&locate_and_list(file)?);
 
         let loaded =
             load_checked(plugins, &name, text, overrides, varied, &read_file, &read_included);
-        let loaded = loaded.map(|Loaded { mut plan, root, sources }| {
-            plan.files = files.borrow().clone();
-            Arc::make_mut(&mut plan.source).file_source = self.files;
-            let axes = axes(plugins.vocabulary(), &root, &mut Diagnostics::default());
-            let combinations = combinations(&axes);
-            SweepPlan { plan, combinations, sources, base: base(&root), loader: self.clone(), axes }
-        });
-        (loaded, files.take())
+        let files = files.take();
+        (loaded.map(|loaded| self.sweep_plan(loaded, files.clone())), files)
+    }
+
+    /// Adds the combinations of its sweep to a scenario that was read from `files`.
+    fn sweep_plan(&self, loaded: Loaded, files: Vec<PathBuf>) -> SweepPlan {
+        let Loaded { mut plan, root, sources } = loaded;
+        plan.files = files;
+        Arc::make_mut(&mut plan.source).file_source = self.files;
+        // The scenario has been checked, so its `vary` table has no errors.
+        let axes = axes(self.plugins.vocabulary(), &root, &mut Diagnostics::default());
+        let combinations = combinations(&axes);
+        SweepPlan { plan, combinations, sources, base: base(&root), loader: self.clone(), axes }
     }
 
     fn folder(&self) -> &Path {
@@ -439,11 +465,24 @@ impl Loader {
         }
     }
 
+    /// Reads a file that the scenario refers to. `path` must come from `locate`.
     fn read(&self, path: &Path) -> Result<InputFile, String> {
-        let FileSource::Embedded(all) = self.files else { return read_named(path) };
-        let found = all.iter().find(|(name, _)| Path::new(name) == path);
-        let (_, bytes) = found.ok_or("a built-in example can read only built-in files")?;
+        let FileSource::Embedded(embedded) = self.files else { return read_named(path) };
+        let file = embedded.iter().find(|(name, _)| Path::new(name) == path);
+        let (_, bytes) = file.ok_or("a built-in example can read only built-in files")?;
         Ok(bytes.to_vec().into())
+    }
+
+    /// Reads an included file, and returns its canonical path and its text. `path` must come from
+    /// `locate`.
+    fn read_included(&self, path: &Path) -> Result<(PathBuf, String), String> {
+        match self.files {
+            FileSource::Disk => {
+                refuse_special_file(path)?;
+                Ok((path.canonicalize().unwrap_or_else(|_| path.into()), read_text(path)?))
+            }
+            FileSource::Embedded(_) => Ok((path.into(), decode(self.read(path)?.bytes)?)),
+        }
     }
 }
 
@@ -558,12 +597,6 @@ fn path_inside(folder: &Path, file: &str) -> Result<PathBuf, String> {
         Some(target) if target.starts_with(&root) => Ok(folder.join(file)),
         _ => Err(format!("the path leads through a symbolic link; {OUTSIDE}")),
     }
-}
-
-/// Reads an included file, and returns its canonical path and its text.
-fn read_included(path: &Path) -> Result<(PathBuf, String), String> {
-    refuse_special_file(path)?;
-    Ok((path.canonicalize().unwrap_or_else(|_| path.into()), read_text(path)?))
 }
 
 /// Fails for a pipe or terminal, which would block the loader when the file is read again.

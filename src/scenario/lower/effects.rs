@@ -2,6 +2,7 @@
 
 use super::PlanBuilder;
 use super::dead_ends::dead_end_links;
+use super::network::NetworkPart;
 use super::plan_builder::NoEffectReason;
 use crate::plan::facts::{Boots, Moves};
 use crate::plan::world_plan::Boot;
@@ -54,7 +55,8 @@ impl PlanBuilder<'_> {
     /// Warns that the fault has no effect if every one of the links leads to a part of the network
     /// without hosts.
     pub fn target_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
-        let links = Vec::from_iter(self.network_parts_in(node, "link").into_iter().map(LinkId));
+        let links =
+            Vec::from_iter(self.network_parts_in(node, NetworkPart::Link).into_iter().map(LinkId));
         let names = links.iter().map(|link| &*self.plan.links[link.index()].name);
         let named = Vec::from_iter(names).join(", ");
         let same = links.clone();

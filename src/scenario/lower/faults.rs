@@ -1,10 +1,15 @@
 //! Lowers faults: what fails, when, and for how long.
+//!
+//! Every part of a fault is read even if another part is invalid, so that one pass reports all
+//! errors. A fault without a valid keyword or start time stays out of the plan, but its label stays
+//! defined. The order of the checks matters, because `loading::cascading_errors` drops an error
+//! that may follow from an earlier one.
 
 use super::PlanBuilder;
 use crate::faults::restore::{RESTORE, RestoreKeys};
 use crate::metrics::values::slug;
 use crate::plan::fault::{FaultPlan, FaultSchedule};
-use crate::plan::types::FaultRef;
+use crate::plan::types::{DurationRange, FaultRef};
 use crate::{Fault, Trigger};
 use winstorm_base::SimTime;
 use winstorm_language::check::has_key_or_misspelling;
@@ -14,24 +19,34 @@ use winstorm_language::grammar::{Kind, Vocabulary};
 use winstorm_language::tables::{FaultEntryKeys, FaultKeys, TriggerKeys, WhenKey, tables_of};
 use winstorm_language::{Keys, Spanned, values};
 
+/// What happens at the time for which a fault is scheduled.
+#[derive(Copy, Clone, PartialEq)]
+enum Onset {
+    /// The fault begins. The scenario must give the time.
+    Immediate,
+    /// The fault begins to wait for an event. The time defaults to the start of the run.
+    OnEvent,
+}
+
 impl PlanBuilder<'_> {
+    /// Adds the faults to the plan in file order, with each bundle expanded into its members.
     pub(super) fn faults(&mut self) {
         for (node, bundle) in self.expand_bundles(self.scenario.fault) {
             let table = node.table().expect("bundles expand to tables");
             let FaultEntryKeys { fault: keys, exemption, .. } = FaultEntryKeys::read(table);
             self.current_span = node.span;
-            let what = self.read_first_keyword(table, |p| p.keywords.faults);
+            let what = self.read_first_keyword(table, |plugin| plugin.keywords.faults);
             let trigger = self.fault_trigger(&node, &keys, what.as_ref());
             // A fault that is invalid may have been meant to wait for a message.
-            let waits = keys.trigger.when.is_present()
-                || trigger.is_some()
-                || what.is_none() && has_nth(table);
-            let schedule = self.schedule(&node, &keys, waits);
+            let may_wait = what.is_none() && has_nth(table);
+            let waits = keys.trigger.when.is_present() || trigger.is_some() || may_wait;
+            let onset = if waits { Onset::OnEvent } else { Onset::Immediate };
+            let schedule = self.schedule(&node, &keys, onset);
             let lasts = keys.lasts.value;
             self.check_length(&keys, schedule.as_ref());
             let family = self.family(table, &keys);
-            let made = default_label(self.plugins.vocabulary(), table);
-            let label = keys.label.value.map(str::to_string).unwrap_or(made);
+            let derived_label = default_label(self.plugins.vocabulary(), table);
+            let label = keys.label.value.map(str::to_string).unwrap_or(derived_label);
             let (Some(mut what), Some(schedule)) = (what, schedule) else {
                 // Register the label anyway, so that an `after` that refers to it causes no second
                 // error.
@@ -75,8 +90,11 @@ impl PlanBuilder<'_> {
         };
         let end = SimTime::ZERO + self.plan.duration;
         // A start or a length that exceeds the run on its own has been reported as an error.
-        if begins < end && begins + lasts.low > end && lasts.low <= self.plan.duration {
-            let heals = begins + lasts.low;
+        if begins >= end || lasts.low > self.plan.duration {
+            return;
+        }
+        let heals = begins + lasts.low;
+        if heals > end {
             let warning = Diagnostic::new(span, "this fault lasts beyond the end of the run");
             self.out.warn(warning.hint(format!("it would heal at {heals} at the earliest")));
         }
@@ -133,8 +151,10 @@ impl PlanBuilder<'_> {
 
     /// Returns the existing fault or step label that equals `label`, ignoring case and punctuation.
     pub(super) fn find_similar_label(&self, label: &str) -> Option<String> {
-        let same = self.fault_labels.contains_key(label) || self.step_labels.contains_key(label);
-        same.then(|| label.to_string()).or_else(|| self.plain_labels.get(&slug(label)).cloned())
+        if self.fault_labels.contains_key(label) || self.step_labels.contains_key(label) {
+            return Some(label.to_string());
+        }
+        self.plain_labels.get(&slug(label)).cloned()
     }
 
     /// Returns the trigger of a fault: its `when` key, or the message that the fault intercepts.
@@ -145,14 +165,14 @@ impl PlanBuilder<'_> {
         what: Option<&Fault>,
     ) -> Option<Trigger> {
         let written = self.trigger(&keys.trigger);
-        let own = what.and_then(|fault| fault.trigger.clone());
+        let intercepted = what.and_then(|fault| fault.trigger.clone());
         if let Some(span) = keys.trigger.when.key_span()
-            && own.is_some()
+            && intercepted.is_some()
         {
             let hint = "remove `nth` to affect every matching message while the fault lasts";
             self.out.refuse_literal(span, "a fault cannot have both `when` and `nth`", hint);
         }
-        let trigger = written.or(own)?;
+        let trigger = written.or(intercepted)?;
         if let Some(span) = keys.every.key_span() {
             let message = "a fault that waits for an event cannot repeat";
             self.out.refuse_literal(span, message, "write one fault for each value of `nth`");
@@ -161,12 +181,13 @@ impl PlanBuilder<'_> {
         Some(trigger)
     }
 
-    /// Reads the times at which a fault begins or, if it `waits` for an event, begins to wait.
+    /// Reads the times for which a fault is scheduled. `every` takes precedence over a range, and a
+    /// range over a single time. Returns `None` if the start time is missing or invalid.
     fn schedule(
         &mut self,
         node: &Item,
         keys: &FaultKeys<'_>,
-        waits: bool,
+        onset: Onset,
     ) -> Option<FaultSchedule> {
         // `at` is either one time, or a range that means the same as `between`.
         let at_text = keys.at.item().and_then(Item::text);
@@ -181,56 +202,66 @@ impl PlanBuilder<'_> {
         if let Some(until) = keys.until.value {
             self.check_within_run(until, keys.until.span());
         }
-        if let (Some(first), Some(second)) = (keys.at.item(), keys.between.item()) {
-            let span = first.span.max(second.span);
-            self.out.refuse_literal(
-                span,
-                "a fault cannot have both `at` and `between`",
-                "remove one of them",
-            );
-        }
-        if keys.until.is_present() && !keys.every.is_present() {
-            self.out.refuse_literal(
-                keys.until.span(),
-                "`until` requires `every`",
-                "use `lasts` instead",
-            );
-        }
+        self.check_schedule_keys(keys);
+
         if let Some(every) = keys.every.value {
             if let Some(range) = between.item() {
                 let message = "a repeating fault cannot start within a range of times";
                 let hint = "give `at` one time, and write `until` for the end of the repetition";
                 self.out.refuse_literal(range.span, message, hint);
             }
-            if every.low.is_zero() {
-                self.out.refuse_literal(
-                    keys.every.span(),
-                    "`every` must be greater than zero",
-                    "write a longer interval",
-                );
-            }
-            let first = at.unwrap_or(SimTime::ZERO + every.low);
-            let until = keys.until.value.unwrap_or(SimTime::ZERO + self.plan.duration);
-            if until <= first {
-                let span = keys.until.span_or(keys.every.span());
-                let message = "the repetition ends before it starts";
-                self.out.refuse_literal(
-                    span,
-                    message,
-                    format!("the first occurrence is at {first}"),
-                );
-            }
-            return Some(FaultSchedule::Every { first, every, until });
+            return Some(self.repeating_schedule(keys, at, every));
         }
         if let Some(range) = &between.value {
             return Some(FaultSchedule::Between(*range.start(), *range.end()));
         }
+        if onset == Onset::OnEvent && !keys.at.is_present() {
+            return Some(FaultSchedule::At(SimTime::ZERO));
+        }
+        self.require_start_key(node);
+        at.map(FaultSchedule::At)
+    }
+
+    /// Reports the keys of a schedule that exclude or require each other.
+    fn check_schedule_keys(&mut self, keys: &FaultKeys<'_>) {
+        if let (Some(at), Some(between)) = (keys.at.item(), keys.between.item()) {
+            let message = "a fault cannot have both `at` and `between`";
+            self.out.refuse_literal(at.span.max(between.span), message, "remove one of them");
+        }
+        if keys.until.is_present() && !keys.every.is_present() {
+            let message = "`until` requires `every`";
+            self.out.refuse_literal(keys.until.span(), message, "use `lasts` instead");
+        }
+    }
+
+    /// Returns the schedule of a fault that has `every`. By default, the fault first occurs after
+    /// the shortest interval, and repeats until the end of the run.
+    fn repeating_schedule(
+        &mut self,
+        keys: &FaultKeys<'_>,
+        at: Option<SimTime>,
+        every: DurationRange,
+    ) -> FaultSchedule {
+        if every.low.is_zero() {
+            let message = "`every` must be greater than zero";
+            self.out.refuse_literal(keys.every.span(), message, "write a longer interval");
+        }
+        let first = at.unwrap_or(SimTime::ZERO + every.low);
+        let until = keys.until.value.unwrap_or(SimTime::ZERO + self.plan.duration);
+        if until <= first {
+            let span = keys.until.span_or(keys.every.span());
+            let hint = format!("the first occurrence is at {first}");
+            self.out.refuse_literal(span, "the repetition ends before it starts", hint);
+        }
+        FaultSchedule::Every { first, every, until }
+    }
+
+    /// Reports a fault that has no key for its start. A misspelled key counts as present, because
+    /// structural validation has reported it.
+    fn require_start_key(&mut self, node: &Item) {
         let vocabulary = self.plugins.vocabulary();
         let is_given =
             |key| has_key_or_misspelling(vocabulary, node.keys(), key, FaultEntryKeys::SPEC);
-        if waits && !keys.at.is_present() {
-            return Some(FaultSchedule::At(SimTime::ZERO));
-        }
         let start_keys = [FaultKeys::AT, FaultKeys::BETWEEN, FaultKeys::EVERY, WhenKey::WHEN];
         if !start_keys.into_iter().any(is_given) {
             let note = "write at = \"09:00\", between = \"09:00..17:00\", every = \"2h\" or a \
@@ -238,7 +269,6 @@ impl PlanBuilder<'_> {
             let error = Diagnostic::new(node.start(), "this fault has no start time");
             self.out.add(error.note(note).based_on(Basis::Literal));
         }
-        Some(FaultSchedule::At(at?))
     }
 }
 
@@ -253,28 +283,29 @@ pub(crate) fn default_label(vocabulary: &Vocabulary, table: &Table) -> String {
     else {
         return "fault".to_string();
     };
-    let texts = |node: &Item| -> String {
-        let texts = node.items().iter().map(|n| match &n.value {
-            Toml::List(items) => items.iter().filter_map(Item::text).collect::<Vec<_>>().join("+"),
-            _ => n.text().unwrap_or_default().to_string(),
-        });
-        texts.collect::<Vec<_>>().join(" ")
-    };
-    let target = match entry.node.table() {
-        None => texts(&entry.node),
-        Some(inner) => {
-            // Use only the keys whose values are names.
-            let tables = FaultEntryKeys::SPEC
-                .find(vocabulary, &entry.key)
-                .into_iter()
-                .flat_map(|key| tables_of(&key.kind));
-            let keys = tables.flat_map(|table| table.keys);
-            let keys = keys.filter(|key| {
-                matches!(key.kind, Kind::Hosts | Kind::Ref(_) | Kind::Refs(_) | Kind::Text)
-            });
-            let there = keys.filter_map(|key| inner.get(key.name));
-            there.map(texts).collect::<Vec<_>>().join(" ")
+    let mut targets = Vec::new();
+    if let Some(arguments) = entry.node.table() {
+        let keyword = FaultEntryKeys::SPEC.find(vocabulary, &entry.key);
+        let specs = keyword.into_iter().flat_map(|keyword| tables_of(&keyword.kind));
+        // The names appear in the order of the grammar, not in that of the file.
+        for key in specs.flat_map(|spec| spec.keys) {
+            let holds_names =
+                matches!(key.kind, Kind::Hosts | Kind::Ref(_) | Kind::Refs(_) | Kind::Text);
+            if holds_names && let Some(node) = arguments.get(key.name) {
+                targets.push(joined_names(node));
+            }
         }
-    };
-    format!("{} {target}", entry.key).trim().to_string()
+    } else {
+        targets.push(joined_names(&entry.node));
+    }
+    format!("{} {}", entry.key, targets.join(" ")).trim().to_string()
+}
+
+/// Joins the strings in `node` for a label: `[["a", "b"], "c"]` becomes `a+b c`.
+fn joined_names(node: &Item) -> String {
+    let names = node.items().iter().map(|item| match &item.value {
+        Toml::List(group) => Vec::from_iter(group.iter().filter_map(Item::text)).join("+"),
+        _ => item.text().unwrap_or_default().to_string(),
+    });
+    Vec::from_iter(names).join(" ")
 }

@@ -1,8 +1,22 @@
 //! Lowers hosts: expands templates, assigns addresses, and collects the settings that the hosts of
 //! an entry share into groups.
+//!
+//! An entry of the `host` table either defines hosts (a *template*, possibly of one host), or
+//! overrides some *members* of another entry, which is its parent. Overrides can nest. A host takes
+//! its keys from the innermost entry that names it.
+//!
+//! `hosts` creates the hosts in file order, and `assign_addresses` runs afterwards. A change must
+//! keep the following true:
+//!
+//! - The hosts of a group are consecutive, so an override in the middle of a template splits the
+//!   template into several groups. `group_entries` has one item for each group.
+//! - A host starts on its template's subnet, with `Ipv4Addr::UNSPECIFIED` for "no address yet".
+//! - At each level of nesting, written addresses are taken before automatic ones, which could
+//!   otherwise occupy them.
+//! - Overrides are applied last, outermost first, so that they renumber no other host.
 
 use super::hardware::{DEFAULT_CPU, DEFAULT_DISK, clock_plan, cpu_config, disk_params};
-use super::interfaces::extra_adapters;
+use super::interfaces::{Addressing, extra_adapters};
 use super::name_map::NameMap;
 use super::{AddressOwner, PlanBuilder};
 use crate::plan::types::{GroupRef, Span};
@@ -39,77 +53,105 @@ struct OverridingEntries {
 
 /// An entry that overrides members of a template.
 struct MemberEntry {
+    /// The index of the entry in the `host` table.
     index: usize,
     /// The index of the entry that is overridden.
     parent: usize,
     hosts: Vec<HostId>,
 }
 
+/// An entry that defines hosts.
+struct TemplateEntry<'a> {
+    table: &'a Table,
+    /// All hosts of the entry, including those that other entries override.
+    hosts: Vec<HostId>,
+}
+
+/// An override whose hosts have released the addresses that it replaces.
+struct Readdressing<'a> {
+    /// The keys that the override itself sets.
+    written: &'a Table,
+    /// The override with the keys that it inherits.
+    merged: &'a Entry,
+    hosts: &'a [HostId],
+    /// The subnets of the additional adapters that do not change.
+    kept: Vec<&'a str>,
+}
+
 impl PlanBuilder<'_> {
     /// Adds the hosts of all entries to the plan, still without addresses.
     pub(super) fn hosts(&mut self) {
-        let members = self.overrides();
+        let overrides = self.overrides();
         for (index, entry) in self.scenario.host.entries.iter().enumerate() {
-            if self.host_entries[index].parent.is_some() {
-                continue;
+            if self.host_entries[index].parent.is_none() {
+                self.add_template(index, entry, &overrides);
             }
-            if entry.key.contains('*') {
-                let hint = "write a template such as \"client-{1..20}\"";
-                self.out.refuse_literal(entry.key_span, "a host name cannot contain `*`", hint);
-                continue;
-            }
-
-            let mut keys = HostKeys::read(entry.node.keys());
-            let wanted = keys.count.value.unwrap_or(usize::MAX);
-            let Some(mut names) = self.template(&entry.key, wanted, entry.key_span) else {
-                continue;
-            };
-            if entry.node.table().is_none() {
-                continue;
-            }
-            if keys.count.value > Some(names.len()) {
-                let hosts = pluralize(names.len() as u64, "host");
-                let message = format!("`{}` defines only {hosts}", entry.key);
-                let hint = "lower `count`, or extend the template";
-                self.out.refuse_literal(keys.count.span(), message, hint);
-            }
-
-            // A missing or unknown subnet has been reported. Fall back to any subnet, so that the
-            // host's name still resolves.
-            let subnet = match self.primary_subnet(&keys) {
-                Some(subnet) => subnet,
-                None if self.plan.subnets.is_empty() => continue,
-                None => SubnetId(0),
-            };
-            self.drop_overlapping_names(entry, &mut names);
-
-            let first_group = self.plan.groups.len();
-            let first_host = self.plan.hosts.len();
-            let errors_before = self.out.len();
-            let count = names.len();
-            self.plan.hosts.reserve(count);
-            let mut current_entry = index;
-            for made in names {
-                if self.out.len() >= errors_before + TEMPLATE_ERRORS_MAX {
-                    break;
-                }
-                let own = self.innermost_entry(&members, index, &made.name);
-                let merged = self.host_entry(own).expect("the index is that of an entry");
-                // A template can have a million hosts, so their keys are not read for each one.
-                if own != current_entry {
-                    keys = HostKeys::read(merged.node.keys());
-                    current_entry = own;
-                }
-                let is_shared = self.group_entries.last() == Some(&own)
-                    && self.plan.groups.last().is_some_and(|group| !group.is_individual);
-                if !is_shared {
-                    self.plan.groups.push(group(self.plugins, entry, merged.node.keys(), &keys));
-                    self.group_entries.push(own);
-                }
-                self.add_host(merged, &keys, made, count, subnet);
-            }
-            self.name_groups(first_group, first_host);
         }
+    }
+
+    /// Adds the hosts and groups of the template `entry`, which is at `index` in the `host` table.
+    fn add_template(
+        &mut self,
+        index: usize,
+        entry: &Entry,
+        overrides: &SortedMap<usize, Overrides>,
+    ) {
+        if entry.key.contains('*') {
+            let hint = "write a template such as \"client-{1..20}\"";
+            self.out.refuse_literal(entry.key_span, "a host name cannot contain `*`", hint);
+            return;
+        }
+
+        let mut keys = HostKeys::read(entry.node.keys());
+        let wanted = keys.count.value.unwrap_or(usize::MAX);
+        let Some(mut names) = self.template(&entry.key, wanted, entry.key_span) else {
+            return;
+        };
+        if entry.node.table().is_none() {
+            return;
+        }
+        if keys.count.value.is_some_and(|count| count > names.len()) {
+            let hosts = pluralize(names.len() as u64, "host");
+            let message = format!("`{}` defines only {hosts}", entry.key);
+            let hint = "lower `count`, or extend the template";
+            self.out.refuse_literal(keys.count.span(), message, hint);
+        }
+
+        // A missing or unknown subnet has been reported. Fall back to any subnet, so that the
+        // host's name still resolves.
+        let subnet = match self.primary_subnet(&keys) {
+            Some(subnet) => subnet,
+            None if self.plan.subnets.is_empty() => return,
+            None => SubnetId(0),
+        };
+        self.drop_overlapping_names(entry, &mut names);
+
+        let first_group = self.plan.groups.len();
+        let first_host = self.plan.hosts.len();
+        let errors_before = self.out.len();
+        let count = names.len();
+        self.plan.hosts.reserve(count);
+        let mut current_entry = index;
+        for expanded in names {
+            if self.out.len() >= errors_before + TEMPLATE_ERRORS_MAX {
+                break;
+            }
+            let innermost = self.innermost_entry(overrides, index, &expanded.name);
+            let merged = self.host_entry(innermost).expect("the index is that of an entry");
+            // A template can have a million hosts, so their keys are not read for each one.
+            if innermost != current_entry {
+                keys = HostKeys::read(merged.node.keys());
+                current_entry = innermost;
+            }
+            let joins_last_group = self.group_entries.last() == Some(&innermost)
+                && self.plan.groups.last().is_some_and(|group| !group.is_individual);
+            if !joins_last_group {
+                self.plan.groups.push(group(self.plugins, entry, merged.node.keys(), &keys));
+                self.group_entries.push(innermost);
+            }
+            self.add_host(merged, &keys, expanded, count, subnet);
+        }
+        self.name_groups(first_group, first_host);
     }
 
     /// Names the groups of the latest entry after their hosts. An undivided template of several
@@ -128,45 +170,46 @@ impl PlanBuilder<'_> {
 
     /// Returns the overrides of each entry that has any, by the index of that entry.
     fn overrides(&self) -> SortedMap<usize, Overrides> {
-        let mut all = SortedMap::<_, Overrides>::new();
+        let mut by_parent = SortedMap::<_, Overrides>::new();
         for (index, entry) in self.scenario.host.entries.iter().enumerate() {
             let Some(parent) = self.host_entries[index].parent else { continue };
-            let overrides = all.entry(parent).or_default();
-            for made in expand(&entry.key).unwrap_or_default() {
+            let overrides = by_parent.entry(parent).or_default();
+            for expanded in expand(&entry.key).unwrap_or_default() {
                 let entries = overrides
-                    .or_insert(&made.name, OverridingEntries { first: index, second: None });
+                    .or_insert(&expanded.name, OverridingEntries { first: index, second: None });
                 if entries.first != index && entries.second.is_none() {
                     entries.second = Some(index);
                 }
             }
         }
-        all
+        by_parent
     }
 
     /// Reports a template that shares only some of its `names` with an earlier template, and
     /// removes the shared names.
     fn drop_overlapping_names(&mut self, entry: &Entry, names: &mut Vec<ExpandedName>) {
-        let known = |made: &ExpandedName| self.hosts_by_name.get(&made.name).copied();
-        let Some(host) = names.iter().find_map(known) else { return };
+        let existing_host =
+            |expanded: &ExpandedName| self.hosts_by_name.get(&expanded.name).copied();
+        let Some(host) = names.iter().find_map(existing_host) else { return };
         let other = &self.plan.group_of(host).template;
-        if other.contains('{') && names.iter().any(|made| known(made).is_none()) {
+        if other.contains('{') && names.iter().any(|expanded| existing_host(expanded).is_none()) {
             let message = format!("`{}` overlaps partly with `{other}`", entry.key);
             let hint = "to override members of a template, name only hosts of that template";
             self.out.refuse_literal(entry.key_span, message, hint);
-            names.retain(|made| known(made).is_none());
+            names.retain(|expanded| existing_host(expanded).is_none());
         }
     }
 
     /// Returns the index of the most specific entry for the host `name` of the entry `index`.
-    /// `members` lists the entries that override each entry.
+    /// `overrides` lists the entries that override each entry.
     fn innermost_entry(
         &mut self,
-        members: &SortedMap<usize, Overrides>,
+        overrides: &SortedMap<usize, Overrides>,
         index: usize,
         name: &str,
     ) -> usize {
         let entries = &self.scenario.host.entries;
-        let overriding = members.get(&index).and_then(|overrides| overrides.get(name));
+        let overriding = overrides.get(&index).and_then(|by_host| by_host.get(name));
         let Some(&OverridingEntries { first, second }) = overriding else {
             return index;
         };
@@ -176,7 +219,7 @@ impl PlanBuilder<'_> {
             let hint = "overrides of a template must be disjoint, or one must contain the other";
             self.out.refuse_literal(*key_span, message, hint);
         }
-        self.innermost_entry(members, first, name)
+        self.innermost_entry(overrides, first, name)
     }
 
     /// Resolves the first subnet in a host's `on`.
@@ -194,22 +237,23 @@ impl PlanBuilder<'_> {
         self.out.refuse(span, error.to_string(), format!("set `computer` to {other} name"));
     }
 
+    /// Adds one host to the latest group. `count` is the number of hosts in the host's template.
     fn add_host(
         &mut self,
         entry: &Entry,
         keys: &HostKeys<'_>,
-        made: ExpandedName,
+        expanded: ExpandedName,
         count: usize,
         subnet: SubnetId,
     ) {
         let table = entry.node.keys();
         let group = GroupRef(self.plan.groups.len() as u32 - 1);
-        if !self.check_name_is_free(&made.name, entry.key_span) {
+        if !self.check_name_is_free(&expanded.name, entry.key_span) {
             return;
         }
 
-        let written = keys.computer.value.map(|text| text.replace("{n}", &made.number));
-        let written = written.as_ref().unwrap_or(&made.name);
+        let written = keys.computer.value.map(|text| text.replace("{n}", &expanded.number));
+        let written = written.as_ref().unwrap_or(&expanded.name);
         let page = self.plan.code_page;
         let name = NetbiosName::new_in(written, Suffix::SERVER, page);
         let computer = name.as_ref().map_or_else(|_| written.clone(), |name| name.text_in(page));
@@ -225,23 +269,26 @@ impl PlanBuilder<'_> {
             self.out.refuse(span, message, hint);
         }
 
-        let boot = match keys.boot.item() {
-            Some(node) if node.text() == Some("off") => Boot::Off,
-            Some(node) => {
-                let (low, high) =
-                    keys.boot.value.clone().map(RangeInclusive::into_inner).unwrap_or_default();
-                self.check_within_run(high, node.span);
-                Boot::Between { low, high }
-            }
-            None => Boot::Unspecified,
-        };
-        self.hosts_by_name.or_insert(&made.name, host);
-        let plan = HostPlan::new(made.name, group, subnet, Ipv4Addr::UNSPECIFIED);
+        let boot = self.boot_time(keys);
+        self.hosts_by_name.or_insert(&expanded.name, host);
+        let plan = HostPlan::new(expanded.name, group, subnet, Ipv4Addr::UNSPECIFIED);
         self.plan.hosts.push(HostPlan { computer, boot, ..plan });
         self.join_failure_domains(host, keys);
         for setup in self.plugins.setups() {
-            setup.read_host(self, host, table, &made.number);
+            setup.read_host(self, host, table, &expanded.number);
         }
+    }
+
+    /// Reads a host's `boot`, and checks that the time is within the run.
+    fn boot_time(&mut self, keys: &HostKeys<'_>) -> Boot {
+        let Some(node) = keys.boot.item() else { return Boot::Unspecified };
+        if node.text() == Some("off") {
+            return Boot::Off;
+        }
+        let (low, high) =
+            keys.boot.value.clone().map(RangeInclusive::into_inner).unwrap_or_default();
+        self.check_within_run(high, node.span);
+        Boot::Between { low, high }
     }
 
     /// Assigns the IP addresses of hosts and routers. Addresses written in the scenario are
@@ -253,36 +300,38 @@ impl PlanBuilder<'_> {
         let mut covered = vec![Vec::new(); self.host_entries.len()];
         let parent_of = |&entry: &usize| self.host_entries[entry].parent;
         for (host, plan) in self.plan.host_refs().zip(&self.plan.hosts) {
-            let own = self.group_entries[plan.group.index()];
-            for entry in successors(Some(own), parent_of) {
+            let innermost = self.group_entries[plan.group.index()];
+            for entry in successors(Some(innermost), parent_of) {
                 covered[entry].push(host);
             }
         }
 
         let mut templates = Vec::new();
-        let mut members = SortedMap::<_, Vec<_>>::new();
+        let mut members_by_depth = SortedMap::<_, Vec<_>>::new();
         for (index, (entry, hosts)) in self.host_entries.iter().zip(covered).enumerate() {
             let depth = successors(entry.parent, parent_of).count();
             match entry.parent {
-                None => templates.push((entry.own, hosts)),
+                None => templates.push(TemplateEntry { table: entry.own, hosts }),
                 Some(parent) => {
-                    members.entry(depth).or_default().push(MemberEntry { index, parent, hosts });
+                    let member = MemberEntry { index, parent, hosts };
+                    members_by_depth.entry(depth).or_default().push(member);
                 }
             }
         }
 
-        for (table, hosts) in &templates {
+        for TemplateEntry { table, hosts } in &templates {
             self.assign_written_addresses(table, hosts);
         }
-        for (table, hosts) in &templates {
-            self.interfaces(table, hosts, true, &[]);
+        for TemplateEntry { table, hosts } in &templates {
+            self.interfaces(table, hosts, Addressing::Written, &[]);
         }
         self.assign_router_addresses();
+        self.index_address_pools();
         self.assign_remaining_addresses(&templates);
-        for (table, hosts) in &templates {
-            self.interfaces(table, hosts, false, &[]);
+        for TemplateEntry { table, hosts } in &templates {
+            self.interfaces(table, hosts, Addressing::Automatic, &[]);
         }
-        for level in members.values() {
+        for level in members_by_depth.values() {
             self.readdress_members(level);
         }
 
@@ -292,6 +341,7 @@ impl PlanBuilder<'_> {
         }
     }
 
+    /// Gives `hosts` the addresses in the `address` key of `table`, until one is refused.
     fn assign_written_addresses(&mut self, table: &Table, hosts: &[HostId]) {
         let keys = HostKeys::read(table);
         let Some(node) = keys.address else { return };
@@ -309,14 +359,14 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Checks the entry `index`, which overrides members of a template.
-    fn check_member(&mut self, index: usize, has_no_hosts: bool) {
-        let Entry { key, key_span, node } = &self.scenario.host.entries[index];
+    /// Reports an override that sets `count`, or that applies to no host.
+    fn check_member(&mut self, member: &MemberEntry) {
+        let Entry { key, key_span, node } = &self.scenario.host.entries[member.index];
         if let Some(span) = node.keys().key_span(HostKeys::COUNT) {
             let message = "`count` cannot be overridden for members of a template";
             self.out.refuse_literal(span, message, "set it in the template's own table");
         }
-        if has_no_hosts {
+        if member.hosts.is_empty() {
             let warning = Diagnostic::new(*key_span, format!("`{key}` has no effect"));
             self.out.warn(warning.hint("the template's `count` excludes these hosts"));
         }
@@ -328,31 +378,25 @@ impl PlanBuilder<'_> {
     /// All replaced addresses are released first, so that members can swap their addresses.
     fn readdress_members(&mut self, members: &[MemberEntry]) {
         let mut changes = Vec::new();
-        for MemberEntry { index, parent, hosts } in members {
-            self.check_member(*index, hosts.is_empty());
-            let own = self.host_entries[*index].own;
-            let merged = self.host_entry(*index).expect("the member is an entry");
-            let parent = self.host_entry(*parent).expect("the parent is an entry");
-            let inherited = extra_adapters(&HostKeys::read(parent.node.keys()));
-            let mut kept = Vec::new();
-            for adapter in extra_adapters(&HostKeys::read(merged.node.keys())) {
-                let has_new_address = own.inner(HostKeys::ALSO_ON).get(adapter.subnet).is_some();
-                if !has_new_address && inherited.iter().any(|old| old.subnet == adapter.subnet) {
-                    kept.push(adapter.subnet);
-                }
-            }
-            self.release_addresses(own, merged, hosts, &kept);
+        for member in members {
+            self.check_member(member);
+            let hosts = &member.hosts;
+            let written = self.host_entries[member.index].own;
+            let merged = self.host_entry(member.index).expect("the member is an entry");
+            let parent = self.host_entry(member.parent).expect("the parent is an entry");
+            let kept = unchanged_adapters(written, merged, parent);
+            self.release_addresses(written, merged, hosts, &kept);
             if !hosts.is_empty() {
-                changes.push((own, merged, hosts, kept));
+                changes.push(Readdressing { written, merged, hosts, kept });
             }
         }
-        for (own, merged, hosts, kept) in &changes {
-            self.assign_written_addresses(own, hosts);
-            self.interfaces(merged.node.keys(), hosts, true, kept);
+        for Readdressing { written, merged, hosts, kept } in &changes {
+            self.assign_written_addresses(written, hosts);
+            self.interfaces(merged.node.keys(), hosts, Addressing::Written, kept);
         }
-        for (own, merged, hosts, kept) in &changes {
+        for Readdressing { written, merged, hosts, kept } in &changes {
             let is_automatic =
-                own.get(HostKeys::ADDRESS).is_none() && !self.is_leased(merged.node.keys());
+                written.get(HostKeys::ADDRESS).is_none() && !self.is_leased(merged.node.keys());
             for host in hosts.iter().map(|host| host.index()) {
                 let (subnet, owner) = self.owner_of(host);
                 if is_automatic
@@ -362,17 +406,23 @@ impl PlanBuilder<'_> {
                     self.plan.hosts[host].address = free;
                 }
             }
-            self.interfaces(merged.node.keys(), hosts, false, kept);
+            self.interfaces(merged.node.keys(), hosts, Addressing::Automatic, kept);
         }
     }
 
-    /// Moves `hosts` to the subnet of the override `own`, and releases the addresses that the
+    /// Moves `hosts` to the subnet of the override `written`, and releases the addresses that the
     /// override replaces. `kept` names the subnets of the additional adapters that do not change.
-    fn release_addresses(&mut self, own: &Table, merged: &Entry, hosts: &[HostId], kept: &[&str]) {
-        let own = HostKeys::read(own);
-        let subnet = self.primary_subnet(&own);
+    fn release_addresses(
+        &mut self,
+        written: &Table,
+        merged: &Entry,
+        hosts: &[HostId],
+        kept: &[&str],
+    ) {
+        let written = HostKeys::read(written);
+        let subnet = self.primary_subnet(&written);
         let kept = Vec::from_iter(kept.iter().filter_map(|name| self.subnet_named(name)));
-        let is_replaced = own.address.is_some() || self.is_leased(merged.node.keys());
+        let is_replaced = written.address.is_some() || self.is_leased(merged.node.keys());
         for host in hosts {
             let plan = &mut self.plan.hosts[host.index()];
             let removed = plan.interfaces.extract_if(.., |adapter| !kept.contains(&adapter.subnet));
@@ -384,16 +434,18 @@ impl PlanBuilder<'_> {
             plan.subnet = moves_to.unwrap_or(plan.subnet);
             if plan.interfaces.iter().any(|adapter| adapter.subnet == plan.subnet) {
                 let message = format!("host `{}` is already attached to this subnet", plan.name);
-                let span = own.on.span_or(merged.key_span);
+                let span = written.on.span_or(merged.key_span);
                 self.out.refuse(span, message, "override `also_on` as well");
             }
             for address in released {
                 self.addresses.remove(&address);
+                // A released address may be written elsewhere, but is not assigned automatically.
                 self.reserved.insert(address);
             }
         }
     }
 
+    /// Returns `true` if the hosts of an entry have no address until they obtain one at run time.
     fn is_leased(&self, host: &Table) -> bool {
         self.obtains_address(host) && host.get(HostKeys::ADDRESS).is_none()
     }
@@ -417,7 +469,7 @@ impl PlanBuilder<'_> {
             let Some(first) = node.parse(values::address) else { return Vec::new() };
             return (first..=Ipv4Addr::BROADCAST).take(hosts).collect();
         }
-        let mut all = Vec::new();
+        let mut addresses = Vec::new();
         let mut listed = 0;
         for item in node.items() {
             let Some(text) = item.text() else { return Vec::new() };
@@ -433,9 +485,11 @@ impl PlanBuilder<'_> {
                 return Vec::new();
             };
             listed += u64::from(last.to_bits() - first.to_bits()) + 1;
-            all.extend((first..=last).take(hosts - all.len()));
+            addresses.extend((first..=last).take(hosts - addresses.len()));
         }
-        if listed < hosts as u64 || listed > hosts as u64 && !may_be_more {
+        let has_too_few = listed < hosts as u64;
+        let has_too_many = listed > hosts as u64 && !may_be_more;
+        if has_too_few || has_too_many {
             let message = format!(
                 "found {} for {}",
                 pluralize(listed, "address"),
@@ -443,7 +497,7 @@ impl PlanBuilder<'_> {
             );
             self.out.refuse(node.span, message, "list one address per host");
         }
-        all
+        addresses
     }
 
     /// Returns the subnet of `host`, and the host as the owner of an address.
@@ -451,16 +505,22 @@ impl PlanBuilder<'_> {
         (self.plan.hosts[host].subnet, AddressOwner::Host(HostId(host as u32)))
     }
 
-    fn assign_remaining_addresses(&mut self, templates: &[(&Table, Vec<HostId>)]) {
+    /// Collects the address ranges that servers lease, which automatic assignment then avoids.
+    fn index_address_pools(&mut self) {
         let pools = |host| self.plugins.describe_entry(host).address_pools;
         self.address_pools = self.host_entries.iter().flat_map(|entry| pools(entry.own)).collect();
         sort_by_key(&mut self.address_pools, |&(first, _)| first);
+        // With a running maximum, one binary search finds an address even if ranges overlap.
         let mut highest = Ipv4Addr::UNSPECIFIED;
         for (_, last) in &mut self.address_pools {
             highest = highest.max(*last);
             *last = highest;
         }
-        for (table, hosts) in templates {
+    }
+
+    /// Assigns free addresses to the hosts that need one. A full subnet is reported once.
+    fn assign_remaining_addresses(&mut self, templates: &[TemplateEntry<'_>]) {
+        for TemplateEntry { table, hosts } in templates {
             let obtains_address = self.obtains_address(table);
             for host in hosts {
                 self.plan.hosts[host.index()].obtains_address = obtains_address;
@@ -470,11 +530,12 @@ impl PlanBuilder<'_> {
         // one at run time.
         let is_automatic =
             |host: &Table| host.get(HostKeys::ADDRESS).is_none() && !self.obtains_address(host);
-        let entries = Vec::from_iter(templates.iter().filter(|(host, _)| is_automatic(host)));
+        let entries = Vec::from_iter(templates.iter().filter(|entry| is_automatic(entry.table)));
         let mut full: Vec<bool> = vec![false; self.plan.subnets.len()];
-        for &host in entries.into_iter().flat_map(|(_, hosts)| hosts) {
+        for &host in entries.into_iter().flat_map(|entry| &entry.hosts) {
             let (subnet, owner) = self.owner_of(host.index());
             let prefix = self.plan.subnets[subnet.index()].prefix;
+            // An unspecified network is the placeholder for an invalid one.
             if full[subnet.index()] || prefix.network().is_unspecified() {
                 continue;
             }
@@ -491,6 +552,20 @@ impl PlanBuilder<'_> {
             self.out.refuse(self.span_of(host), message, hint);
         }
     }
+}
+
+/// Returns the subnets of the additional adapters that an override inherits unchanged from
+/// `parent`. `written` holds the override's own keys, and `merged` also the inherited ones.
+fn unchanged_adapters<'a>(written: &Table, merged: &'a Entry, parent: &Entry) -> Vec<&'a str> {
+    let inherited = extra_adapters(&HostKeys::read(parent.node.keys()));
+    let mut subnets = Vec::new();
+    for adapter in extra_adapters(&HostKeys::read(merged.node.keys())) {
+        let has_new_address = written.inner(HostKeys::ALSO_ON).get(adapter.subnet).is_some();
+        if !has_new_address && inherited.iter().any(|old| old.subnet == adapter.subnet) {
+            subnets.push(adapter.subnet);
+        }
+    }
+    subnets
 }
 
 /// Reads the settings that all hosts of one `host` entry in the scenario share. The registry

@@ -2,6 +2,7 @@
 
 use super::PlanBuilder;
 use super::hosts::group;
+use super::network::NetworkPart;
 use crate::plan::installed::{InstalledPlan, InstalledService};
 use crate::plan::service_description::ServiceDescription;
 use crate::plan::types::{DurationRange, GroupRef};
@@ -22,7 +23,7 @@ impl PlanBuilder<'_> {
         self.plugins
             .keywords(|p| p.keywords.routers)
             .find_map(|keyword| table.get(keyword.key.name))?;
-        let router = self.network_part("router", &entry.key)?;
+        let router = self.network_part(NetworkPart::Router, &entry.key)?;
         let attached = self.plan.routers[router as usize].attached.clone();
         let (&(subnet, address), more) = attached.split_first()?;
         let boot_takes = DurationRange::default();

@@ -21,19 +21,26 @@ pub(super) struct ExtraAdapter<'a> {
     address: Option<&'a Item>,
 }
 
+/// How an adapter gets its address.
+#[derive(Copy, Clone, PartialEq)]
+pub(super) enum Addressing {
+    /// The scenario gives the address. The hosts of a template get consecutive addresses.
+    Written,
+    /// The adapter gets the next free address of its subnet.
+    Automatic,
+}
+
 impl PlanBuilder<'_> {
     /// Adds the extra network adapters that hosts list under `also_on`, or after the first
     /// subnet of `on`.
     ///
-    /// If `given` is `true`, only adapters with an explicit address are added, and the hosts of a
-    /// name template get consecutive addresses starting at that address. If `given` is `false`,
-    /// only adapters without an address are added, and each gets the next free address. The
-    /// hosts already have their adapters on the subnets in `kept`.
+    /// Only the adapters with the given `addressing` are added. The hosts already have their
+    /// adapters on the subnets in `kept`.
     pub(super) fn interfaces(
         &mut self,
         table: &Table,
         hosts: &[HostId],
-        given: bool,
+        addressing: Addressing,
         kept: &[&str],
     ) {
         let keys = HostKeys::read(table);
@@ -48,8 +55,9 @@ impl PlanBuilder<'_> {
             );
             return;
         }
+        let wants_written = addressing == Addressing::Written;
         for adapter in wanted {
-            if adapter.address.is_some() == given && !kept.contains(&adapter.subnet) {
+            if adapter.address.is_some() == wants_written && !kept.contains(&adapter.subnet) {
                 self.interface(hosts, adapter);
             }
         }

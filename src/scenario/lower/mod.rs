@@ -37,6 +37,7 @@ pub use hardware::disk_params;
 pub(crate) use hardware::{DEFAULT_CPU, DEFAULT_DISK};
 pub(crate) use metrics::{METRIC_KEYWORD, MetricKeys};
 pub use names::netbios_uppercase;
+pub(crate) use network::NetworkPart;
 pub use plan_builder::PlanBuilder;
 pub(crate) use plan_builder::{AddressOwner, ReadFile};
 pub(crate) use steps::default_step_label;

@@ -1,6 +1,7 @@
 //! Resolves references to hosts (by name, pattern or selector) and to addresses.
 
 use super::failure_domains::split_selector;
+use super::network::NetworkPart;
 use super::{AddressOwner, PlanBuilder};
 use crate::KeywordMatch;
 use crate::plan::target::{HostTarget, Selection};
@@ -324,7 +325,7 @@ impl PlanBuilder<'_> {
 
     /// Returns the subnet called `name`, if any.
     pub fn subnet_named(&self, name: &str) -> Option<SubnetId> {
-        self.network_part("subnet", name).map(SubnetId)
+        self.network_part(NetworkPart::Subnet, name).map(SubnetId)
     }
 }
 

@@ -1,4 +1,11 @@
 //! Lowers subnets, routers and links, and tracks the assignment of addresses.
+//!
+//! `subnets`, `routers` and `links` must run in this order, because each resolves the names of the
+//! earlier ones. A link may add a router, so routes are known only after `links`. Every part that
+//! is pushed to the plan must also be indexed by name, and `next_address` has one item per subnet.
+//!
+//! A router interface without a written address has `Ipv4Addr::UNSPECIFIED` until
+//! `assign_router_addresses`, which runs once the hosts have taken their written addresses.
 
 use super::{AddressOwner, PlanBuilder};
 use crate::plan::types::DurationRange;
@@ -15,11 +22,54 @@ use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId};
 /// The lowest host number that is assigned automatically in a subnet of size /24 or larger. Lower
 /// numbers are left for routers.
 const FIRST_HOST: u32 = 10;
+/// The delay of a subnet that sets none.
+const SUBNET_DELAY: SimDuration = SimDuration::from_micros(100);
+/// The delay of a link that sets none.
+const LINK_DELAY: SimDuration = SimDuration::from_millis(5);
+
+/// A kind of named part of the network.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum NetworkPart {
+    Subnet,
+    Router,
+    Link,
+}
+
+impl NetworkPart {
+    fn noun(self) -> &'static str {
+        match self {
+            NetworkPart::Subnet => "subnet",
+            NetworkPart::Router => "router",
+            NetworkPart::Link => "link",
+        }
+    }
+}
+
+/// Detects the first overlap between networks, so that a valid scenario does not need to compare
+/// every pair of subnets.
+#[derive(Default)]
+struct OverlapDetector {
+    /// The last address of each network by its first. Not updated after the first overlap.
+    networks: SortedMap<Ipv4Addr, Ipv4Addr>,
+    /// Whether any two of the networks added so far overlap.
+    has_overlap: bool,
+}
+
+impl OverlapDetector {
+    fn add(&mut self, prefix: Prefix) {
+        if self.has_overlap {
+            return;
+        }
+        let below = self.networks.range(..=prefix.broadcast()).next_back();
+        self.has_overlap = below.is_some_and(|(_, &last)| last >= prefix.network());
+        self.networks.insert(prefix.network(), prefix.broadcast());
+    }
+}
 
 impl PlanBuilder<'_> {
+    /// Adds the subnets to the plan, and reports those that overlap.
     pub(super) fn subnets(&mut self) {
-        // The last address of each network by its first, as long as no two networks overlap.
-        let mut disjoint = Some(SortedMap::new());
+        let mut detector = OverlapDetector::default();
         for entry in &self.scenario.subnet.entries {
             if !self.claim(&entry.key, "subnet", entry.key_span) {
                 continue;
@@ -30,24 +80,20 @@ impl PlanBuilder<'_> {
             // An invalid network has been reported. Use a placeholder, so that the name still
             // resolves.
             let prefix = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)).expect("/30 is allowed");
-            let medium = medium(&keys.medium, SimDuration::from_micros(100));
+            let medium = medium(&keys.medium, SUBNET_DELAY);
             let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium };
-            disjoint = disjoint.and_then(|mut all| {
-                let below = all.range(..=prefix.broadcast()).next_back();
-                let is_apart = below.is_none_or(|(_, &last)| last < prefix.network());
-                all.insert(prefix.network(), prefix.broadcast());
-                is_apart.then_some(all)
-            });
-            let others = if disjoint.is_some() { &[][..] } else { &self.plan.subnets };
-            let overlap = others.iter().find(|other| other.prefix.overlaps(prefix));
-            if let Some((SubnetPlan { name, prefix: other, .. }, node)) =
-                overlap.zip(cidr.and(node))
+            detector.add(prefix);
+            if detector.has_overlap
+                && cidr.is_some()
+                && let Some(node) = node
+                && let Some(SubnetPlan { name, prefix: other, .. }) =
+                    self.plan.subnets.iter().find(|other| other.prefix.overlaps(prefix))
             {
                 let message = format!("{prefix} overlaps with subnet `{name}` ({other})");
                 self.report_error(node.span, message);
             }
             self.next_address.push(0);
-            self.index_network_part("subnet", &entry.key, self.plan.subnets.len());
+            self.index_network_part(NetworkPart::Subnet, &entry.key, self.plan.subnets.len());
             self.plan.subnets.push(subnet);
         }
         if let Some(span) = self.root.key_span(ScenarioKeys::HOST)
@@ -60,6 +106,7 @@ impl PlanBuilder<'_> {
         }
     }
 
+    /// Adds the routers that the scenario defines, and takes their written addresses.
     pub(super) fn routers(&mut self) {
         for entry in &self.scenario.router.entries {
             let Some(table) = entry.node.table() else { continue };
@@ -74,36 +121,38 @@ impl PlanBuilder<'_> {
                 },
                 implied: false,
             };
-            let mut places = SortedMap::new();
+            // The index in `router.attached` of the interface on each subnet.
+            let mut interfaces = SortedMap::new();
             for node in keys.on {
                 let Some(subnet) = self.subnet(node) else { continue };
-                if places.contains_key(&subnet) {
+                if interfaces.contains_key(&subnet) {
                     self.report_error(node.span, "the router is already attached to this subnet");
                     continue;
                 }
-                places.insert(subnet, router.attached.len());
+                interfaces.insert(subnet, router.attached.len());
                 router.attached.push((subnet, Ipv4Addr::UNSPECIFIED));
             }
             for entry in &keys.addresses.entries {
-                let place = self.subnet_named(&entry.key).and_then(|subnet| places.get(&subnet));
-                let place = place.map(|&place| &mut router.attached[place]);
-                let Some((subnet, place)) = place else {
+                let subnet = self.subnet_named(&entry.key);
+                let Some(&index) = subnet.and_then(|subnet| interfaces.get(&subnet)) else {
                     let message = format!("the router is not attached to `{}`", entry.key);
                     let diagnostic = Diagnostic::new(entry.key_span, message);
                     self.out.add(diagnostic.based_on(Basis::Around));
                     continue;
                 };
                 if let Some(address) = entry.node.parse(values::address) {
-                    *place = address;
+                    let (subnet, interface_address) = &mut router.attached[index];
+                    *interface_address = address;
                     let owner = format!("router `{}`", router.name);
                     self.take_address(*subnet, address, &owner, entry.node.span);
                 }
             }
-            self.index_network_part("router", &entry.key, self.plan.routers.len());
+            self.index_network_part(NetworkPart::Router, &entry.key, self.plan.routers.len());
             self.plan.routers.push(router);
         }
     }
 
+    /// Adds the links and the routers that they imply, and works out which subnets are connected.
     pub(super) fn links(&mut self) {
         let mut routers_on = vec![Vec::new(); self.plan.subnets.len()];
         for (index, router) in self.plan.routers.iter().enumerate() {
@@ -128,8 +177,8 @@ impl PlanBuilder<'_> {
             if a == b {
                 self.report_error(joins.span, "both ends of the link are the same router");
             }
-            let medium = medium(&keys.medium, SimDuration::from_millis(5));
-            self.index_network_part("link", &entry.key, self.plan.links.len());
+            let medium = medium(&keys.medium, LINK_DELAY);
+            self.index_network_part(NetworkPart::Link, &entry.key, self.plan.links.len());
             self.plan.links.push(LinkPlan { name: entry.key.clone(), ends: [a, b], medium });
         }
         self.islands = self.islands();
@@ -142,19 +191,20 @@ impl PlanBuilder<'_> {
     /// routers on each subnet.
     fn link_end(&mut self, node: &Item, routers_on: &mut [Vec<usize>]) -> Option<RouterId> {
         let name = node.text()?;
-        if let Some(index) = self.network_part("router", name) {
+        if let Some(index) = self.network_part(NetworkPart::Router, name) {
             return Some(RouterId(index));
         }
         let Some(subnet) = self.subnet_named(name) else {
-            let subnets = self.plan.subnets.iter().map(|s| &s.name);
-            let known = Vec::from_iter(subnets.chain(self.plan.routers.iter().map(|r| &r.name)));
+            let subnets = self.plan.subnets.iter().map(|subnet| &subnet.name);
+            let known =
+                Vec::from_iter(subnets.chain(self.plan.routers.iter().map(|router| &router.name)));
             let diagnostic =
                 Diagnostic::new(node.span, format!("unknown subnet or router `{name}`"));
             self.out.add(diagnostic.suggest_among(name, "subnets and routers", &known));
             return None;
         };
-        let there = &mut routers_on[subnet.index()];
-        match there.as_slice() {
+        let attached_routers = &mut routers_on[subnet.index()];
+        match attached_routers.as_slice() {
             [one] => Some(RouterId(*one as u32)),
             [] => {
                 let router = RouterPlan {
@@ -164,14 +214,14 @@ impl PlanBuilder<'_> {
                     implied: true,
                 };
                 self.claim(&router.name, "router", node.span);
-                there.push(self.plan.routers.len());
-                self.index_network_part("router", &router.name, self.plan.routers.len());
+                attached_routers.push(self.plan.routers.len());
+                self.index_network_part(NetworkPart::Router, &router.name, self.plan.routers.len());
                 self.plan.routers.push(router);
                 Some(RouterId(self.plan.routers.len() as u32 - 1))
             }
             several => {
                 let names: Vec<&str> =
-                    several.iter().map(|&r| self.plan.routers[r].name.as_str()).collect();
+                    several.iter().map(|&router| self.plan.routers[router].name.as_str()).collect();
                 let message = format!("`{name}` has several routers");
                 let hint = format!("name one of them: {}", names.join(", "));
                 self.out.refuse(node.span, message, hint);
@@ -185,16 +235,16 @@ impl PlanBuilder<'_> {
     /// Returns a component ID for every subnet, followed by a component ID for every router.
     fn islands(&self) -> Vec<usize> {
         let subnets = self.plan.subnets.len();
-        let mut all = UnionFind::new(subnets + self.plan.routers.len());
-        for (place, router) in (subnets..).zip(&self.plan.routers) {
+        let mut components = UnionFind::new(subnets + self.plan.routers.len());
+        for (vertex, router) in (subnets..).zip(&self.plan.routers) {
             for (subnet, _) in &router.attached {
-                all.union(place, subnet.index());
+                components.union(vertex, subnet.index());
             }
         }
         for link in &self.plan.links {
-            all.union(subnets + link.ends[0].index(), subnets + link.ends[1].index());
+            components.union(subnets + link.ends[0].index(), subnets + link.ends[1].index());
         }
-        all.into_labeling()
+        components.into_labeling()
     }
 
     /// Returns whether a route exists between two subnets.
@@ -202,30 +252,42 @@ impl PlanBuilder<'_> {
         self.islands[a.index()] == self.islands[b.index()]
     }
 
-    fn index_network_part(&mut self, kind: &'static str, name: &str, index: usize) {
+    fn index_network_part(&mut self, kind: NetworkPart, name: &str, index: usize) {
         self.network_parts.entry(kind).or_default().or_insert(name, index as u32);
     }
 
-    /// Returns the index in the plan of the `"subnet"`, `"router"` or `"link"` called `name`.
-    pub(crate) fn network_part(&self, kind: &str, name: &str) -> Option<u32> {
-        self.network_parts.get(kind)?.get(name).copied()
+    /// Returns the index in the plan of the subnet, router or link called `name`.
+    pub(crate) fn network_part(&self, kind: NetworkPart, name: &str) -> Option<u32> {
+        self.network_parts.get(&kind)?.get(name).copied()
     }
 
-    /// Returns the index in the plan of each `"router"` or `"link"` that `node` lists.
-    pub(crate) fn network_parts_in(&mut self, node: &Item, kind: &str) -> Vec<u32> {
+    /// Returns the index in the plan of each part that `node` lists, and reports unknown names.
+    pub(crate) fn network_parts_in(&mut self, node: &Item, kind: NetworkPart) -> Vec<u32> {
+        let noun = kind.noun();
         if node.items().is_empty() {
-            self.report_error(node.span, format!("expected at least one {kind}"));
+            self.report_error(node.span, format!("expected at least one {noun}"));
         }
-        let resolve = |item: &Item| {
-            self.network_part(kind, item.text()?).or_else(|| {
-                let names = match kind {
-                    "link" => Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone())),
-                    _ => Vec::from_iter(self.plan.routers.iter().map(|router| router.name.clone())),
-                };
-                self.one_of(item, kind, &names, &format!("the scenario has no {kind}"))
-            })
-        };
-        node.items().iter().filter_map(resolve).collect()
+        let mut indices = Vec::new();
+        for item in node.items() {
+            let Some(name) = item.text() else { continue };
+            if let Some(index) = self.network_part(kind, name) {
+                indices.push(index);
+            } else {
+                let names = self.network_part_names(kind);
+                let none = format!("the scenario has no {noun}");
+                indices.extend(self.one_of(item, noun, &names, &none));
+            }
+        }
+        indices
+    }
+
+    /// Returns the names of all parts of one kind, in the order of the plan.
+    fn network_part_names(&self, kind: NetworkPart) -> Vec<String> {
+        match kind {
+            NetworkPart::Subnet => self.plan.subnets.iter().map(|part| part.name.clone()).collect(),
+            NetworkPart::Router => self.plan.routers.iter().map(|part| part.name.clone()).collect(),
+            NetworkPart::Link => self.plan.links.iter().map(|part| part.name.clone()).collect(),
+        }
     }
 
     /// Returns the index in `names` of the name written in `node`, or reports an error if the name
@@ -243,7 +305,7 @@ impl PlanBuilder<'_> {
     /// Resolves the name of a subnet, or reports an error.
     pub fn subnet(&mut self, node: &Item) -> Option<SubnetId> {
         self.subnet_named(node.text()?).or_else(|| {
-            let names = Vec::from_iter(self.plan.subnets.iter().map(|s| s.name.clone()));
+            let names = self.network_part_names(NetworkPart::Subnet);
             self.one_of(node, "subnet", &names, "the scenario has no subnets").map(SubnetId)
         })
     }
@@ -323,12 +385,12 @@ impl PlanBuilder<'_> {
         owner: AddressOwner,
         span: Span,
     ) -> Option<Ipv4Addr> {
-        let found = self.free_address(on, owner);
-        if found.is_none() {
+        let address = self.free_address(on, owner);
+        if address.is_none() {
             let name = &self.plan.subnets[on.index()].name;
             self.report_error(span, format!("subnet `{name}` is full"));
         }
-        found
+        address
     }
 
     /// Assigns the first free address at or after host number `start`, wrapping around to the start
@@ -337,12 +399,14 @@ impl PlanBuilder<'_> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let network = prefix.network().to_bits();
         let end = prefix.broadcast().to_bits();
-        let mut all = (network + start..end).chain(network + 1..end).map(Ipv4Addr::from_bits);
+        let mut candidates =
+            (network + start..end).chain(network + 1..end).map(Ipv4Addr::from_bits);
         let is_in_pool = |address: &Ipv4Addr| {
+            // Each pool holds the highest last address so far, so only one needs checking.
             let begun = self.address_pools.partition_point(|(first, _)| first <= address);
             self.address_pools[..begun].last().is_some_and(|(_, last)| address <= last)
         };
-        let address = all.find(|address| {
+        let address = candidates.find(|address| {
             !self.addresses.contains_key(address)
                 && !self.reserved.contains(address)
                 && !is_in_pool(address)
@@ -355,7 +419,8 @@ impl PlanBuilder<'_> {
     pub(super) fn assign_router_addresses(&mut self) {
         let mut routers = std::mem::take(&mut self.plan.routers);
         for RouterPlan { name, attached, .. } in &mut routers {
-            for (on, address) in attached.iter_mut().filter(|(_, own)| own.is_unspecified()) {
+            for (on, address) in attached.iter_mut().filter(|(_, address)| address.is_unspecified())
+            {
                 let owner = AddressOwner::Other(format!("router `{name}`").into());
                 *address = self.take_free(*on, 1, owner).unwrap_or(*address);
             }

@@ -1,6 +1,7 @@
 //! The state of lowering a file to a plan, and the helpers that all keyword readers share.
 
 use super::name_map::NameMap;
+use super::network::NetworkPart;
 use crate::explain::Describer;
 use crate::loading::source::InputFile;
 use crate::plan::scenario_plan::Plan;
@@ -62,7 +63,7 @@ pub struct PlanBuilder<'a> {
     /// The kind of each subnet, router and link, by name. They share one namespace with hosts.
     pub(super) entity_kinds: SortedMap<String, &'static str>,
     /// The index in the plan of each subnet, router and link, by kind and name.
-    pub(super) network_parts: SortedMap<&'static str, NameMap<u32>>,
+    pub(super) network_parts: SortedMap<NetworkPart, NameMap<u32>>,
     /// The hosts by their names in the scenario.
     pub hosts_by_name: NameMap<HostId>,
     /// The hosts by their NetBIOS computer names, in uppercase.

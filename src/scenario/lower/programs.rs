@@ -3,6 +3,10 @@
 //!
 //! A scenario-defined program takes time to start and stop, reads its parameters, writes to the
 //! registry while it runs, and may crash.
+//!
+//! A reader that returns `None` has reported the error, unless the value is absent or structural
+//! validation has already rejected it. Service names ignore case. `require_program` and
+//! `require_service` know a host's programs only after `programs_of_hosts` has run.
 
 use super::PlanBuilder;
 use crate::plan::registry_file::RegistryFile;
@@ -70,41 +74,7 @@ impl PlanBuilder<'_> {
     /// Reads the data of a registry value: a number, a string, a list of strings, or a table for
     /// the other types.
     pub fn registry_data(&mut self, node: &Item) -> Option<Data> {
-        let data = match &node.value {
-            Toml::Integer(Some(n)) => u32::try_from(*n).ok().map(Data::Dword),
-            Toml::Text(text) => Some(Data::sz(text)),
-            Toml::List(items) => {
-                let texts: Option<Vec<&str>> = items.iter().map(Item::text).collect();
-                let is_valid = |t: &Vec<&str>| t.iter().all(|s| !s.is_empty() && !s.contains('\0'));
-                texts.filter(is_valid).map(Data::multi_sz)
-            }
-            Toml::Table(table) => match table.entries.as_slice() {
-                [one] if one.key == "hex" => {
-                    one.node.text().and_then(hex).map(|b| Data::binary(&b))
-                }
-                [one] if one.key == "expand" => one.node.text().map(Data::expand_sz),
-                [one] if one.key == "qword" => {
-                    let number = match &one.node.value {
-                        Toml::Integer(Some(n)) => u64::try_from(*n).ok(),
-                        // TOML integers are signed, so the upper half of the range must be written
-                        // as a string.
-                        Toml::Text(text) => text.parse().ok().or_else(|| {
-                            let digits = text.strip_prefix("0x")?;
-                            u64::from_str_radix(digits, 16).ok()
-                        }),
-                        _ => None,
-                    };
-                    number.map(|n| Data::from_raw(REG_QWORD, &n.to_le_bytes()))
-                }
-                [_, _] => {
-                    let kind = table.get("kind").and_then(kind_number);
-                    let bytes = table.text("hex").and_then(hex);
-                    kind.zip(bytes).map(|(kind, bytes)| Data::from_raw(kind, &bytes))
-                }
-                _ => None,
-            },
-            _ => None,
-        };
+        let data = parse_data(node);
         if data.is_none() {
             let mut error = Diagnostic::new(node.span, "invalid data for a registry value");
             error.notes.push(format!("write {DATA_HELP}"));
@@ -118,36 +88,47 @@ impl PlanBuilder<'_> {
     /// string itself is parsed. Otherwise, the string is the path of a file to read. Each parse
     /// error gives its line number.
     pub fn reg_text(&mut self, node: &Item) -> Option<RegistryFile> {
-        let own = node.text()?;
-        let (path, text) = if own.contains('\n') {
-            (String::new(), own.to_string())
+        let written = node.text()?;
+        // An empty path marks a text that is embedded in the scenario.
+        let (path, text) = if written.contains('\n') {
+            (String::new(), written.to_string())
         } else {
             let note = "; a multi-line string is read as the file's contents";
             (
-                self.out.sources.resolve(node.span, own),
+                self.out.sources.resolve(node.span, written),
                 reg_file_text(&self.read_undigested(node, note)?),
             )
         };
-        let parsed = RegFile::parse(&text).map_err(|all| self.report_reg_errors(node, &path, &all));
-        let contents = Arc::new(parsed.ok()?);
+        let contents = match RegFile::parse(&text) {
+            Ok(contents) => Arc::new(contents),
+            Err(errors) => {
+                self.report_reg_errors(node, &path, &errors);
+                return None;
+            }
+        };
         let text = text.replace("\r\n", "\n").into();
         // A line break inside a string is data, so the digest is that of the parsed contents.
         self.source_digest.fold_bytes(format!("{contents:?}").as_bytes());
         let file = RegistryFile { contents, path, text };
+        self.warn_of_reg_text(node, &file);
+        Some(file)
+    }
+
+    /// Warns of the parts of a valid `.reg` text that may not have the intended effect.
+    fn warn_of_reg_text(&mut self, node: &Item, file: &RegistryFile) {
         if let Some(line) = file.contents.escaped_line_break() {
             let message = r"`\r\n` in a string is read as a line break, as Wine exports it".into();
             let hint = r"write `\\` for a literal backslash";
-            let warning = self.reg_text_diagnostic(node, &file, line, message).hint(hint);
+            let warning = self.reg_text_diagnostic(node, file, line, message).hint(hint);
             self.out.warn(warning);
         }
         for SkippedSections { root, line, sections } in file.contents.skipped_sections() {
             let message =
                 format!("keys below {root} are ignored, because they are not machine settings");
             let hint = format!("only HKEY_LOCAL_MACHINE is simulated; ignored keys: {sections}");
-            let warning = self.reg_text_diagnostic(node, &file, *line, message).hint(hint);
+            let warning = self.reg_text_diagnostic(node, file, *line, message).hint(hint);
             self.out.warn(warning);
         }
-        Some(file)
     }
 
     /// Creates a diagnostic about line `line` of a `.reg` text. The diagnostic points into the
@@ -194,11 +175,11 @@ impl PlanBuilder<'_> {
 
     /// Reports the first of `hosts` that lacks the scenario-defined service `program`.
     pub fn require_program(&mut self, hosts: &[HostId], program: &str, span: Span) {
-        let lacks_it = |host: &&HostId| {
+        let lacks_program = |host: &&HostId| {
             let group = self.plan.hosts[host.index()].group.index();
             !self.program_names.contains(&(group, program.to_ascii_lowercase()))
         };
-        let Some(&host) = hosts.iter().find(lacks_it) else { return };
+        let Some(&host) = hosts.iter().find(lacks_program) else { return };
         let programs = &self.plan.group_of(host).programs;
         let name = self.plan.name_of(host);
         let known: Vec<&str> = programs.iter().map(|p| p.name.as_str()).collect();
@@ -212,15 +193,15 @@ impl PlanBuilder<'_> {
     /// Reports the first of `hosts` that has neither a built-in nor a scenario-defined service
     /// called `name`. Returns `true` if the service is a built-in one.
     pub(crate) fn require_service(&mut self, hosts: &[HostId], name: &str, span: Span) -> bool {
-        let is_it = |own: &str| own.eq_ignore_ascii_case(name);
+        let is_wanted = |service: &&str| service.eq_ignore_ascii_case(name);
         let mut is_built_in = false;
         for &host in hosts {
             let mut known: Vec<&str> =
                 self.plan.services_of(host).filter_map(|service| service.process_name).collect();
-            is_built_in |= known.iter().any(|own| is_it(own));
+            is_built_in |= known.iter().any(is_wanted);
             let group = self.plan.group_of(host);
             known.extend(group.programs.iter().map(|program| program.name.as_str()));
-            if !known.iter().any(|own| is_it(own)) {
+            if !known.iter().any(is_wanted) {
                 let message = format!("host `{}` has no service `{name}`", self.plan.name_of(host));
                 let none = format!(
                     "configure a built-in service on the host, or define a new service: \
@@ -238,18 +219,20 @@ impl PlanBuilder<'_> {
     /// Reads the `service` table of a host entry.
     fn programs(&mut self, services: &Table) -> Vec<ProgramSpec> {
         let mut programs: Vec<ProgramSpec> = Vec::new();
-        let mut names = SortedMap::new();
+        // The index in `programs` of each program, by its name in lowercase.
+        let mut indices = SortedMap::<String, usize>::new();
         for entry in &services.entries {
             let Some(table) = entry.node.table() else { continue };
-            let other = *names.entry(entry.key.to_ascii_lowercase()).or_insert(programs.len());
-            if let Some(other) = programs.get(other) {
+            let lowercase = entry.key.to_ascii_lowercase();
+            if let Some(&index) = indices.get(&lowercase) {
                 let message = format!(
                     "`{}` and `{}` are the same service, because service names ignore case",
-                    other.name, entry.key
+                    programs[index].name, entry.key
                 );
                 self.report_error(entry.key_span, message);
                 continue;
             }
+            indices.insert(lowercase, programs.len());
             programs.push(self.program(&entry.key, &ServiceKeys::read(table)));
         }
         programs
@@ -343,38 +326,91 @@ impl PlanBuilder<'_> {
 /// Converts a key path as regedit, PowerShell or a `.reg` file shows it to one relative to
 /// HKEY_LOCAL_MACHINE. The root of a user's hive is left in place.
 fn relative_to_hklm(text: &str) -> String {
-    /// The roots that are part of HKEY_LOCAL_MACHINE: short name, long name and location.
-    const ROOTS: [(&str, &str, &str); 3] = [
-        ("HKLM", "HKEY_LOCAL_MACHINE", ""),
-        ("HKCR", "HKEY_CLASSES_ROOT", r"Software\Classes"),
-        ("HKCC", "HKEY_CURRENT_CONFIG", r"System\CurrentControlSet\Hardware Profiles\Current"),
-    ];
-    let is_rooted =
-        |path: &&str| path.get(..5).is_some_and(|start| start.eq_ignore_ascii_case("HKEY_"));
+    // A `.reg` file puts the path in brackets.
     let section = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
-    let path = section.filter(is_rooted).unwrap_or(text);
+    let path = section.filter(|path| has_long_root(path)).unwrap_or(text);
     let path = path.strip_prefix('\\').unwrap_or(path);
-    let after = |prefix: &str| {
-        path.split_at_checked(prefix.len()).filter(|(start, _)| start.eq_ignore_ascii_case(prefix))
-    };
     // Event logs show the kernel's name for HKEY_LOCAL_MACHINE.
-    if let Some((_, rest)) = after(r"Registry\Machine\") {
+    if let Some(rest) = strip_prefix_ignoring_case(path, r"Registry\Machine\") {
         return rest.trim_end_matches('\\').to_string();
     }
-    let provider = after("Registry::").or(after(r"Microsoft.PowerShell.Core\Registry::"));
-    let path = provider.map_or(path, |(_, rest)| rest);
-    let below_computer =
-        ["Computer\\", "My Computer\\"].iter().find_map(|prefix| path.strip_prefix(prefix));
-    let path = below_computer.filter(is_rooted).unwrap_or(path);
+    // PowerShell starts with the name of its provider.
+    let path = strip_prefix_ignoring_case(path, "Registry::")
+        .or(strip_prefix_ignoring_case(path, r"Microsoft.PowerShell.Core\Registry::"))
+        .unwrap_or(path);
+    // Regedit starts with the computer. Unless a root follows, that word is the name of a key.
+    let below_computer = path.strip_prefix("Computer\\").or(path.strip_prefix("My Computer\\"));
+    let path = below_computer.filter(|path| has_long_root(path)).unwrap_or(path);
+
     let (first, rest) = path.split_once('\\').unwrap_or((path, ""));
+    // PowerShell writes a root as a drive, such as `HKLM:`.
     let root = first.trim_end_matches(':').to_ascii_uppercase();
-    let path = match ROOTS.iter().find(|(short, long, _)| root == *short || root == *long) {
-        Some((.., "")) => rest.to_string(),
-        Some((.., location)) => format!("{location}\\{rest}"),
-        None if root == "HKCU" || root == "HKU" => format!("{root}\\{rest}"),
-        None => path.to_string(),
+    let path = match root.as_str() {
+        "HKLM" | "HKEY_LOCAL_MACHINE" => rest.to_string(),
+        "HKCR" | "HKEY_CLASSES_ROOT" => format!(r"Software\Classes\{rest}"),
+        "HKCC" | "HKEY_CURRENT_CONFIG" => {
+            format!(r"System\CurrentControlSet\Hardware Profiles\Current\{rest}")
+        }
+        "HKCU" | "HKU" => format!(r"{root}\{rest}"),
+        _ => path.to_string(),
     };
     path.trim_end_matches('\\').to_string()
+}
+
+/// Returns `true` if `path` starts with the long name of a root, such as `HKEY_USERS`.
+fn has_long_root(path: &str) -> bool {
+    strip_prefix_ignoring_case(path, "HKEY_").is_some()
+}
+
+fn strip_prefix_ignoring_case<'a>(text: &'a str, prefix: &str) -> Option<&'a str> {
+    let (start, rest) = text.split_at_checked(prefix.len())?;
+    start.eq_ignore_ascii_case(prefix).then_some(rest)
+}
+
+/// Parses registry data in one of the forms of [`DATA_HELP`] and [`RARE_DATA_HELP`].
+fn parse_data(node: &Item) -> Option<Data> {
+    match &node.value {
+        Toml::Integer(Some(number)) => u32::try_from(*number).ok().map(Data::Dword),
+        Toml::Text(text) => Some(Data::sz(text)),
+        Toml::List(items) => {
+            let texts: Vec<&str> = items.iter().map(Item::text).collect::<Option<_>>()?;
+            // In a REG_MULTI_SZ, a null character ends a string and an empty string ends the list.
+            let is_valid = texts.iter().all(|text| !text.is_empty() && !text.contains('\0'));
+            is_valid.then(|| Data::multi_sz(texts))
+        }
+        Toml::Table(table) => parse_typed_data(table),
+        _ => None,
+    }
+}
+
+/// Parses registry data that names its type, such as `{ qword = 7 }`. Extra keys are refused.
+fn parse_typed_data(table: &Table) -> Option<Data> {
+    match table.entries.as_slice() {
+        [only] => match only.key.as_str() {
+            "hex" => Some(Data::binary(&hex(only.node.text()?)?)),
+            "expand" => only.node.text().map(Data::expand_sz),
+            "qword" => Some(Data::from_raw(REG_QWORD, &qword(&only.node)?.to_le_bytes())),
+            _ => None,
+        },
+        [_, _] => {
+            let kind = kind_number(table.get("kind")?)?;
+            let bytes = hex(table.text("hex")?)?;
+            Some(Data::from_raw(kind, &bytes))
+        }
+        _ => None,
+    }
+}
+
+fn qword(node: &Item) -> Option<u64> {
+    match &node.value {
+        Toml::Integer(Some(number)) => u64::try_from(*number).ok(),
+        // TOML integers are signed, so the upper half of the range must be written as a string.
+        Toml::Text(text) => match text.strip_prefix("0x") {
+            Some(digits) => u64::from_str_radix(digits, 16).ok(),
+            None => text.parse().ok(),
+        },
+        _ => None,
+    }
 }
 
 /// Reads a registry value type, given by number or by name.

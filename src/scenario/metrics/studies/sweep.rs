@@ -3,10 +3,15 @@
 //! A row holds verdicts, metrics and failures. Time series are kept only as [`SampledSeries`]
 //! values, and only for the first [`LINES_SEEDS_MAX`] seeds. Rows are sorted by combination and
 //! seed regardless of which worker ran them, so merging the shards of a sweep reproduces the whole.
+//!
+//! A sweep is built in two phases. While runs are added, rows and metrics are in order of arrival.
+//! [`Sweep::finish`] then sorts both and renumbers the metrics, so a metric index from before that
+//! call is invalid afterwards. Add metrics only through [`Sweep::metric_id`], which keeps the list
+//! and its index by name in step.
 
 use super::failures::RowFailure;
 use super::sampled::SampledSeries;
-use crate::metrics::catalogue::Catalogue;
+use crate::metrics::catalogue::{Catalogue, InvariantGroup};
 use crate::metrics::cause::FailureCause;
 use crate::metrics::coverage::Coverage;
 use crate::metrics::definition::MetricDefinition;
@@ -61,6 +66,7 @@ pub struct Sweep {
     /// Whether a time budget, a failure or an interruption shortened [`Sweep::seeds`]. Set only if an
     /// expectation has `in = "some-run"`, because no other verdict depends on the seeds left out.
     pub ended_early: bool,
+    /// The index in `metrics` of each metric, by name.
     ids: SortedMap<String, u32>,
 }
 
@@ -224,6 +230,22 @@ pub enum FinishedRun {
     Aborted(String),
 }
 
+/// A group of built-in invariants that a run checked.
+struct CheckedGroup<'a> {
+    /// The index of the group's title in [`Sweep::expectations`].
+    id: u32,
+    invariants: &'a InvariantGroup,
+}
+
+/// What the runs of one combination have shown about one expectation.
+#[derive(Copy, Clone)]
+enum Evidence<'a> {
+    /// Every run was inconclusive.
+    Inconclusive { first_reason: &'a str },
+    /// At least one run passed or failed.
+    Conclusive,
+}
+
 impl Sweep {
     /// Creates a sweep with no runs.
     pub fn new(
@@ -254,14 +276,17 @@ impl Sweep {
 
     /// Returns the number of runs planned for the sweep, or for this shard of it.
     pub fn planned(&self) -> u64 {
-        if let Some(all) = self.compared {
-            return all;
+        if let Some(total) = self.compared {
+            return total;
         }
         let seeds = (self.seeds.end() - self.seeds.start()).saturating_add(1);
-        let all = seeds.saturating_mul(self.combinations.len() as u64);
+        let total = seeds.saturating_mul(self.combinations.len() as u64);
         match self.shard {
-            None => all,
-            Some((i, n)) => (all + u64::from(n) - u64::from(i)) / u64::from(n),
+            None => total,
+            // The first `total % count` shards have one run more than the others.
+            Some((number, count)) => {
+                (total + u64::from(count) - u64::from(number)) / u64::from(count)
+            }
         }
     }
 
@@ -298,7 +323,13 @@ impl Sweep {
         };
         self.combinations[combination].faults.add(&result.faults);
         self.record_verdicts(result, &mut row);
-        let mut id = u32::MAX;
+        self.record_metrics(result, &mut row);
+        self.rows.push(row);
+    }
+
+    /// Copies the metrics of `result` into `row`, except those that are empty or not finite.
+    fn record_metrics(&mut self, result: &RunResult, row: &mut Row) {
+        let mut next_id = 0;
         for metric in result.metrics.iter().filter(|metric| metric.n > 0 && metric.max.is_finite())
         {
             let Metric { ref name, n, min, p50, p90, p99, max, is_lower_bound, .. } = *metric;
@@ -306,14 +337,33 @@ impl Sweep {
             let dispersion = metric.dispersion.clone();
             let figures =
                 MetricValues { n, min, p50, p90, p99, max, dispersion, is_lower_bound, caveat };
-            // Runs list their metrics in nearly the same order.
-            id = id.wrapping_add(1);
-            if self.metrics.get(id as usize).is_none_or(|(known, _)| known != name) {
-                id = self.metric_id(name, &metric.unit);
-            }
+            // Runs list their metrics in nearly the same order, which saves most lookups by name.
+            let id = match self.metrics.get(next_id as usize) {
+                Some((next_name, _)) if next_name == name => next_id,
+                _ => self.metric_id(name, &metric.unit),
+            };
             row.figures.push((id, figures));
+            next_id = id + 1;
         }
-        self.rows.push(row);
+    }
+
+    /// Returns the groups of invariants whose violations `result` counts, if they are among the
+    /// expectations. `ids` holds the index of each expectation by title.
+    fn checked_groups(
+        &self,
+        result: &RunResult,
+        ids: &SortedMap<&str, u32>,
+    ) -> Vec<CheckedGroup<'_>> {
+        let mut groups = Vec::new();
+        for invariants in self.catalogue.invariants() {
+            let counter = invariants.violations;
+            let is_counted =
+                result.metrics.iter().any(|metric| counter.parts(&metric.name).is_some());
+            if is_counted && let Some(&id) = ids.get(invariants.title) {
+                groups.push(CheckedGroup { id, invariants });
+            }
+        }
+        groups
     }
 
     /// Copies the verdicts of `result` into `row`. The built-in invariants of a protocol share one
@@ -326,26 +376,24 @@ impl Sweep {
         // In reverse, so that the first of several expectations with one name is kept.
         let ids = (0..self.expectations.len() as u32).rev();
         let ids = SortedMap::from_iter(ids.map(|id| (&*self.expectations[id as usize], id)));
-        let id_of = |name: &str| ids.get(name).copied();
-        let has =
-            |of: &MetricDefinition| result.metrics.iter().any(|m| of.parts(&m.name).is_some());
-        let groups = self.catalogue.invariants().iter().filter(|group| has(group.violations));
-        let groups = Vec::from_iter(groups.filter_map(|group| Some((id_of(group.title)?, group))));
-        row.verdicts.extend(groups.iter().map(|&(id, _)| (id, Verdict::Pass)));
+        let groups = self.checked_groups(result, &ids);
         // The position of each expectation in `row.verdicts`.
         let mut places = vec![None; self.expectations.len()];
-        for (place, &(id, _)) in groups.iter().enumerate() {
-            places[id as usize] = Some(place);
+        // A group passes unless one of the outcomes below violates one of its invariants.
+        row.verdicts.extend(groups.iter().map(|group| (group.id, Verdict::Pass)));
+        for (place, group) in groups.iter().enumerate() {
+            places[group.id as usize] = Some(place);
         }
 
         let titles = Vec::from_iter(result.expectations.iter().map(|outcome| outcome.title()));
         let names = distinct(titles.iter().map(String::as_str));
         for (index, (name, outcome)) in names.iter().zip(&result.expectations).enumerate() {
             let rule = outcome.violation.as_ref().and_then(|violation| violation.invariant);
-            let group = rule.and_then(|rule| groups.iter().find(|(_, all)| all.contains(rule)));
-            let (id, detail) = match (id_of(name), group) {
-                (Some(id), _) => (id, outcome.describe()),
-                (None, Some(&(id, _))) => (id, format!("{name}: {}", outcome.describe())),
+            let group =
+                rule.and_then(|rule| groups.iter().find(|group| group.invariants.contains(rule)));
+            let (id, detail) = match (ids.get(name.as_str()), group) {
+                (Some(&id), _) => (id, outcome.describe()),
+                (None, Some(group)) => (group.id, format!("{name}: {}", outcome.describe())),
                 // A history may report a violation that belongs to no group of invariants.
                 (None, None) => continue,
             };
@@ -398,9 +446,7 @@ impl Sweep {
         let mut by_stem: SortedMap<&str, Vec<u32>> = SortedMap::new();
         for ((id, (name, _)), definition) in (0..).zip(&self.metrics).zip(&counters) {
             let Some(definition) = definition else { continue };
-            let words = definition.name.rsplit('.').nth(1).unwrap_or_default();
-            let stem = name.find(&format!("{words}.")).map_or("", |at| &name[..at]);
-            by_stem.entry(stem).or_default().push(id);
+            by_stem.entry(counter_stem(name, definition)).or_default().push(id);
         }
 
         // The index of the latest row that has each metric.
@@ -427,12 +473,12 @@ impl Sweep {
     /// Returns the number of distinct seeds run, and whether every combination was run with all of
     /// them. Call [`Sweep::finish`] first.
     pub fn seeds_run(&self) -> (u64, bool) {
-        let seeds = |c: usize| self.rows_of(c).iter().map(|row| row.seed);
-        if (1..self.combinations.len()).all(|c| seeds(c).eq(seeds(0))) {
+        let seeds = |combination: usize| self.rows_of(combination).iter().map(|row| row.seed);
+        if (1..self.combinations.len()).all(|combination| seeds(combination).eq(seeds(0))) {
             return (self.rows_of(0).len() as u64, true);
         }
-        let all: SortedSet<u64> = self.rows.iter().map(|row| row.seed).collect();
-        (all.len() as u64, false)
+        let distinct_seeds: SortedSet<u64> = self.rows.iter().map(|row| row.seed).collect();
+        (distinct_seeds.len() as u64, false)
     }
 
     /// Sorts the rows and metrics into an order that does not depend on which worker ran what, or
@@ -440,13 +486,15 @@ impl Sweep {
     pub fn finish(&mut self) {
         self.fill_unseen_counts();
         self.metrics.sort();
-        let mut places = vec![0; self.metrics.len()];
-        for (place, id) in (0..).zip(self.ids.values_mut()) {
-            places[std::mem::replace(id, place) as usize] = place;
+        let mut new_ids = vec![0; self.metrics.len()];
+        // `ids` iterates by name, which is now also the order of `metrics`.
+        for (new_id, id) in (0..).zip(self.ids.values_mut()) {
+            new_ids[*id as usize] = new_id;
+            *id = new_id;
         }
         for row in &mut self.rows {
             for (id, _) in &mut row.figures {
-                *id = places[*id as usize];
+                *id = new_ids[*id as usize];
             }
             sort_by_key(&mut row.figures, |(id, _)| *id);
             sort_by_key(&mut row.verdicts, |(id, _)| *id);
@@ -456,8 +504,8 @@ impl Sweep {
 
     /// Returns the rows of a combination. Call [`Sweep::finish`] first.
     pub fn rows_of(&self, combination: usize) -> &[Row] {
-        let from = self.rows.partition_point(|r| (r.combination as usize) < combination);
-        let until = self.rows.partition_point(|r| r.combination as usize <= combination);
+        let from = self.rows.partition_point(|row| (row.combination as usize) < combination);
+        let until = self.rows.partition_point(|row| row.combination as usize <= combination);
         &self.rows[from..until]
     }
 
@@ -476,12 +524,14 @@ impl Sweep {
     /// Returns the label and the worst-case impact of each combination that requests an impact
     /// analysis.
     pub fn impacts(&self) -> Vec<(String, Impact)> {
-        let of = |(c, combination): (usize, &Combination)| {
-            let impact =
-                Impact::worst_of(self.rows_of(c).iter().filter_map(|row| row.impact.as_ref()))?;
-            Some((combination.label(&self.axes), impact))
-        };
-        self.combinations.iter().enumerate().filter_map(of).collect()
+        let mut impacts = Vec::new();
+        for (index, combination) in self.combinations.iter().enumerate() {
+            let of_runs = self.rows_of(index).iter().filter_map(|row| row.impact.as_ref());
+            if let Some(worst) = Impact::worst_of(of_runs) {
+                impacts.push((combination.label(&self.axes), worst));
+            }
+        }
+        impacts
     }
 
     /// Returns `true` if the sweep has an impact analysis but no expectations. Such runs pass no
@@ -519,37 +569,47 @@ impl Sweep {
             return Vec::new();
         }
 
-        // For each expectation and combination, the first reason, or `None` after a conclusive run.
-        let mut reasons: SortedMap<u32, SortedMap<u32, Option<&str>>> = SortedMap::new();
+        let mut inconclusive = Vec::new();
+        for (&id, by_combination) in self.evidence().iter() {
+            let is_ever_conclusive =
+                by_combination.values().any(|evidence| matches!(evidence, Evidence::Conclusive));
+            for (&combination, &evidence) in by_combination.iter() {
+                let Evidence::Inconclusive { first_reason } = evidence else { continue };
+                if !is_ever_conclusive {
+                    inconclusive.push((id, None, first_reason));
+                    break;
+                }
+                let setting = self.combinations[combination as usize].label(&self.axes);
+                inconclusive.push((id, Some(setting), first_reason));
+            }
+        }
+        inconclusive
+    }
+
+    /// Returns the evidence by expectation index, and then by combination index. Expectations that
+    /// only some run has to reach are left out.
+    fn evidence(&self) -> SortedMap<u32, SortedMap<u32, Evidence<'_>>> {
+        let mut by_expectation: SortedMap<u32, SortedMap<u32, Evidence<'_>>> = SortedMap::new();
         for row in &self.rows {
             // In reverse, so that the first reason of each expectation is kept.
-            let whys = SortedMap::from_iter(
+            let reasons = SortedMap::from_iter(
                 row.inconclusive.iter().rev().map(|(id, why)| (*id, why.as_str())),
             );
             for &(id, verdict) in &row.verdicts {
                 if row.for_some_run.contains(&id) {
                     continue;
                 }
-                let why = whys.get(&id).copied().unwrap_or_default();
-                let first = reasons.entry(id).or_default().entry(row.combination);
-                let first = first.or_insert(Some(why));
+                let first_reason = reasons.get(&id).copied().unwrap_or_default();
+                let by_combination = by_expectation.entry(id).or_default();
+                let evidence = by_combination
+                    .entry(row.combination)
+                    .or_insert(Evidence::Inconclusive { first_reason });
                 if verdict != Verdict::Inconclusive {
-                    *first = None;
+                    *evidence = Evidence::Conclusive;
                 }
             }
         }
-
-        let mut all = Vec::new();
-        for (&id, by_setting) in reasons.iter() {
-            let mut open = by_setting.iter().filter_map(|(&c, &why)| Some((c as usize, why?)));
-            if by_setting.values().all(Option::is_some) {
-                all.extend(open.next().map(|(_, why)| (id, None, why)));
-            } else {
-                let label = |c: usize| Some(self.combinations[c].label(&self.axes));
-                all.extend(open.map(|(c, why)| (id, label(c), why)));
-            }
-        }
-        all
+        by_expectation
     }
 
     /// Returns the sum of the state coverage of all runs.
@@ -600,6 +660,13 @@ impl CommonFaults {
             _ => *self = CommonFaults::Different,
         }
     }
+}
+
+/// Returns the part of the counter `name` before the last two components of its definition:
+/// `cluster.` for `cluster.violated.INVARIANT`, and nothing for `events.ID`.
+fn counter_stem<'a>(name: &'a str, definition: &MetricDefinition) -> &'a str {
+    let second_last = definition.name.rsplit('.').nth(1).unwrap_or_default();
+    name.find(&format!("{second_last}.")).map_or("", |end| &name[..end])
 }
 
 /// Makes names unique by appending a number to repeated ones, as in `a (2)`.
