@@ -5,6 +5,15 @@
 //! starts one commit for everything that changed, unless a commit is still in progress; in that
 //! case the changes join the next commit. In strict mode, the host holds each response until its
 //! commit is durable.
+//!
+//! A change to the loop must keep the following true:
+//!
+//! - Polling is edge-triggered, and an iteration does a bounded amount of work. A socket therefore
+//!   stays marked (`more_datagrams`, `more_connections`, `ready`) until it has nothing left, and
+//!   `timeout` does not sleep while any mark is set.
+//! - `timeout` knows every deadline. One that it omits can be late by up to `HOUSEKEEPING`.
+//! - The host gets its inputs through `LiveEffects::deliver`, which records them for replay.
+//! - `effects.now` is a cached time, which `update_clock` refreshes.
 
 mod admin;
 mod connections;
@@ -37,6 +46,7 @@ use crate::network::effects::{DELETIONS_SHOWN, LiveEffects};
 use crate::network::flood::{DEFAULT_RATE, RateLimiter};
 use crate::network::listeners;
 use crate::network::streams::StreamTable;
+use mio::event::Event;
 use mio::net::TcpListener;
 use mio::{Events, Poll, Token, Waker};
 use reload::Reloader;
@@ -53,6 +63,7 @@ use winstorm_netbios::wins::WinsServer;
 // `startup` defines the remaining tokens below 4.
 const DISK: Token = Token(2);
 const METRICS: Token = Token(4);
+/// The token of the first stream. Every other token must be lower.
 const FIRST_STREAM: usize = 8;
 
 /// Maximum number of datagrams handled per iteration before the disk and the streams are serviced.
@@ -67,6 +78,8 @@ const STREAM_BYTES: usize = 64 << 10;
 const HOUSEKEEPING: SimDuration = SimDuration::from_millis(500);
 /// Time that a graceful shutdown allows streams to send their remaining bytes.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
+/// The maximum number of polls, among which [`DRAIN_TIMEOUT`] is divided.
+const DRAIN_POLLS: u32 = 5;
 
 /// Runs the server until SIGINT or SIGTERM, then stops gracefully with all changes durable. Each
 /// reload calls `load` for the new options.
@@ -83,6 +96,7 @@ pub fn serve(options: &LiveOptions, load: OptionLoader) -> Result<(), ServeError
     live.finish(outcome)
 }
 
+/// The state of the event loop. The submodules add methods for their subjects.
 #[derive(Debug)]
 struct LiveServer {
     host: NameHost,
@@ -101,6 +115,7 @@ struct LiveServer {
     /// The error of the most recent backup, if it failed.
     backup_failed: Option<ServeError>,
     storage: StorageState,
+    /// The time at which the counters are next logged, if they are logged periodically.
     next_counters: SimTime,
     next_housekeeping: SimTime,
     /// The time at which the accumulated changes must be committed. Used only in lazy commit mode.
@@ -113,27 +128,28 @@ struct LiveServer {
     ready: VecDeque<usize>,
     /// The time until which waiting datagrams take precedence over streams.
     datagrams_first_until: SimTime,
+    /// The buffer into which datagrams are received.
     datagram: Box<[u8]>,
+    /// The buffer into which streams are read.
     chunk: Box<[u8]>,
 }
 
 /// Methods for starting the server. The settings are validated, and the files and sockets opened,
 /// before the server begins to run.
 impl LiveServer {
+    /// Opens the files and sockets, and starts the service.
+    ///
+    /// The order of the steps matters. Privileges are lowered before the static mappings, the hook
+    /// and the database are touched, are regained only to bind the ports, and are then given up.
     fn start(options: &LiveOptions, reloader: Reloader) -> Result<LiveServer, ServeError> {
         survive_file_size_limit()?;
         let settings = &options.settings;
         let config = options.config().map_err(ServeError::Settings)?;
         privileges::lower(options)?;
         let statics = read_statics(&options.statics, settings.code_page)?;
-        let hook = options.on_change.as_deref().map(Hook::start).transpose().map_err(|error| {
-            ServeError::Hook(options.on_change.clone().unwrap_or_default(), error)
-        })?;
-        if let Some(backup) = &options.backup {
-            check_backup_path(backup).map_err(|error| ServeError::Backup(backup.clone(), error))?;
-            check_not_lost(&options.store, backup, settings.restored)
-                .map_err(|why| ServeError::Settings(vec![why]))?;
-        }
+        let hook = start_hook(options)?;
+        check_backup(options)?;
+
         // Take over only after validation, so that a configuration error cannot first appear once
         // the old server is gone.
         if let Some(old) = options.take_over {
@@ -141,15 +157,18 @@ impl LiveServer {
         }
         let (mut socket, mut listeners) = privileges::as_root(|| listeners::bind(options))?;
         privileges::give_up_root(options)?;
+
         let disk = Arc::new(Disk::default());
         let (store, recorder) = open_store(options, &config, &disk)?;
         let loaded =
             store.load().map_err(|error| ServeError::Store(options.store.clone(), error))?;
+        // Only now is the path known to be a database, and not another program's file.
         privileges::restrict_files(options);
         back_up_restored(options, &store)?;
         let version = config.profile.version;
         let host = served_host(settings, config, loaded)
             .map_err(|source| ServeError::Settings(vec![format!("--name {source}")]))?;
+
         let system_error = |what| move |error| ServeError::System(what, error);
         let (poll, signals) = create_poll(&mut socket, &mut listeners)
             .map_err(system_error("cannot create an event queue"))?;
@@ -162,6 +181,7 @@ impl LiveServer {
         let control = admin::Control::open(options, &registry)?;
         let committer = Committer::start(store, disk.clone(), Arc::new(waker))
             .map_err(system_error("cannot start the database thread"))?;
+
         let mut clock = RealClock::start();
         let now = clock.now();
         let effects = LiveEffects {
@@ -238,7 +258,14 @@ impl LiveServer {
             }
         }
         self.commit_and_wait()?;
+        // Each call checks one slice of the records, and the last call returns `true`.
         while !files.log_unlisted(self.wins_server(), &self.options) {}
+        self.log_start(settings);
+        Ok(())
+    }
+
+    /// Logs that the server is serving, and warns of questionable settings.
+    fn log_start(&self, settings: &Settings) {
         let name = &settings.name;
         let listen = settings.listen;
         let names = settings.name_port;
@@ -260,7 +287,6 @@ impl LiveServer {
             tracing::info!("also listening at {address}");
         }
         warn_of_open_access(&self.options);
-        Ok(())
     }
 
     /// Returns the WINS server, which is installed for the whole run.
@@ -291,6 +317,20 @@ impl LiveServer {
     }
 }
 
+/// Starts the `--on-change` program, if there is one.
+fn start_hook(options: &LiveOptions) -> Result<Option<Hook>, ServeError> {
+    let Some(program) = &options.on_change else { return Ok(None) };
+    Hook::start(program).map(Some).map_err(|error| ServeError::Hook(program.clone(), error))
+}
+
+/// Checks that the `--backup` path is usable, and that the database it belongs to is not lost.
+fn check_backup(options: &LiveOptions) -> Result<(), ServeError> {
+    let Some(backup) = &options.backup else { return Ok(()) };
+    check_backup_path(backup).map_err(|error| ServeError::Backup(backup.clone(), error))?;
+    check_not_lost(&options.store, backup, options.settings.restored)
+        .map_err(|why| ServeError::Settings(vec![why]))
+}
+
 /// The event loop.
 impl LiveServer {
     fn run(&mut self) -> Result<(), ServeError> {
@@ -304,33 +344,42 @@ impl LiveServer {
             }
             self.update_clock();
             for event in &events {
-                match event.token() {
-                    NAMES => self.more_datagrams = true,
-                    REPLICATION => self.more_connections = true,
-                    admin::CONTROL => self.control.wake(),
-                    DISK => {}
-                    SIGNALS => self.signals.waker.clear(),
-                    METRICS => self.answer_scrapes(),
-                    token => {
-                        let Some(slot) = self.effects.streams.slot_of(token) else { continue };
-                        if event.is_writable() {
-                            self.effects.streams.writable(slot, self.effects.now.time);
-                        }
-                        if !self.ready.contains(&slot) {
-                            self.ready.push_back(slot);
-                        }
-                    }
-                }
+                self.handle_event(event);
             }
             self.run_iteration()?;
         }
         Ok(())
     }
 
+    /// Notes that a source is ready. Inputs for the host are left to `run_iteration`.
+    fn handle_event(&mut self, event: &Event) {
+        match event.token() {
+            NAMES => self.more_datagrams = true,
+            REPLICATION => self.more_connections = true,
+            admin::CONTROL => self.control.wake(),
+            // Waking up is enough, because every iteration polls for a finished commit.
+            DISK => {}
+            SIGNALS => self.signals.waker.clear(),
+            METRICS => self.answer_scrapes(),
+            token => {
+                let Some(slot) = self.effects.streams.slot_of(token) else { return };
+                if event.is_writable() {
+                    self.effects.streams.writable(slot, self.effects.now.time);
+                }
+                // A write counts too, because reading pauses while a stream has unsent output.
+                if !self.ready.contains(&slot) {
+                    self.ready.push_back(slot);
+                }
+            }
+        }
+    }
+
+    /// Gives each source of work one turn.
     fn run_iteration(&mut self) -> Result<(), ServeError> {
         self.poll_commit()?;
         self.boot_if_due();
         self.receive_datagrams();
+        // The host must learn that a stream is connected before it gets the stream's bytes.
         self.deliver_stream_events();
         self.accept_connections();
         self.read_streams();
@@ -342,8 +391,10 @@ impl LiveServer {
             self.housekeeping();
         }
         self.continue_reload();
+        // Only one commit runs at a time, so collect one that has finished in the meantime.
         self.poll_commit()?;
         self.serve_control();
+        // The commit follows the steps that change records, so that it covers all of them.
         self.commit_if_due();
         self.back_up();
         if self.signals.counters.swap(false, Ordering::Relaxed) {
@@ -357,6 +408,7 @@ impl LiveServer {
         self.effects.now
     }
 
+    /// Delivers `input` to the host at the current time.
     fn input(&mut self, input: HostInput<'_>) {
         self.update_clock();
         if let HostInput::BackupDone { ok } = input {
@@ -372,10 +424,8 @@ impl LiveServer {
 
     /// Returns how long to wait for an event.
     fn timeout(&mut self) -> Duration {
-        if self.more_datagrams || self.more_connections || !self.ready.is_empty() {
-            return Duration::ZERO;
-        }
-        if self.control.is_busy() {
+        let has_input = self.more_datagrams || self.more_connections || !self.ready.is_empty();
+        if has_input || self.control.is_busy() {
             return Duration::ZERO;
         }
         let deadlines = [self.host_deadline(), self.lazy_due, self.reload_deadline()];
@@ -383,6 +433,7 @@ impl LiveServer {
         Duration::from_nanos(at.since(self.update_clock().time).0)
     }
 
+    /// Delivers up to [`BATCH`] datagrams to the host. The clock is read once for the whole batch.
     fn receive_datagrams(&mut self) {
         if !self.more_datagrams {
             return;
@@ -405,7 +456,10 @@ impl LiveServer {
                 !is_request(bytes) && self.wins_server().ends_challenge(*from.ip(), bytes);
             if !is_exempt && !self.rate_limiter.admits(*from.ip(), now.time) {
                 self.effects.counters.flood_drops += 1;
-                tracing::warn!(peer = %from.ip(), "dropped requests from an address that exceeded the rate limit");
+                tracing::warn!(
+                    peer = %from.ip(),
+                    "dropped requests from an address that exceeded the rate limit"
+                );
                 continue;
             }
             self.effects.deliver(&mut self.host, HostInput::Datagram { from, bytes });
@@ -444,8 +498,8 @@ impl LiveServer {
         if let Some(Recorder { path, failed: Some(error), .. }) = &self.effects.recorder
             && self.recording_failed.is_none()
         {
-            let same = io::Error::new(error.kind(), error.to_string());
-            self.recording_failed = Some(ServeError::Record(path.clone(), same));
+            let copy = io::Error::new(error.kind(), error.to_string());
+            self.recording_failed = Some(ServeError::Record(path.clone(), copy));
             tracing::error!("--record {}: {error}; recording has stopped", path.display());
         }
     }
@@ -468,6 +522,10 @@ impl LiveServer {
 /// Shutdown.
 impl LiveServer {
     /// Stops the service, writing all changes to disk and closing the streams.
+    ///
+    /// `outcome` is that of the event loop. If it is an error, the host gets no further input. Of
+    /// several errors, the first in this order is returned: the loop's, the database's, the
+    /// recording's, the backup's.
     fn finish(mut self, outcome: Result<(), ServeError>) -> Result<(), ServeError> {
         if let Some(notifier) = &self.reloader.notifier {
             notifier.stopping();
@@ -513,12 +571,12 @@ impl LiveServer {
     /// Lets closed streams send their remaining bytes.
     fn drain_streams(&mut self) {
         let mut events = Events::with_capacity(64);
-        for _ in 0..5 {
+        for _ in 0..DRAIN_POLLS {
             if self.effects.streams.is_empty() {
                 return;
             }
             // If polling fails, the unsent bytes are dropped, as they are after the timeout.
-            let _ = self.poll.poll(&mut events, Some(DRAIN_TIMEOUT / 5));
+            let _ = self.poll.poll(&mut events, Some(DRAIN_TIMEOUT / DRAIN_POLLS));
             self.update_clock();
             for event in &events {
                 if let Some(slot) = self.effects.streams.slot_of(event.token()) {

@@ -2,6 +2,11 @@
 //!
 //! Requests are performed one at a time, in steps of bounded cost. No step is taken while output is
 //! waiting, so a client that does not read holds at most one slice of records in memory.
+//!
+//! A request becomes a `Job`, which goes from `Queued` through any states of its own to `Reply`.
+//! `Job::must_wait` holds the precondition of each state, and `Job::advance` relies on it. A
+//! request that changes records waits for the disk twice: in `Queued`, so that it changes nothing
+//! if the disk has already failed, and in `Commit`, so that only a durable change is acknowledged.
 
 use super::change::Change;
 use super::edits::{self, Removal};
@@ -35,40 +40,44 @@ pub(crate) struct Session {
     is_rejected: bool,
 }
 
-/// The remaining work of a request.
+/// A point in the sequence of database operations, given as the number of operations before it.
+#[derive(Copy, Clone, PartialEq, PartialOrd, Debug)]
+struct Barrier(u64);
+
+impl Barrier {
+    /// The barrier that no operation precedes, and for which no job has to wait.
+    const NONE: Barrier = Barrier(0);
+
+    /// Returns the barrier behind all operations so far.
+    fn current(target: &impl Target) -> Barrier {
+        Barrier(target.unsaved_operations().end)
+    }
+
+    /// Returns `true` if an operation before the barrier is not durable yet.
+    fn is_pending(self, target: &impl Target) -> bool {
+        target.unsaved_operations().start < self.0
+    }
+}
+
+/// The remaining work of a request. A job waits while its `barrier` is pending.
 #[derive(Debug)]
 enum Job {
-    /// A request that changes the server waits until earlier changes are durable.
-    Queued {
-        request: Request,
-        operations: u64,
-    },
+    /// The request has not started. It waits for the barrier only if it changes records.
+    Queued { request: Request, barrier: Barrier },
+    /// Records are being listed or exported, one slice per step.
     List(Listing),
-    DeleteOwner {
-        owner: Ipv4Addr,
-        deleted: usize,
-        operations: u64,
-    },
-    Renumber {
-        result: Value,
-        upto: VersionId,
-        operations: u64,
-    },
+    /// The records of `owner` are being deleted, one slice per step.
+    DeleteOwner { owner: Ipv4Addr, deleted: usize, barrier: Barrier },
+    /// Records are getting new versions at the end of a restore, one slice per step.
+    Renumber { result: Value, upto: VersionId, barrier: Barrier },
     /// The request waits until more than `ended` backups have ended. If `is_own` is `false`, the
     /// awaited backup began before the request, so another one is needed.
-    Backup {
-        ended: u64,
-        is_own: bool,
-    },
-    /// A reload is in progress. It began after this number of database operations.
-    Reload {
-        operations: u64,
-    },
-    /// The result is held back until this number of database operations is durable.
-    Commit {
-        result: Value,
-        operations: u64,
-    },
+    Backup { ended: u64, is_own: bool },
+    /// A reload is in progress.
+    Reload { began: Barrier },
+    /// The work is done, and the result is held back until the changes are durable.
+    Commit { result: Value, barrier: Barrier },
+    /// Only the last line of the response remains to be written.
     Reply(Outcome),
 }
 
@@ -118,6 +127,7 @@ impl Session {
             },
             Some(job) if job.must_wait(target) => {
                 let Some(why) = self.disk_failure(&job, target) else {
+                    // Waiting is not progress: `DISK_TIMEOUT` is measured from `active_at`.
                     self.job = Some(job);
                     return false;
                 };
@@ -129,10 +139,12 @@ impl Session {
         true
     }
 
+    /// Returns `true` if the input holds a complete line, or is too long to become a request.
     fn has_request(&self) -> bool {
         self.line_length.is_some() || self.input.len() > REQUEST_MAX
     }
 
+    /// Removes the first line from the input, and parses it.
     fn take_request(&mut self) -> Result<Request, String> {
         let length = self.line_length.filter(|&length| length <= REQUEST_MAX);
         let length = length.ok_or(format!("the line is longer than {REQUEST_MAX} bytes"))?;
@@ -165,20 +177,20 @@ impl Session {
 
 impl Job {
     fn new(request: Request, target: &impl Target) -> Job {
-        Job::Queued { request, operations: target.unsaved_operations().end }
+        Job::Queued { request, barrier: Barrier::current(target) }
     }
 
+    /// Returns `true` if the job cannot take its next step yet.
     fn must_wait(&self, target: &impl Target) -> bool {
-        let is_unsaved = |operations| target.unsaved_operations().start < operations;
         // A step assigns at most one version to each record of a slice.
         let lacks_versions = || target.wins().core().versions_available() < SLICE as u64;
         match *self {
             Job::Queued { ref request, .. } if !changes_records(request) => false,
-            Job::Queued { operations, .. } | Job::Renumber { operations, .. } => {
-                is_unsaved(operations) || lacks_versions() || target.disk_error().is_some()
+            Job::Queued { barrier, .. } | Job::Renumber { barrier, .. } => {
+                barrier.is_pending(target) || lacks_versions() || target.disk_error().is_some()
             }
-            Job::DeleteOwner { operations, .. } | Job::Commit { operations, .. } => {
-                is_unsaved(operations)
+            Job::DeleteOwner { barrier, .. } | Job::Commit { barrier, .. } => {
+                barrier.is_pending(target)
             }
             Job::Backup { ended, .. } => target.backups().ended == ended,
             Job::Reload { .. } => target.reload_outcome().is_none(),
@@ -197,19 +209,19 @@ impl Job {
             },
             Job::DeleteOwner { owner, mut deleted, .. } => {
                 let result = edits::delete_owner_step(target, owner, &mut deleted);
-                let operations = target.unsaved_operations().end;
+                let barrier = Barrier::current(target);
                 match result {
-                    Some(result) => Job::Commit { result, operations },
-                    None => Job::DeleteOwner { owner, deleted, operations },
+                    Some(result) => Job::Commit { result, barrier },
+                    None => Job::DeleteOwner { owner, deleted, barrier },
                 }
             }
             Job::Renumber { result, upto, .. } => {
                 let is_done = import::renumber_step(target, upto);
-                let operations = target.unsaved_operations().end;
+                let barrier = Barrier::current(target);
                 if is_done {
-                    Job::Commit { result, operations }
+                    Job::Commit { result, barrier }
                 } else {
-                    Job::Renumber { result, upto, operations }
+                    Job::Renumber { result, upto, barrier }
                 }
             }
             Job::Backup { is_own: false, .. } => Job::backup(target),
@@ -219,15 +231,7 @@ impl Job {
             Job::Backup { .. } => Job::Reply(Outcome::Failed(
                 "the backup failed; the server's log has the reason".into(),
             )),
-            Job::Reload { operations } => match target.reload_outcome() {
-                Some(Err(why)) => Job::Reply(Outcome::Refused(why)),
-                _ => {
-                    let result = completed("reloaded the configuration and static mappings", &[]);
-                    // A reload that stores nothing must succeed even if the disk has failed.
-                    let end = target.unsaved_operations().end;
-                    Job::Commit { result, operations: if end > operations { end } else { 0 } }
-                }
-            },
+            Job::Reload { began } => Job::finish_reload(began, target),
             Job::Commit { result, .. } => Job::Reply(Outcome::Ok(result)),
             Job::Reply(outcome) => {
                 push_line(&outcome, out);
@@ -239,14 +243,9 @@ impl Job {
     /// Takes the first step of `request`, or returns the reason why the request is refused.
     fn start(request: Request, target: &mut impl Target, out: &mut Vec<u8>) -> Result<Job, String> {
         let needs_commit = changes_records(&request);
-        let starts_changes = matches!(
-            request,
-            Request::Pull { .. }
-                | Request::Push { .. }
-                | Request::Scavenge { .. }
-                | Request::Check {}
-        );
-        if starts_changes && let Some(why) = target.disk_error() {
+        if starts_background_changes(&request)
+            && let Some(why) = target.disk_error()
+        {
             return Err(format!("the database cannot be written: {why}"));
         }
         let result = match request {
@@ -254,7 +253,7 @@ impl Job {
             Request::Export {} => return Ok(Job::List(Listing::export(target.wins(), out))),
             Request::DeleteOwner { owner } => {
                 edits::check_owner(target.wins(), owner)?;
-                return Ok(Job::DeleteOwner { owner, deleted: 0, operations: 0 });
+                return Ok(Job::DeleteOwner { owner, deleted: 0, barrier: Barrier::NONE });
             }
             Request::RestoreBegin { owners } => {
                 import::raise_counter(target, &owners)?;
@@ -290,8 +289,8 @@ impl Job {
                 completed("started a consistency check; the server logs when it has finished", &[])
             }
             Request::Reload {} => {
-                let operations = target.unsaved_operations().end;
-                return target.begin_reload().map(|()| Job::Reload { operations });
+                let began = Barrier::current(target);
+                return target.begin_reload().map(|()| Job::Reload { began });
             }
             Request::RestoreRecords { code_page, records } => {
                 import::records(target, &records, code_page)?
@@ -299,14 +298,26 @@ impl Job {
             Request::RestoreEnd { owners } => {
                 let upto = import::raise_counter(target, &owners)?;
                 let result = import::end(target, &owners)?;
-                let operations = target.unsaved_operations().end;
-                return Ok(Job::Renumber { result, upto, operations });
+                let barrier = Barrier::current(target);
+                return Ok(Job::Renumber { result, upto, barrier });
             }
         };
-        let operations = if needs_commit { target.unsaved_operations().end } else { 0 };
-        Ok(Job::Commit { result, operations })
+        let barrier = if needs_commit { Barrier::current(target) } else { Barrier::NONE };
+        Ok(Job::Commit { result, barrier })
     }
 
+    /// Returns the job that reports the outcome of a reload that has ended.
+    fn finish_reload(began: Barrier, target: &impl Target) -> Job {
+        if let Some(Err(why)) = target.reload_outcome() {
+            return Job::Reply(Outcome::Refused(why));
+        }
+        let result = completed("reloaded the configuration and static mappings", &[]);
+        // A reload that stores nothing must succeed even if the disk has failed.
+        let ended = Barrier::current(target);
+        Job::Commit { result, barrier: if ended > began { ended } else { Barrier::NONE } }
+    }
+
+    /// Requests a backup, and returns the job that waits for the next backup to end.
     fn backup(target: &mut impl Target) -> Job {
         target.apply(&Change::Backup);
         let backups = target.backups();
@@ -325,6 +336,15 @@ fn changes_records(request: &Request) -> bool {
             | Request::RestoreBegin { .. }
             | Request::RestoreRecords { .. }
             | Request::RestoreEnd { .. }
+    )
+}
+
+/// Returns `true` if `request` starts work that may change records later. Such a request is refused
+/// while the disk has failed, but does not wait for the disk.
+fn starts_background_changes(request: &Request) -> bool {
+    matches!(
+        request,
+        Request::Pull { .. } | Request::Push { .. } | Request::Scavenge { .. } | Request::Check {}
     )
 }
 

@@ -8,6 +8,11 @@
 //!
 //! Peers that are not replication partners share a fixed number of streams and a fixed amount of
 //! memory. At either limit, the least recently active of their streams is closed.
+//!
+//! The event loop knows a stream by its *slot*, from which the poll token is derived, and the host
+//! knows it by its `StreamId`. Slots are reused. A stream that the host closes loses its ID at
+//! once, but keeps its slot until its output is sent. Any read, write or eviction can empty a slot,
+//! so look the stream up again after each. Events for the host are queued in `pending_events`.
 
 use super::sockets;
 use crate::input::HostInput;
@@ -65,6 +70,24 @@ pub(crate) enum RejectReason {
 /// The address of a connecting peer, with the new stream or the reason for rejecting it.
 pub(crate) type AcceptOutcome = (Ipv4Addr, Result<StreamId, RejectReason>);
 
+/// The stage in the life of a stream.
+#[derive(Copy, Clone, PartialEq, Debug)]
+enum StreamState {
+    /// An outgoing connection is not established yet. Output is only buffered.
+    Connecting,
+    Open,
+    /// The host has closed the stream. Pending bytes are still sent, but nothing is read.
+    Closing,
+}
+
+/// The side that opened a stream.
+enum Origin {
+    /// The peer connected to this server.
+    Accepted { partner: bool },
+    /// This server connects to the peer, which is then treated as a partner.
+    Outgoing,
+}
+
 #[derive(Debug)]
 struct PeerStream {
     id: StreamId,
@@ -75,9 +98,8 @@ struct PeerStream {
     long_message_expected: bool,
     /// The number of bytes that the peer may still send, if it may not replicate.
     allowance: Option<usize>,
-    connected: bool,
-    /// Whether the host has closed the stream. Pending bytes are still sent.
-    closing: bool,
+    state: StreamState,
+    /// The output. Bytes that have been sent stay until all are sent, and count towards the limits.
     out: Vec<u8>,
     /// Offset of the first unsent byte in `out`.
     out_at: usize,
@@ -94,9 +116,9 @@ struct PeerStream {
 struct InboundFraming {
     length: [u8; LENGTH_LEN],
     /// The number of bytes of the length prefix that have arrived.
-    got: usize,
+    prefix_received: usize,
     /// The number of bytes of the message body that have not arrived.
-    left: u64,
+    body_left: u64,
     /// The arrival time of the message's first byte.
     began: SimTime,
 }
@@ -105,9 +127,12 @@ struct InboundFraming {
 #[derive(Debug)]
 pub(crate) struct StreamTable {
     registry: Registry,
+    /// The poll token of slot 0.
     first_token: usize,
     slots: Vec<Option<PeerStream>>,
+    /// The slot of each stream that the host has not closed.
     by_id: SortedMap<StreamId, usize>,
+    /// The number of accepted connections, from which their IDs are derived. It wraps around.
     accepted: u32,
     /// The number of streams that were closed to enforce a limit. The caller may reset it.
     pub(crate) evicted: u64,
@@ -122,6 +147,7 @@ impl StreamTable {
         StreamTable { registry, first_token, slots, by_id, accepted: 0, evicted: 0, pending_events }
     }
 
+    /// Returns the number of streams, without those that are closing.
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
     }
@@ -156,6 +182,7 @@ impl StreamTable {
         let peer = *from.ip();
         let of_peer = |stream: &&PeerStream| stream.peer == peer && !stream.id.is_outgoing();
         let partner = is_partner(peer);
+        // This limit is checked first, so that a peer that exceeds it evicts no other stream.
         let per_peer = if partner { STREAMS_PER_PARTNER_MAX } else { shared.per_peer };
         if self.slots.iter().flatten().filter(of_peer).count() >= per_peer {
             return Some((peer, Err(RejectReason::TooManyOfPeer)));
@@ -173,9 +200,10 @@ impl StreamTable {
             let _ = options.set_send_buffer_size(NON_PARTNER_SOCKET_BYTES);
             let _ = options.set_recv_buffer_size(NON_PARTNER_SOCKET_BYTES);
         }
+        // The mask keeps the ID out of the range of outgoing streams.
         let id = StreamId(self.accepted & (StreamId::OUTGOING.0 - 1));
         self.accepted = self.accepted.wrapping_add(1);
-        let added = self.add(id, socket, peer, partner, true, now);
+        let added = self.add(id, socket, peer, Origin::Accepted { partner }, now);
         Some((peer, added.map(|()| id).map_err(|_| RejectReason::TooMany)))
     }
 
@@ -221,26 +249,36 @@ impl StreamTable {
 
     /// Starts an outgoing connection. If the attempt fails immediately, a `StreamRefused` event is
     /// queued in `pending_events`.
-    pub(crate) fn connect(&mut self, id: StreamId, own: Ipv4Addr, to: SocketAddrV4, now: SimTime) {
-        let begun = sockets::connect(own, to)
-            .and_then(|socket| self.add(id, socket, *to.ip(), true, false, now));
+    pub(crate) fn connect(
+        &mut self,
+        id: StreamId,
+        local: Ipv4Addr,
+        to: SocketAddrV4,
+        now: SimTime,
+    ) {
+        let begun = sockets::connect(local, to)
+            .and_then(|socket| self.add(id, socket, *to.ip(), Origin::Outgoing, now));
         if begun.is_err() {
             self.pending_events.push(HostInput::StreamRefused { stream: id });
         }
     }
 
+    /// Registers `socket` for polling, and stores the new stream in the first free slot.
     fn add(
         &mut self,
         id: StreamId,
         mut socket: TcpStream,
         peer: Ipv4Addr,
-        partner: bool,
-        connected: bool,
+        origin: Origin,
         now: SimTime,
     ) -> io::Result<()> {
         let slot = self.slots.iter().position(Option::is_none).unwrap_or(self.slots.len());
         let token = Token(self.first_token + slot);
         self.registry.register(&mut socket, token, Interest::READABLE | Interest::WRITABLE)?;
+        let (state, partner) = match origin {
+            Origin::Accepted { partner } => (StreamState::Open, partner),
+            Origin::Outgoing => (StreamState::Connecting, true),
+        };
         let stream = PeerStream {
             id,
             socket,
@@ -248,8 +286,7 @@ impl StreamTable {
             partner,
             long_message_expected: false,
             allowance: None,
-            connected,
-            closing: false,
+            state,
             out: Vec::new(),
             out_at: 0,
             inbound: InboundFraming::default(),
@@ -267,14 +304,15 @@ impl StreamTable {
     /// Handles a writable socket: completes a pending connection and sends buffered bytes.
     pub(crate) fn writable(&mut self, slot: usize, now: SimTime) {
         let Some(stream) = self.slots[slot].as_mut() else { return };
-        if !stream.connected {
+        if stream.state == StreamState::Connecting {
             if stream.socket.take_error().is_ok_and(|error| error.is_some()) {
                 return self.end(slot);
             }
+            // A socket without a peer address is still connecting.
             if stream.socket.peer_addr().is_err() {
                 return;
             }
-            stream.connected = true;
+            stream.state = StreamState::Open;
             stream.last_write = now;
             self.pending_events.push(HostInput::StreamConnected { stream: stream.id });
         }
@@ -293,19 +331,23 @@ impl StreamTable {
         now: SimTime,
     ) -> Option<(StreamId, usize)> {
         let stream = self.slots[slot].as_ref()?;
-        let InboundFraming { got, left, .. } = stream.inbound;
-        if !stream.out.is_empty() && !stream.inbound.is_partial() {
+        let InboundFraming { prefix_received, body_left, .. } = stream.inbound;
+        let is_between_messages = !stream.inbound.is_partial();
+        if !stream.out.is_empty() && is_between_messages {
             return None;
         }
-        if left > NON_PARTNER_MESSAGE_LEN_MAX && !stream.partner && !stream.long_message_expected {
+        let may_be_long = stream.partner || stream.long_message_expected;
+        if body_left > NON_PARTNER_MESSAGE_LEN_MAX && !may_be_long {
             self.evict(slot, "the message is too long for a peer that is not a partner");
             return None;
         }
-        if stream.allowance == Some(0) && !stream.inbound.is_partial() {
+        if stream.allowance == Some(0) && is_between_messages {
             self.evict(slot, "too many messages from a peer that may not replicate");
             return None;
         }
-        let wanted = if left > 0 { left as usize } else { LENGTH_LEN - got }.min(buffer.len());
+        let outstanding =
+            if body_left > 0 { body_left as usize } else { LENGTH_LEN - prefix_received };
+        let wanted = outstanding.min(buffer.len());
         self.read(slot, &mut buffer[..wanted], now)
     }
 
@@ -333,7 +375,7 @@ impl StreamTable {
     ) -> Option<(StreamId, usize)> {
         loop {
             let stream =
-                self.slots[slot].as_mut().filter(|stream| stream.connected && !stream.closing)?;
+                self.slots[slot].as_mut().filter(|stream| stream.state == StreamState::Open)?;
             match stream.socket.read(buffer) {
                 Ok(0) => self.end(slot),
                 Ok(count) => {
@@ -356,6 +398,7 @@ impl StreamTable {
         if self.slots[slot].as_ref().is_some_and(|stream| !stream.partner) {
             self.make_room_for(bytes.len());
         }
+        // Making room may have evicted this very stream.
         let Some(stream) = self.slots[slot].as_mut() else { return };
         if stream.out.is_empty() {
             stream.last_write = now;
@@ -367,10 +410,12 @@ impl StreamTable {
         self.flush(slot, now);
     }
 
+    /// Writes as much output as the socket accepts. Removes a closing stream once all is sent.
     fn flush(&mut self, slot: usize, now: SimTime) {
-        let Some(stream) = self.slots[slot].as_mut().filter(|stream| stream.connected) else {
+        let Some(stream) = self.slots[slot].as_mut() else { return };
+        if stream.state == StreamState::Connecting {
             return;
-        };
+        }
         while stream.out_at < stream.out.len() {
             match stream.socket.write(&stream.out[stream.out_at..]) {
                 Ok(count) => {
@@ -385,7 +430,7 @@ impl StreamTable {
         // Release the memory, so that an idle stream does not keep the size of its last response.
         stream.out = Vec::new();
         stream.out_at = 0;
-        if stream.closing {
+        if stream.state == StreamState::Closing {
             self.remove(slot);
         }
     }
@@ -394,25 +439,28 @@ impl StreamTable {
     pub(crate) fn close(&mut self, id: StreamId, now: SimTime) {
         let Some(slot) = self.by_id.remove(&id) else { return };
         let Some(stream) = self.slots[slot].as_mut() else { return };
-        stream.closing = true;
-        // A stream that never connected cannot send its pending bytes.
-        if stream.connected { self.flush(slot, now) } else { drop(self.remove(slot)) }
+        if stream.state == StreamState::Connecting {
+            // A stream that never connected cannot send its pending bytes.
+            self.remove(slot);
+        } else {
+            stream.state = StreamState::Closing;
+            self.flush(slot, now);
+        }
     }
 
     /// Removes a stream that has ended or is being aborted, and queues an event unless the host
     /// closed it.
     pub(crate) fn end(&mut self, slot: usize) {
-        if let Some(stream) = self.remove(slot)
-            && !stream.closing
-        {
-            self.pending_events.push(if stream.connected {
-                HostInput::StreamClosed { stream: stream.id }
-            } else {
-                HostInput::StreamRefused { stream: stream.id }
-            });
-        }
+        let Some(stream) = self.remove(slot) else { return };
+        let event = match stream.state {
+            StreamState::Connecting => HostInput::StreamRefused { stream: stream.id },
+            StreamState::Open => HostInput::StreamClosed { stream: stream.id },
+            StreamState::Closing => return,
+        };
+        self.pending_events.push(event);
     }
 
+    /// Empties `slot` and shuts its socket down, without telling the host.
     fn remove(&mut self, slot: usize) -> Option<PeerStream> {
         let mut stream = self.slots[slot].take()?;
         // These calls can fail if the peer has reset the connection; the socket is dropped anyway.
@@ -447,7 +495,7 @@ impl PeerStream {
 
     fn stall_reason(&self, now: SimTime) -> Option<&'static str> {
         let since = |at: SimTime| now.since(at);
-        let waiting = self.out_at < self.out.len() || self.closing || !self.connected;
+        let waiting = self.out_at < self.out.len() || self.state != StreamState::Open;
         if waiting && since(self.last_write) > STALL_MAX {
             return Some("stopped reading");
         }
@@ -468,27 +516,27 @@ impl InboundFraming {
     /// Advances through `bytes`, tracking the message boundaries.
     fn advance(&mut self, mut bytes: &[u8], now: SimTime) {
         while !bytes.is_empty() {
-            if self.left > 0 {
-                let taken = self.left.min(bytes.len() as u64);
-                self.left -= taken;
+            if self.body_left > 0 {
+                let taken = self.body_left.min(bytes.len() as u64);
+                self.body_left -= taken;
                 bytes = &bytes[taken as usize..];
                 continue;
             }
-            if self.got == 0 {
+            if self.prefix_received == 0 {
                 self.began = now;
             }
-            self.length[self.got] = bytes[0];
-            self.got += 1;
+            self.length[self.prefix_received] = bytes[0];
+            self.prefix_received += 1;
             bytes = &bytes[1..];
-            if self.got == LENGTH_LEN {
-                self.got = 0;
-                self.left = u64::from(u32::from_be_bytes(self.length));
+            if self.prefix_received == LENGTH_LEN {
+                self.prefix_received = 0;
+                self.body_left = u64::from(u32::from_be_bytes(self.length));
             }
         }
     }
 
     fn is_partial(&self) -> bool {
-        self.got > 0 || self.left > 0
+        self.prefix_received > 0 || self.body_left > 0
     }
 }
 
