@@ -3,6 +3,17 @@
 //! The world handles events from the event loop ([`World::on_event`]) and commands from the driver
 //! of the run (boot, power cut, lookup). It records observable events in [`World::events`] for
 //! the observers, and never reads them back. Protocols are left to the hosts' services.
+//!
+//! Throughout the crate, `h` is the index of a host, and `slot` the index of a service on that
+//! host. A change must keep these rules:
+//!
+//! - Service callbacks go through `World::call`, which takes the service out of its slot so that
+//!   the service can borrow the world. What a callback causes for other services waits in
+//!   `pending`, and is delivered in order after the callback.
+//! - A host has one timer for all its services. `call` only records the service's next deadline, so
+//!   whatever calls a service must end with `World::rearm` for that host.
+//! - Every delivered packet is released exactly once: immediately, or after it has waited for the
+//!   processor or for the end of a pause.
 
 use super::attached_bus::AttachedBus;
 use super::cpu::CpuWork;
@@ -61,14 +72,16 @@ struct PrivateKey;
 #[derive(Debug)]
 pub(super) enum PendingNotification {
     /// A service has sent a notice to the other services on its host.
-    ///
-    /// The first field is the index of the sender. The second is a function that takes the notice
-    /// from its [`NoticeQueue`] and delivers it.
-    Notice(usize, fn(&mut World, usize, usize, &mut Kernel)),
-    /// The service at this index has changed or removed the host's address.
-    Address(usize),
-    /// The service in this slot has changed the registry.
-    Registry(usize),
+    Notice {
+        /// The slot of the sender, or [`OUTSIDE`].
+        from: usize,
+        /// Takes the notice from its [`NoticeQueue`] and delivers it.
+        deliver: fn(world: &mut World, h: usize, from: usize, sched: &mut Kernel),
+    },
+    /// The service in the slot `by` has changed or removed the host's address.
+    Address { by: usize },
+    /// The service in the slot `by` has changed the registry.
+    Registry { by: usize },
     /// A service has completed a graceful stop.
     Stopped,
     /// An event occurred on a TCP stream.
@@ -97,14 +110,17 @@ pub struct World {
     /// See [`World::hosts_without_address`].
     pub(super) unaddressed: SortedSet<(SubnetId, HostId)>,
     pub(super) ports: Ports,
+    /// The undelivered notifications, oldest first, each with the index of its host.
     pub(super) pending: VecDeque<(usize, PendingNotification)>,
     /// The service crashes and restarts that wait for a paused host to resume, each with the name
     /// of its service.
     pub(super) deferred_controls: Vec<(HostId, Box<str>, Control)>,
+    /// Whether [`World::deliver_pending`] is running.
     is_delivering: bool,
     /// State shared between services, with one value per type.
     shared: Vec<(TypeId, Box<dyn Any>)>,
     pub(super) tcp_out: SpareOutbox<StreamOutput>,
+    /// A reusable buffer for the hosts that subscribe to the broadcast being delivered.
     woken: Vec<u32>,
     wake_ups: u64,
     /// The hosts of the last three upcoming events, newest first, each with the time by which a
@@ -218,12 +234,12 @@ impl World {
     #[inline]
     pub fn adapters(&self, id: HostId) -> impl Iterator<Item = Adapter> + '_ {
         let host = &self.hosts[id.0 as usize];
-        let more = host.system.as_ref().map_or(&[][..], |system| &system.bound);
-        (0..more.len() + 1).map(move |place| match place.checked_sub(1) {
+        let secondary = host.system.as_ref().map_or(&[][..], |system| &system.bound);
+        (0..secondary.len() + 1).map(move |index| match index.checked_sub(1) {
             None => (host.interface, host.subnet, host.address),
-            Some(place) => {
-                let (subnet, address, _) = self.net.interface(more[place]);
-                (more[place], subnet, address)
+            Some(index) => {
+                let (subnet, address, _) = self.net.interface(secondary[index]);
+                (secondary[index], subnet, address)
             }
         })
     }
@@ -241,18 +257,19 @@ impl World {
 
     /// Returns the shared value of type `T`, if one has been created.
     pub fn shared<T: Any>(&self) -> Option<&T> {
-        self.shared.iter().find(|(of, _)| *of == TypeId::of::<T>())?.1.downcast_ref()
+        self.shared.iter().find(|(type_id, _)| *type_id == TypeId::of::<T>())?.1.downcast_ref()
     }
 
     /// Returns the shared value of type `T`, creating a default one if necessary.
     #[inline]
     pub fn shared_mut<T: Any + Default>(&mut self) -> &mut T {
         let kind = TypeId::of::<T>();
-        let place = self.shared.iter().position(|(of, _)| *of == kind).unwrap_or_else(|| {
-            self.shared.push((kind, Box::<T>::default()));
-            self.shared.len() - 1
-        });
-        self.shared[place].1.downcast_mut().expect("each value is filed under the ID of its type")
+        let index =
+            self.shared.iter().position(|(type_id, _)| *type_id == kind).unwrap_or_else(|| {
+                self.shared.push((kind, Box::<T>::default()));
+                self.shared.len() - 1
+            });
+        self.shared[index].1.downcast_mut().expect("each value is filed under the ID of its type")
     }
 
     pub(super) fn emit(&mut self, h: usize, what: HostEventKind<'static>, sched: &Kernel) {
@@ -275,10 +292,11 @@ impl World {
 
     #[inline(never)]
     fn choose_adapter(&self, h: usize, to: Ipv4Addr) -> Option<Adapter> {
-        let there = self.net.subnet_of(to)?;
-        let all = || self.adapters(HostId(h as u32));
-        let routed = || all().find(|(_, on, _)| self.net.is_reachable(*on, there));
-        all().find(|(_, on, _)| *on == there).or_else(routed)
+        let destination = self.net.subnet_of(to)?;
+        let adapters = || self.adapters(HostId(h as u32));
+        let routed =
+            || adapters().find(|(_, subnet, _)| self.net.is_reachable(*subnet, destination));
+        adapters().find(|(_, subnet, _)| *subnet == destination).or_else(routed)
     }
 }
 
@@ -298,9 +316,10 @@ impl World {
         if let Some(called) = &mut self.called_hosts {
             called.push(HostId(h as u32));
         }
-        let done = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
+        let result = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
         let host = &mut self.hosts[h];
+        // A service states its deadline by the host's clock.
         let next = host.clock.sim_time(next);
         let place = &mut host.services[slot];
         // The slot is empty. An assignment would still call the code that drops a service.
@@ -309,7 +328,7 @@ impl World {
         if !self.pending.is_empty() {
             self.deliver_pending(sched);
         }
-        Some(done)
+        Some(result)
     }
 
     /// Runs `act` on every service of a host, in installation order.
@@ -334,12 +353,12 @@ impl World {
     ) -> Option<R> {
         let h = id.0 as usize;
         let slot = self.hosts[h].slot_of::<T>()?;
-        let done = self.call(h, slot, sched, |service, cx| {
+        let result = self.call(h, slot, sched, |service, cx| {
             let service: &mut dyn Any = service;
             service.downcast_mut().map(|service| act(service, cx))
         });
         self.rearm(h, sched);
-        done.flatten()
+        result.flatten()
     }
 
     /// Sends `notice` to all services of host `h`.
@@ -359,7 +378,7 @@ impl World {
             let (_, notice) = oldest.expect("each pending notice is in the queue of its type");
             world.deliver_notice(h, from, &notice, sched);
         };
-        self.pending.push_back((h, PendingNotification::Notice(from, deliver)));
+        self.pending.push_back((h, PendingNotification::Notice { from, deliver }));
     }
 
     fn deliver_notice(&mut self, h: usize, from: usize, notice: &dyn Any, sched: &mut Kernel) {
@@ -382,13 +401,13 @@ impl World {
         self.is_delivering = true;
         while let Some((h, pending)) = self.pending.pop_front() {
             match pending {
-                PendingNotification::Notice(from, deliver) => deliver(self, h, from, sched),
-                PendingNotification::Registry(by) => {
+                PendingNotification::Notice { from, deliver } => deliver(self, h, from, sched),
+                PendingNotification::Registry { by } => {
                     for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != by) {
                         self.call(h, slot, sched, |service, cx| service.registry_changed(None, cx));
                     }
                 }
-                PendingNotification::Address(by) => self.address_changed(h, by, sched),
+                PendingNotification::Address { by } => self.address_changed(h, by, sched),
                 PendingNotification::Stopped => self.stop_next(h, sched),
                 PendingNotification::Stream(id, event) => {
                     let sockets = self.hosts[h].sockets.as_mut();
@@ -519,7 +538,7 @@ impl World {
         let port = self.net.packet(packet).header.destination.port();
         let sniffers =
             self.ports.sniffers(subnet, port).into_iter().map(|sniffer| sniffer.host as u32);
-        let all: SortedSet<u32> = subscribers.iter().copied().chain(sniffers).collect();
+        let recipients: SortedSet<u32> = subscribers.iter().copied().chain(sniffers).collect();
         let is_skipped = |&h: &u32| match only {
             Some(host) => host.0 != h,
             None => {
@@ -527,7 +546,7 @@ impl World {
                     && !self.net.impair_broadcast(packet, ActorId(h), sched)
             }
         };
-        all.iter().copied().filter(is_skipped).collect()
+        recipients.iter().copied().filter(is_skipped).collect()
     }
 
     /// Delivers a packet to host `h`, which becomes responsible for releasing it.
@@ -554,6 +573,7 @@ impl World {
                         sched,
                     );
                 }
+                // The service returns the processor work that the datagram needs, if any.
                 let deliver =
                     |slot| self.deliver_datagram(h, slot, packet, sched, Service::on_datagram)?;
                 match slot.and_then(deliver) {
@@ -613,12 +633,15 @@ impl World {
         let mut buffer = self.payload.take().unwrap_or_else(|| Box::new([0; PAYLOAD_MAX]));
         let bytes = self.net.copy_payload(packet, &mut buffer);
         let received = Received { from, to, broadcast: false, bytes, packet };
-        let done = self.call(h, slot, sched, |service, cx| act(service, &received, cx));
+        let result = self.call(h, slot, sched, |service, cx| act(service, &received, cx));
         self.payload.get_or_insert(buffer);
-        done
+        result
     }
 
+    /// Ends the boot of host `h`, or runs what is due on it: first TCP, then the services in
+    /// installation order, and then the flush of the registry.
     pub(super) fn on_timer(&mut self, h: usize, sched: &mut Kernel) {
+        // The timer has fired, so `rearm` must set it even if the deadline stays the same.
         self.hosts[h].armed = SimTime::MAX;
         match self.hosts[h].state {
             HostState::Booting => self.start_services(h, sched),
@@ -700,6 +723,7 @@ impl World {
 
 /// Processor and streams.
 impl World {
+    /// Queues a packet for the host's processor, or drops it if the queue is full.
     fn submit(&mut self, h: usize, work: CpuWork, queued: QueuedPacket, sched: &mut Kernel) {
         let bytes = self.net.packet(queued.packet).payload.len();
         let Some(hardware) = &mut self.hosts[h].hardware else {
@@ -713,6 +737,7 @@ impl World {
         self.start_work(h, sched);
     }
 
+    /// Starts the next queued work, if the processor is free.
     fn start_work(&mut self, h: usize, sched: &mut Kernel) {
         if let Some(hardware) = &mut self.hosts[h].hardware
             && let Some(cost) = hardware.cpu.start()
@@ -745,19 +770,21 @@ impl World {
         self.net.release(packet);
     }
 
-    /// Drops the TCP streams and queued processor work of service `of`, or of all services if
-    /// `None`.
-    pub(super) fn end_work(&mut self, h: usize, of: Option<usize>, sched: &mut Kernel) {
-        let no_streams =
-            self.hosts[h].sockets.as_mut().is_some_and(|sockets| sockets.drop_sockets(of));
+    /// Drops the TCP streams and queued processor work of the service in `slot`, or of all
+    /// services if `slot` is `None`.
+    pub(super) fn end_work(&mut self, h: usize, slot: Option<usize>, sched: &mut Kernel) {
+        let is_stack_reset =
+            self.hosts[h].sockets.as_mut().is_some_and(|sockets| sockets.drop_sockets(slot));
         self.hosts[h].streams_changed();
-        if no_streams {
-            self.pending
-                .retain(|(at, what)| *at != h || !matches!(what, PendingNotification::Stream(..)));
+        if is_stack_reset {
+            self.pending.retain(|(host, pending)| {
+                *host != h || !matches!(pending, PendingNotification::Stream(..))
+            });
         }
         let Some(hardware) = &mut self.hosts[h].hardware else { return };
         let is_dropped = |queued: &QueuedPacket| {
-            of.is_none() || no_streams && queued.slot.is_none() || queued.slot == of
+            let is_segment = queued.slot.is_none();
+            slot.is_none() || (is_stack_reset && is_segment) || queued.slot == slot
         };
         for queued in hardware.cpu.remove_matching(is_dropped) {
             self.net.mark_lost(queued.packet, DropCause::ServiceStopped);

@@ -114,7 +114,7 @@ impl HostContext<'_> {
     /// when the current callback returns.
     pub fn registry_changed(&mut self) {
         self.world.record_registry_change(self.h, self.sched);
-        self.world.pending.push_back((self.h, PendingNotification::Registry(self.slot)));
+        self.world.pending.push_back((self.h, PendingNotification::Registry { by: self.slot }));
     }
 
     /// Makes this service responsible for saving the registry hive `name`. The host's operating
@@ -344,7 +344,7 @@ impl HostContext<'_> {
         let new = address.unwrap_or(Ipv4Addr::UNSPECIFIED);
         if std::mem::replace(&mut host.address, new) != new {
             self.world.update_unaddressed(self.h);
-            self.world.pending.push_back((self.h, PendingNotification::Address(self.slot)));
+            self.world.pending.push_back((self.h, PendingNotification::Address { by: self.slot }));
         }
         true
     }

@@ -1,5 +1,29 @@
 //! The network as the world sees it: building the topology, sending packets, handling events and
 //! receiving deliveries.
+//!
+//! A packet stays in one slot of the packet store, which this file calls `index`, and travels in
+//! hops. Each hop crosses a *medium*: a subnet, one direction of a link, or the loopback.
+//! `transmit` writes the hop's target into the slot and schedules one event. `on_event` then
+//! forwards the packet or returns a [`Delivery`]. The meaning of the slot's `target` depends on its
+//! `target_kind`:
+//!
+//! | `HopTarget` | `target` is the index of |
+//! | --- | --- |
+//! | `Interface` | an interface |
+//! | `Router`, `Relay` | a router |
+//! | `Subnet`, `SubnetRelayed` | a subnet |
+//! | `Listener` | a host |
+//!
+//! A change must keep these rules:
+//!
+//! - Each slot is freed exactly once: by `drop_packet`, by [`Network::release`] after a delivery,
+//!   or at the end of a `Relay` hop. A duplicate or a relayed broadcast has a slot of its own.
+//! - The fast path in `transmit` must count and schedule exactly as `transmit_slow_path` does, so
+//!   that a capture does not change the run.
+//! - The *holder* of an address is the index of an interface, or that of a router with `ROUTER_BIT`
+//!   set. Test the bit before indexing `interfaces`.
+//! - Sending and receiving are the simulator's hottest code, and inlining depends on module
+//!   boundaries. Measure before moving or splitting those functions.
 
 mod routing;
 mod unrouted;
@@ -74,6 +98,14 @@ pub enum SendError {
     /// The payload, whose length in bytes is given, exceeds [`PAYLOAD_MAX`].
     #[error("a payload of {0} bytes exceeds the limit of {PAYLOAD_MAX} bytes")]
     TooLong(usize),
+}
+
+/// Whether a packet on a medium is the original, or a duplicate that arose on this hop.
+#[derive(Copy, Clone, PartialEq)]
+enum Transmission {
+    /// A duplicate is not duplicated again on this hop, and message rules do not apply to it.
+    Duplicate,
+    Original,
 }
 
 /// A simulated network of subnets, routers, links and interfaces, and the packets in flight on it.
@@ -277,6 +309,7 @@ impl Network {
             _ => on.assign(address, id.0)?,
         }
         let address = u32::from(address);
+        // While hosts are attached in ascending order, none can have a second interface.
         if self.interfaces.last().is_some_and(|last| host <= last.host) {
             self.first_multihomed = self.first_multihomed.min(host);
         }
@@ -311,6 +344,7 @@ impl Network {
         if old.attached && old.subnet == subnet && old.address == u32::from(address) {
             return Ok(());
         }
+        // Take the new address first, so that a failure leaves the interface as it was.
         self.subnets[subnet.0 as usize].assign(address, interface.0)?;
         self.detach(interface);
         let moved = &mut self.interfaces[interface.0 as usize];
@@ -321,10 +355,15 @@ impl Network {
     /// Detaches an interface from its subnet. [`Network::move_interface`] attaches it again.
     pub fn detach(&mut self, interface: InterfaceId) {
         let old = &mut self.interfaces[interface.0 as usize];
-        let had = std::mem::take(&mut old.address);
+        let address = std::mem::take(&mut old.address);
+        let was_attached = std::mem::take(&mut old.attached);
         old.unrouted_bits = None;
-        if std::mem::take(&mut old.attached) && had != 0 && self.unrouted.remove(&had).is_none() {
-            self.subnets[old.subnet.0 as usize].set_holder(Ipv4Addr::from(had), None);
+        if !was_attached || address == 0 {
+            return;
+        }
+        // An address is listed either in `unrouted` or in its subnet.
+        if self.unrouted.remove(&address).is_none() {
+            self.subnets[old.subnet.0 as usize].set_holder(Ipv4Addr::from(address), None);
         }
     }
 
@@ -382,8 +421,8 @@ impl Network {
             return Err(SendError::TooLong(payload.len()));
         }
         let interface = self.interfaces[from.0 as usize];
-        let here = interface.subnet.0;
-        let subnet = &self.subnets[here as usize];
+        let source_subnet = interface.subnet.0;
+        let subnet = &self.subnets[source_subnet as usize];
         let medium = subnet.medium;
         let mut message = None;
         if self.packet_events.is_on {
@@ -404,21 +443,25 @@ impl Network {
         }
         let slot = self.packets.slot_mut(index);
         slot.medium = medium;
+        // Any kind but `Router` tells `transmit` that this is the first hop.
         slot.target_kind = HopTarget::Interface;
-        let address = slot.destination;
+        let destination = slot.destination;
         let prefix = subnet.prefix;
         if let Some(network) = interface.unrouted_network() {
-            self.send_unrouted(index, here, network, sched);
-        } else if address == u32::MAX || address == u32::from(prefix.broadcast()) {
-            self.broadcast(index, here, HopTarget::Subnet, sched);
-        } else if prefix.contains(Ipv4Addr::from(address)) {
-            self.packets.slot_mut(index).subnet = here;
-            self.deliver_on(index, here, sched);
-        } else if interface.host < self.first_multihomed || !self.is_own(interface.host, address) {
-            self.send_to_router(index, here, address, sched);
+            self.send_unrouted(index, source_subnet, network, sched);
+        } else if destination == u32::MAX || destination == u32::from(prefix.broadcast()) {
+            self.broadcast(index, source_subnet, HopTarget::Subnet, sched);
+        } else if prefix.contains(Ipv4Addr::from(destination)) {
+            self.packets.slot_mut(index).subnet = source_subnet;
+            self.deliver_on(index, source_subnet, sched);
+        } else if interface.host < self.first_multihomed
+            || !self.is_own(interface.host, destination)
+        {
+            self.send_to_router(index, source_subnet, destination, sched);
         } else {
-            self.packets.slot_mut(index).subnet = here;
-            let holder = self.holder_anywhere(address).unwrap_or(from.0);
+            // The destination is another interface of the sending host.
+            self.packets.slot_mut(index).subnet = source_subnet;
+            let holder = self.holder_anywhere(destination).unwrap_or(from.0);
             self.transmit(LOOPBACK, index, HopTarget::Interface, holder, interface.host, sched);
         }
         Ok(())
@@ -433,6 +476,7 @@ impl Network {
         let slot = self.packets.slot(index);
         let (kind, target) = (slot.target_kind, slot.target);
         let medium = &mut self.media[slot.medium as usize];
+        // The medium has gone down since the packet was put on it, even if it is up again.
         if medium.epoch != slot.epoch {
             self.drop_packet(index, DropCause::MediumDown);
             return None;
@@ -526,12 +570,12 @@ impl Network {
     fn prefetch_addressees(&self, index: u32) {
         let [for_entry, for_interface] = self.prefetch_history.shift(index).map(|index| {
             let slot = self.packets.slot(index);
-            self.subnets.get(slot.subnet as usize).map(|on| (on, slot.destination))
+            self.subnets.get(slot.subnet as usize).map(|subnet| (subnet, slot.destination))
         });
-        if let Some((on, address)) = for_entry {
-            on.addresses.prefetch(address & !on.prefix.mask());
+        if let Some((subnet, address)) = for_entry {
+            subnet.addresses.prefetch(address & !subnet.prefix.mask());
         }
-        let holder = for_interface.and_then(|(on, address)| on.holder(address));
+        let holder = for_interface.and_then(|(subnet, address)| subnet.holder(address));
         if let Some(interface) = holder.and_then(|holder| self.interfaces.get(holder as usize)) {
             prefetch(interface);
         }
@@ -634,15 +678,16 @@ impl Network {
         !is_delayed
     }
 
+    /// Sends a packet from the subnet `from` to the first router on the way to `address`.
     #[inline(always)]
-    fn send_to_router<S: Scheduler>(&mut self, index: u32, here: u32, address: u32, sched: &mut S) {
-        let Some(there) = self.prefixes.find(address) else {
+    fn send_to_router<S: Scheduler>(&mut self, index: u32, from: u32, address: u32, sched: &mut S) {
+        let Some(to) = self.prefixes.find(address) else {
             return self.drop_packet(index, DropCause::NoRoute);
         };
-        let Hop::Router { medium, router, actor } = self.next_hop(here as usize, there) else {
-            return self.drop_stranded(index, here as usize, there);
+        let Hop::Router { medium, router, actor } = self.next_hop(from as usize, to) else {
+            return self.drop_stranded(index, from as usize, to);
         };
-        self.packets.slot_mut(index).subnet = there.0;
+        self.packets.slot_mut(index).subnet = to.0;
         self.transmit(medium, index, HopTarget::Router, router.0, actor, sched);
     }
 
@@ -693,38 +738,45 @@ impl Network {
 
     /// Puts a packet on its destination subnet.
     #[inline(always)]
-    fn deliver_on<S: Scheduler>(&mut self, index: u32, subnet: u32, sched: &mut S) {
+    fn deliver_on<S: Scheduler>(&mut self, index: u32, subnet_index: u32, sched: &mut S) {
         let slot = self.packets.slot(index);
         let from = slot.from;
-        let on = &self.subnets[subnet as usize];
-        let Some(holder) = on.holder(slot.destination).filter(|h| h & ROUTER_BIT == 0) else {
+        let subnet = &self.subnets[subnet_index as usize];
+        let Some(holder) = subnet.holder(slot.destination).filter(|h| h & ROUTER_BIT == 0) else {
             // The address is unassigned or belongs to a router, which runs no services.
-            self.packets.slot_mut(index).medium = on.medium;
+            self.packets.slot_mut(index).medium = subnet.medium;
             return self.drop_packet(index, DropCause::NoHost);
         };
-        let medium = if holder == from.0 { LOOPBACK } else { on.medium };
+        let medium = if holder == from.0 { LOOPBACK } else { subnet.medium };
         let actor = self.interfaces[holder as usize].host;
         self.transmit(medium, index, HopTarget::Interface, holder, actor, sched);
     }
 
-    fn broadcast<S: Scheduler>(&mut self, index: u32, subnet: u32, kind: HopTarget, sched: &mut S) {
-        let on = &self.subnets[subnet as usize];
-        let (medium, actor) = (on.medium, on.actor);
-        self.packets.slot_mut(index).subnet = subnet;
-        self.transmit(medium, index, kind, subnet, actor, sched);
+    fn broadcast<S: Scheduler>(
+        &mut self,
+        index: u32,
+        subnet_index: u32,
+        kind: HopTarget,
+        sched: &mut S,
+    ) {
+        let subnet = &self.subnets[subnet_index as usize];
+        let (medium, actor) = (subnet.medium, subnet.actor);
+        self.packets.slot_mut(index).subnet = subnet_index;
+        self.transmit(medium, index, kind, subnet_index, actor, sched);
     }
 
     /// Relays a broadcast through every router on `subnet` that forwards broadcasts.
     fn relay_from<S: Scheduler>(&mut self, index: u32, subnet: u32, sched: &mut S) {
         for i in 0..self.subnets[subnet as usize].routers.len() {
             let router = self.subnets[subnet as usize].routers[i];
-            let at = &self.routers[router.0 as usize];
-            if !at.up || !at.config.forward_broadcasts || self.packets.slot(index).ttl <= 1 {
+            let relay = &self.routers[router.0 as usize];
+            if !relay.up || !relay.config.forward_broadcasts || self.packets.slot(index).ttl <= 1 {
                 continue;
             }
             self.relay_onto(index, router.0, Some(subnet), sched);
-            for l in 0..self.routers[router.0 as usize].links.len() {
-                let link = &self.links[self.routers[router.0 as usize].links[l].0 as usize];
+            for link_index in 0..self.routers[router.0 as usize].links.len() {
+                let link =
+                    &self.links[self.routers[router.0 as usize].links[link_index].0 as usize];
                 let (medium, other) = link.leaving(router);
                 let copy = self.relayed_copy(index, router.0);
                 let actor = self.routers[other.0 as usize].actor;
@@ -741,11 +793,11 @@ impl Network {
         except: Option<u32>,
         sched: &mut S,
     ) {
-        let at = &self.routers[router as usize];
-        if !at.up || !at.config.forward_broadcasts || self.packets.slot(index).ttl <= 1 {
+        let relay = &self.routers[router as usize];
+        if !relay.up || !relay.config.forward_broadcasts || self.packets.slot(index).ttl <= 1 {
             return;
         }
-        for i in 0..at.attached.len() {
+        for i in 0..relay.attached.len() {
             let subnet = self.routers[router as usize].attached[i].0.0;
             if Some(subnet) != except {
                 let copy = self.relayed_copy(index, router);
@@ -758,15 +810,16 @@ impl Network {
     fn relayed_copy(&mut self, index: u32, router: u32) -> u32 {
         let copy = self.duplicate(index);
         let slot = self.packets.slot_mut(copy);
+        // `transmit` takes the target of the previous hop for the forwarding router.
         (slot.ttl, slot.target_kind, slot.target) = (slot.ttl - 1, HopTarget::Router, router);
         copy
     }
 
-    /// Puts a packet on a medium.
+    /// Puts a packet on a medium, toward `target`. The event of its arrival goes to `actor`.
     #[inline(always)]
     fn transmit<S: Scheduler>(
         &mut self,
-        medium: u32,
+        medium_index: u32,
         index: u32,
         kind: HopTarget,
         target: u32,
@@ -774,26 +827,34 @@ impl Network {
         sched: &mut S,
     ) {
         let slot = self.packets.slot_mut(index);
-        let on = &mut self.media[medium as usize];
+        let medium = &mut self.media[medium_index as usize];
         // A packet whose previous hop ended at a router is being forwarded by that router.
         let forwarder = (slot.target_kind == HopTarget::Router).then_some(RouterId(slot.target));
-        (slot.medium, slot.epoch, slot.target_kind, slot.target) = (medium, on.epoch, kind, target);
+        (slot.medium, slot.epoch, slot.target_kind, slot.target) =
+            (medium_index, medium.epoch, kind, target);
         let now = sched.now();
-        if on.plain && on.up && !self.rules.any_active(now) && self.capture.is_none() {
+        if medium.plain && medium.up && !self.rules.any_active(now) && self.capture.is_none() {
             self.sent += 1;
-            on.counters.sent += 1;
-            on.counters.bytes += u64::from(slot.wire_bytes());
+            medium.counters.sent += 1;
+            medium.counters.bytes += u64::from(slot.wire_bytes());
             let payload = NETWORK_EVENT | index;
-            match on.channel {
+            match medium.channel {
                 Some(channel) => sched.schedule_on(channel, actor, payload),
-                None => sched.schedule(now + on.config.delay.0, actor, payload),
+                None => sched.schedule(now + medium.config.delay.0, actor, payload),
             };
             return;
         }
         if forwarder.is_none() && self.capture.is_some() {
             self.identifications.assign(index);
         }
-        self.transmit_slow_path(medium, index, actor, forwarder, true, sched);
+        self.transmit_slow_path(
+            medium_index,
+            index,
+            actor,
+            forwarder,
+            Transmission::Original,
+            sched,
+        );
     }
 
     /// Puts a packet on a medium in the general case.
@@ -803,32 +864,33 @@ impl Network {
     #[inline(never)]
     fn transmit_slow_path<S: Scheduler>(
         &mut self,
-        medium: u32,
+        medium_index: u32,
         index: u32,
         actor: ActorId,
         forwarder: Option<RouterId>,
-        may_duplicate: bool,
+        transmission: Transmission,
         sched: &mut S,
     ) {
         let now = sched.now();
-        let mut fate = self.packet_fate(medium, index, now);
-        let is_first_hop = forwarder.is_none() && may_duplicate && medium != LOOPBACK;
+        let mut fate = self.packet_fate(medium_index, index, now);
+        let is_original = transmission == Transmission::Original;
+        let is_first_hop = forwarder.is_none() && is_original && medium_index != LOOPBACK;
         if is_first_hop && self.rules.may_select_messages() {
             self.apply_message_rules(index, now, &mut fate);
         }
         let bytes = self.packets.slot(index).wire_bytes();
-        let on = &mut self.media[medium as usize];
+        let medium = &mut self.media[medium_index as usize];
         self.sent += 1;
-        on.counters.sent += 1;
-        on.counters.bytes += u64::from(bytes);
+        medium.counters.sent += 1;
+        medium.counters.bytes += u64::from(bytes);
         let mut arrival = Arrival::Fixed;
         if fate.dropped.is_none() {
-            arrival = on.arrival(now, bytes, fate.extra_delay);
+            arrival = medium.arrival(now, bytes, fate.extra_delay);
             if arrival == Arrival::QueueFull {
                 fate.dropped = Some(DropCause::QueueFull);
             }
         }
-        if let Some(capture) = self.capture.as_mut().filter(|_| medium != LOOPBACK) {
+        if let Some(capture) = self.capture.as_mut().filter(|_| medium_index != LOOPBACK) {
             let slot = self.packets.slot(index);
             let host = |interface: u32| Station::Host(self.interfaces[interface as usize].host);
             capture.frame(&Frame {
@@ -840,7 +902,7 @@ impl Network {
                 },
                 identification: self.identifications.get(index),
                 time: now,
-                place: on.place,
+                place: medium.place,
                 header: self.packets.header(index),
                 payload: self.packets.payload(index),
                 dropped: fate.dropped,
@@ -850,29 +912,36 @@ impl Network {
             return self.drop_packet(index, cause);
         }
         let payload = NETWORK_EVENT | index;
-        match (arrival, on.channel) {
+        match (arrival, medium.channel) {
             (Arrival::At(at), _) => sched.schedule(at, actor, payload),
             (_, Some(channel)) => sched.schedule_on(channel, actor, payload),
-            (_, None) => sched.schedule(now + on.config.delay.0, actor, payload),
+            (_, None) => sched.schedule(now + medium.config.delay.0, actor, payload),
         };
-        if fate.duplicate && may_duplicate {
-            on.counters.duplicated += 1;
+        if fate.duplicate && is_original {
+            medium.counters.duplicated += 1;
             let copy = self.duplicate(index);
-            self.transmit_slow_path(medium, copy, actor, forwarder, false, sched);
+            self.transmit_slow_path(
+                medium_index,
+                copy,
+                actor,
+                forwarder,
+                Transmission::Duplicate,
+                sched,
+            );
         }
     }
 
     /// Determines the effect of the medium and the active rules on a packet.
-    fn packet_fate(&mut self, medium: u32, index: u32, now: SimTime) -> PacketFate {
-        if medium == LOOPBACK {
+    fn packet_fate(&mut self, medium_index: u32, index: u32, now: SimTime) -> PacketFate {
+        if medium_index == LOOPBACK {
             return PacketFate::PASS;
         }
-        let on = &mut self.media[medium as usize];
-        if !on.up {
+        let medium = &mut self.media[medium_index as usize];
+        if !medium.up {
             return PacketFate { dropped: Some(DropCause::MediumDown), ..PacketFate::PASS };
         }
-        let place = on.place;
-        let mut fate = on.draw_fate();
+        let place = medium.place;
+        let mut fate = medium.draw_fate();
         if fate.dropped.is_none() && self.rules.any_active(now) {
             let slot = self.packets.slot(index);
             let sender = &self.interfaces[slot.from.0 as usize];
@@ -896,6 +965,7 @@ impl Network {
         fate
     }
 
+    /// Applies the rules that select single messages, and flips the payload bits that they corrupt.
     #[cold]
     fn apply_message_rules(&mut self, index: u32, now: SimTime, fate: &mut PacketFate) {
         let slot = self.packets.slot(index);
@@ -924,12 +994,14 @@ impl Network {
         *self.missed.entry(host).or_default() += 1;
     }
 
+    /// Frees a packet, and counts the drop for the medium that its slot names.
     fn drop_packet(&mut self, index: u32, cause: DropCause) {
         self.mark_lost(PacketHandle(index), cause);
         let medium = &mut self.media[self.packets.slot(index).medium as usize];
         medium.counters.drop_one(cause);
-        let unwanted = [DropCause::NoHost, DropCause::InterfaceDown, DropCause::BroadcastRefused];
-        self.lost += u64::from(!unwanted.contains(&cause));
+        let no_receiver =
+            [DropCause::NoHost, DropCause::InterfaceDown, DropCause::BroadcastRefused];
+        self.lost += u64::from(!no_receiver.contains(&cause));
         if let (DropCause::MediumDown, FrameLocation::Link { link, .. }) = (cause, medium.place) {
             self.outages.count(Carrier::Link(link));
         }
@@ -940,6 +1012,8 @@ impl Network {
         self.holder_anywhere(address).is_some_and(|h| self.interfaces[h as usize].host == host)
     }
 
+    /// Returns the index of the host interface that has `address`, on any subnet. Never returns a
+    /// router.
     fn holder_anywhere(&self, address: u32) -> Option<u32> {
         if let Some(&holder) = self.unrouted.get(&address) {
             return Some(holder);

@@ -13,6 +13,14 @@
 //! not widen the buckets indefinitely. The width changes only after as many events have been
 //! executed (or arrived late) as are pending, so the amortized cost of moving everything is
 //! constant.
+//!
+//! A change must keep these rules:
+//!
+//! - Events are popped in the order of (time, ID), whatever the bucket width.
+//! - `side` is always exact: call `offer` when a side queue may have a new head, and
+//!   `refresh_side_head` after removing an entry from one.
+//! - `horizon` may be too early, which costs a call of `open_next`, but never too late.
+//! - A cancelled timer keeps its key in the run, so a reader of the run must expect stale keys.
 
 use super::channels::{Channels, PushOutcome};
 use super::chunks::Chunks;
@@ -53,6 +61,8 @@ const FRESH_MAX: usize = 64;
 /// The bit that is set in a sort key of the current bucket if the key refers to a timer rather than
 /// an event.
 const TIMER: u32 = 1 << 31;
+/// The number of low bits of a sort key that identify the event or timer. The time is above them.
+const ENTRY_BITS: u32 = u32::BITS;
 
 /// The event queue that simulation runs use.
 ///
@@ -65,9 +75,11 @@ pub struct Merged {
     /// The upper 32 bits of a key hold the time in nanoseconds since `run_begin`. The lower 32 bits
     /// hold the index of the event's slot or of the timer.
     run: Vec<u64>,
+    /// The index in `run` of the next entry to dispatch.
     run_at: usize,
     /// The index in `run` up to which events have been prefetched.
     prefetched: usize,
+    /// The time at which the current bucket begins, in nanoseconds.
     run_begin: u64,
     /// A lower bound, in nanoseconds, on the due time of every entry in the buckets that have not
     /// been opened yet.
@@ -94,6 +106,7 @@ pub struct Merged {
     /// The ranges of event slots that the current bucket occupies. The slots are freed once the
     /// whole bucket has been dispatched.
     run_chunks: Vec<Range<u32>>,
+    /// See [`Merged::place_spill`].
     spill: Vec<BucketContents>,
     sorter: KeySorter,
     /// The time of the most recently popped event, in nanoseconds.
@@ -133,8 +146,8 @@ struct SideHead {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum EventSource {
-    Event,
-    Timer,
+    LateEvent,
+    LateTimer,
     Channel,
     Nowhere,
 }
@@ -236,7 +249,7 @@ impl Queue for Merged {
     fn arm(&mut self, timer: TimerId, at: SimTime, id: EventId) {
         self.cancel(timer);
         if self.timers.arm(timer.0, at.0, id.0, &mut self.rings) {
-            self.offer(at.0, id.0, EventSource::Timer);
+            self.offer(at.0, id.0, EventSource::LateTimer);
             self.record_late_arrival();
         } else {
             self.horizon = self.horizon.min(at.0);
@@ -273,7 +286,7 @@ impl Queue for Merged {
                 }
                 return self.pop_side(end, touch);
             };
-            let time = self.run_begin + (key >> 32);
+            let time = self.run_begin + (key >> ENTRY_BITS);
             if time >= self.side.time {
                 if self.is_stale(key as u32) {
                     // The timer was cancelled, so its ID may have changed and must not be compared.
@@ -289,13 +302,13 @@ impl Queue for Merged {
             }
             self.prefetch_run(&mut touch);
             self.run_at += 1;
-            let what = key as u32;
-            let event = if what & TIMER == 0 {
+            let entry = key as u32;
+            let event = if entry & TIMER == 0 {
                 self.stored -= 1;
-                let &Event { time, id, target, payload } = self.chunks.get(what);
+                let &Event { time, id, target, payload } = self.chunks.get(entry);
                 Event { time, id, target, payload }
             } else {
-                match self.timers.fire(what & !TIMER) {
+                match self.timers.fire(entry & !TIMER) {
                     Some(event) => event,
                     None => continue,
                 }
@@ -308,21 +321,21 @@ impl Queue for Merged {
     fn next_time(&mut self) -> Option<SimTime> {
         loop {
             let Some(&key) = self.run.get(self.run_at) else {
-                let aside = self.side.source != EventSource::Nowhere;
+                let has_side = self.side.source != EventSource::Nowhere;
                 if self.side.time < self.horizon {
                     return Some(SimTime(self.side.time));
                 }
-                let until = if aside { self.side.time } else { u64::MAX };
+                let until = if has_side { self.side.time } else { u64::MAX };
                 if self.open_next(SimTime(until)) {
                     continue;
                 }
-                return aside.then_some(SimTime(self.side.time));
+                return has_side.then_some(SimTime(self.side.time));
             };
             if self.is_stale(key as u32) {
                 self.run_at += 1;
                 continue;
             }
-            return Some(SimTime((self.run_begin + (key >> 32)).min(self.side.time)));
+            return Some(SimTime((self.run_begin + (key >> ENTRY_BITS)).min(self.side.time)));
         }
     }
 
@@ -358,7 +371,7 @@ impl Merged {
     #[inline(never)]
     fn push_late(&mut self, event: Event) {
         self.late.push(Reverse((event.time.0, event.id.0, event.target.0, event.payload)));
-        self.offer(event.time.0, event.id.0, EventSource::Event);
+        self.offer(event.time.0, event.id.0, EventSource::LateEvent);
         self.record_late_arrival();
     }
 
@@ -412,13 +425,14 @@ impl Merged {
         };
         self.side = SideHead { time, id, source };
         if let Some(&Reverse((time, id, _, _))) = self.late.peek() {
-            self.offer(time, id, EventSource::Event);
+            self.offer(time, id, EventSource::LateEvent);
         }
         if let Some((time, id)) = self.timers.first_late() {
-            self.offer(time, id, EventSource::Timer);
+            self.offer(time, id, EventSource::LateTimer);
         }
     }
 
+    /// Removes and returns the entry that `side` describes, unless it is due after `end`.
     #[inline(always)]
     fn pop_side(&mut self, end: SimTime, touch: impl FnMut(&Event)) -> Option<Event> {
         if self.side.time > end.0 {
@@ -443,8 +457,8 @@ impl Merged {
         let together = self.late.len() + self.timers.late();
         let event = match self.side.source {
             EventSource::Nowhere | EventSource::Channel => return None,
-            EventSource::Timer => self.timers.pop_late(),
-            EventSource::Event => {
+            EventSource::LateTimer => self.timers.pop_late(),
+            EventSource::LateEvent => {
                 let Reverse((time, id, target, payload)) = self.late.pop()?;
                 let (time, id) = (SimTime(time), EventId(id));
                 Event { time, id, target: ActorId(target), payload }
@@ -465,15 +479,20 @@ impl Merged {
     }
 
     /// Returns `true` if an entry of the current bucket is a timer that was cancelled after the
-    /// bucket was sorted. `what` identifies the entry, and is the lower 32 bits of its sort key.
+    /// bucket was sorted. `entry` is the lower 32 bits of the sort key.
     #[inline(always)]
-    fn is_stale(&self, what: u32) -> bool {
-        what & TIMER != 0 && !self.timers.is_in_run(what & !TIMER)
+    fn is_stale(&self, entry: u32) -> bool {
+        entry & TIMER != 0 && !self.timers.is_in_run(entry & !TIMER)
     }
 
+    /// Returns the event ID of an entry of the run, which must not be stale.
     #[inline(always)]
-    fn run_id(&self, what: u32) -> u64 {
-        if what & TIMER == 0 { self.chunks.get(what).id.0 } else { self.timers.id(what & !TIMER) }
+    fn run_id(&self, entry: u32) -> u64 {
+        if entry & TIMER == 0 {
+            self.chunks.get(entry).id.0
+        } else {
+            self.timers.id(entry & !TIMER)
+        }
     }
 
     /// Calls `touch` with the next few events of the current bucket, so that the caller can
@@ -482,12 +501,12 @@ impl Merged {
     fn prefetch_run(&mut self, touch: &mut impl FnMut(&Event)) {
         let upto = (self.run_at + AHEAD).min(self.run.len());
         while self.prefetched < upto {
-            let what = self.run[self.prefetched] as u32;
+            let entry = self.run[self.prefetched] as u32;
             self.prefetched += 1;
-            if what & TIMER == 0 {
-                touch(self.chunks.get(what));
+            if entry & TIMER == 0 {
+                touch(self.chunks.get(entry));
             } else {
-                touch(&self.timers.event(what & !TIMER));
+                touch(&self.timers.event(entry & !TIMER));
             }
         }
     }
@@ -539,6 +558,7 @@ impl Merged {
         }
     }
 
+    /// Empties the run and frees the slots of its events.
     fn close_run(&mut self) {
         for part in self.run_chunks.drain(..) {
             self.chunks.release_part(&part);
@@ -548,35 +568,40 @@ impl Merged {
         self.prefetched = 0;
     }
 
+    /// Fills the empty run with the unsorted keys of the bucket that starts at `begin`.
     fn load(&mut self, begin: u64, (bag, strands): BucketContents) {
         self.run_begin = begin;
         self.chunks.gather(bag, &mut self.run_chunks);
         for part in &self.run_chunks {
             let events = self.chunks.part(part).iter().zip(part.clone());
-            let key =
-                |(event, place): (&Event, u32)| (event.time.0 - begin) << 32 | u64::from(place);
+            let key = |(event, place): (&Event, u32)| {
+                (event.time.0 - begin) << ENTRY_BITS | u64::from(place)
+            };
             self.run.extend(events.map(key));
         }
         let run = &mut self.run;
         self.timers.enter_run(strands, |timer, time| {
-            run.push((time - begin) << 32 | u64::from(timer | TIMER));
+            run.push((time - begin) << ENTRY_BITS | u64::from(timer | TIMER));
         });
     }
 
+    /// Sorts the run by time, and then each group of simultaneous entries by ID, which the keys do
+    /// not contain.
     fn sort_run(&mut self) {
-        self.sorter.sort(&mut self.run, 32 + self.rings.shift());
+        self.sorter.sort(&mut self.run, ENTRY_BITS + self.rings.shift());
         let mut at = 1;
         while at < self.run.len() {
-            if self.run[at] >> 32 != self.run[at - 1] >> 32 {
+            if self.run[at] >> ENTRY_BITS != self.run[at - 1] >> ENTRY_BITS {
                 at += 1;
                 continue;
             }
-            let time = self.run[at] >> 32;
-            let tied = self.run[at..].iter().take_while(|&&key| key >> 32 == time).count() + 1;
+            let time = self.run[at] >> ENTRY_BITS;
+            let tied =
+                self.run[at..].iter().take_while(|&&key| key >> ENTRY_BITS == time).count() + 1;
             let (chunks, timers) = (&self.chunks, &self.timers);
             self.run[at - 1..at - 1 + tied].sort_unstable_by_key(|&key| {
-                let what = key as u32;
-                if what & TIMER == 0 { chunks.get(what).id.0 } else { timers.id(what & !TIMER) }
+                let entry = key as u32;
+                if entry & TIMER == 0 { chunks.get(entry).id.0 } else { timers.id(entry & !TIMER) }
             });
             at += tied;
         }
@@ -603,6 +628,8 @@ impl Merged {
         self.run_chunks = parts;
     }
 
+    /// Puts an event that `stored` already counts into its bucket, or among the late events if that
+    /// bucket is open. Does not update `side`.
     #[inline(always)]
     fn place_again(&mut self, event: Event) {
         if self.rings.is_open(event.time.0) {
@@ -637,25 +664,28 @@ impl Merged {
         self.stats = ExecutionStats::default();
         let shift = self.rings.shift();
         let buckets = buckets.max(1);
-        let (each, times_each) = (executed / buckets, times / buckets);
-        let crowded = late > executed / 4 && late_together / late.max(1) > 2 * WANTED_MIN;
-        if late > executed / 4 {
+        let mean_len = executed / buckets;
+        let mean_times = times / buckets;
+        let many_are_late = late > executed / 4;
+        let late_heaps_crowded = many_are_late && late_together / late.max(1) > 2 * WANTED_MIN;
+        if many_are_late {
             // Short delays: a wider bucket would only send more of them through the late heaps.
-            self.wanted_max = (each / TOLERANCE).clamp(WANTED_MIN, self.wanted_max);
+            self.wanted_max = (mean_len / TOLERANCE).clamp(WANTED_MIN, self.wanted_max);
         }
-        let wanted_each = self.target_bucket_len();
-        let wanted = if each < wanted_each / TOLERANCE {
-            shift + (wanted_each / each.max(1)).ilog2()
-        } else if each > wanted_each * TOLERANCE && times_each >= 2 {
-            shift.saturating_sub((each / wanted_each).min(times_each).ilog2())
-        } else if crowded && times_each > 4 {
+        let target_len = self.target_bucket_len();
+        let new_shift = if mean_len < target_len / TOLERANCE {
+            shift + (target_len / mean_len.max(1)).ilog2()
+        } else if mean_len > target_len * TOLERANCE && mean_times >= 2 {
+            // No width separates simultaneous events, so the distinct times limit the gain.
+            shift.saturating_sub((mean_len / target_len).min(mean_times).ilog2())
+        } else if late_heaps_crowded && mean_times > 4 {
             shift.saturating_sub(2)
         } else {
             shift
         };
-        let wanted = wanted.clamp(SHIFT_MIN, SHIFT_MAX);
-        if wanted != shift {
-            self.rebuild(wanted);
+        let new_shift = new_shift.clamp(SHIFT_MIN, SHIFT_MAX);
+        if new_shift != shift {
+            self.rebuild(new_shift);
         }
     }
 
@@ -670,14 +700,14 @@ impl Merged {
         if count < self.pending_in_rings() / 16 || shift == SHIFT_MIN {
             return false;
         }
-        let offsets = || self.run.iter().map(|key| key >> 32);
+        let offsets = || self.run.iter().map(|key| key >> ENTRY_BITS);
         let spread = offsets().max().unwrap_or(0) - offsets().min().unwrap_or(0);
-        let wanted =
+        let new_shift =
             (spread.saturating_mul(self.target_bucket_len()) / count).max(1).ilog2().max(SHIFT_MIN);
-        if spread == 0 || wanted >= shift {
+        if spread == 0 || new_shift >= shift {
             return false;
         }
-        self.rebuild(wanted);
+        self.rebuild(new_shift);
         true
     }
 
@@ -703,10 +733,12 @@ impl Merged {
             return;
         }
         self.stats = ExecutionStats::default();
+        // If buckets beyond the current time have been opened, a restart of the rings closes them
+        // again, and the width can stay.
         let far_ahead = self.rings.next() > (self.last >> shift) + 1;
-        let wanted = if far_ahead { shift } else { shift.saturating_sub(6).max(SHIFT_MIN) };
-        if far_ahead || wanted != shift {
-            self.rebuild(wanted);
+        let new_shift = if far_ahead { shift } else { shift.saturating_sub(6).max(SHIFT_MIN) };
+        if far_ahead || new_shift != shift {
+            self.rebuild(new_shift);
         }
     }
 
@@ -717,14 +749,15 @@ impl Merged {
     fn rebuild(&mut self, shift: u32) {
         self.tuning.rebuilds += 1;
         self.tuning.moved += self.pending_in_rings();
+        // Copy the rest of the run before `close_run` frees its slots.
         let mut run_timers = Vec::new();
         let mut run_events = Vec::new();
         for &key in &self.run[self.run_at..] {
-            let what = key as u32;
-            if what & TIMER == 0 {
-                run_events.push(*self.chunks.get(what));
-            } else if self.timers.is_in_run(what & !TIMER) {
-                run_timers.push(what & !TIMER);
+            let entry = key as u32;
+            if entry & TIMER == 0 {
+                run_events.push(*self.chunks.get(entry));
+            } else if self.timers.is_in_run(entry & !TIMER) {
+                run_timers.push(entry & !TIMER);
             }
         }
         self.close_run();

@@ -3,6 +3,25 @@
 //! On a timeout, sending restarts at the first unacknowledged byte and advances as acknowledgements
 //! arrive, so one timeout repairs a whole lost window. Simulated stacks consume data immediately
 //! and so always advertise their full window. A peer's zero window is treated as one byte.
+//!
+//! A change must keep these rules:
+//!
+//! - `send_unacked`, `send_next` and `send_max` are in that order. Sequence numbers wrap, so
+//!   compare them only with `before`. A SYN or FIN takes a sequence number, but no byte of
+//!   `buffer`.
+//! - Every segment with the ACK flag settles the pending acknowledgement. `flush` therefore runs
+//!   before `ack_now` is tested, so that data can carry the acknowledgement.
+//! - A retransmission cancels the measurement of the round-trip time (Karn's algorithm).
+//! - The user gets no events once either side has closed.
+//!
+//! Four closing states of RFC 793 are all `TcpState::Open`, and differ in these flags:
+//!
+//! | state | `closing` | `user_closed` | `peer_closed` | `fin_acked` |
+//! | --- | --- | --- | --- | --- |
+//! | FIN-WAIT-1 | yes | yes | no | no |
+//! | FIN-WAIT-2 | yes | yes | no | yes |
+//! | CLOSING | yes | yes | yes | no |
+//! | LAST-ACK | yes | no | yes | no |
 
 use super::{StreamEvent, StreamOutput, TcpConfig, TcpOutbox, TcpSegment, TcpStreamId};
 use crate::net::packet::PacketHeader;
@@ -54,6 +73,7 @@ pub(super) struct Connection {
     pub(super) indexed_deadline: Option<SimTime>,
     /// The unacknowledged and unsent bytes, starting at `send_unacked`.
     buffer: VecDeque<u8>,
+    /// The oldest unacknowledged sequence number (SND.UNA in RFC 793).
     send_unacked: u32,
     /// The next sequence number to send, which is rewound on a timeout.
     send_next: u32,
@@ -64,6 +84,7 @@ pub(super) struct Connection {
     closing: bool,
     fin_acked: bool,
     duplicate_acks: u32,
+    /// The next sequence number expected from the peer (RCV.NXT).
     receive_next: u32,
     /// The total number of bytes received in order so far. This is the stream position of the next
     /// expected byte, on the same scale as the keys of `out_of_order`.
@@ -74,16 +95,21 @@ pub(super) struct Connection {
     pub(super) spare: Box<[u8]>,
     /// The stream position of the peer's FIN.
     fin_at: Option<u64>,
+    /// Whether the peer's FIN and all data before it have arrived.
     peer_closed: bool,
+    /// The number of data segments received in order since the last acknowledgement was sent.
     unacked_segments: u32,
+    /// Whether the segment being handled must be acknowledged without delay.
     ack_now: bool,
-    /// The smoothed round-trip time and its mean deviation, once measured.
-    round_trip: Option<(SimDuration, SimDuration)>,
+    /// `None` until the first measurement.
+    round_trip: Option<RoundTrip>,
     /// The segment whose round-trip time is being measured, if any.
     timing: Option<TimedSegment>,
+    /// The retransmission timeout, which doubles each time it expires.
     rto: SimDuration,
     retries: u32,
     retransmit_at: Option<SimTime>,
+    /// The time at which a delayed acknowledgement is sent.
     ack_at: Option<SimTime>,
     /// The time at which the connection's current wait ends.
     ///
@@ -97,6 +123,13 @@ struct TimedSegment {
     /// The acknowledgement number that completes the measurement.
     end: u32,
     sent: SimTime,
+}
+
+/// An estimate of the round-trip time (SRTT and RTTVAR in RFC 6298 section 2).
+#[derive(Copy, Clone, Debug)]
+struct RoundTrip {
+    smoothed: SimDuration,
+    deviation: SimDuration,
 }
 
 /// Returns `true` if `a` precedes `b` in the wrapping sequence space.
@@ -336,6 +369,7 @@ impl Connection {
             let acked = ack.wrapping_sub(self.send_unacked) as usize;
             let bytes = acked.min(self.buffer.len());
             self.buffer.drain(..bytes);
+            // A sequence number beyond the end of the buffer belongs to the FIN.
             self.fin_acked |= acked > bytes;
             self.send_unacked = ack;
             if before(self.send_next, ack) {
@@ -348,6 +382,7 @@ impl Connection {
             self.retransmit_at = outstanding.then(|| now + self.rto);
         } else if ack == self.send_unacked && is_pure && self.send_unacked != self.send_max {
             self.duplicate_acks += 1;
+            // Fast retransmit, at most once for each series of duplicates.
             if self.duplicate_acks == self.config.duplicate_acks {
                 self.timing = None;
                 self.retransmit_first(out);
@@ -369,14 +404,14 @@ impl Connection {
             return;
         }
         let end = ahead as i64 + payload.len() as i64;
-        if end > i64::from(self.config.window)
-            || (ahead != 0 && end + i64::from(segment.has(FIN)) <= 0)
-        {
-            self.ack_now = true; // Beyond the window, or all of it is old.
+        let is_beyond_window = end > i64::from(self.config.window);
+        let is_duplicate = ahead != 0 && end + i64::from(segment.has(FIN)) <= 0;
+        if is_beyond_window || is_duplicate {
+            self.ack_now = true;
             return;
         }
         let position = (self.received as i64 + i64::from(ahead)).max(self.received as i64) as u64;
-        let old = (-ahead).max(0) as usize;
+        let overlap = (-ahead).max(0) as usize;
         if segment.has(FIN) && !self.peer_closed {
             self.fin_at = Some((self.received as i64 + end) as u64);
         }
@@ -388,27 +423,30 @@ impl Connection {
                     *stored = payload.to_vec();
                 }
             }
-        } else if old < payload.len() {
-            self.deliver_in_order(&payload[old..], out);
-            while let Some((at, bytes)) = self.out_of_order.pop_first() {
-                if at > self.received {
-                    self.out_of_order.insert(at, bytes);
+        } else if overlap < payload.len() {
+            self.deliver_in_order(&payload[overlap..], out);
+            // The segment may have filled the hole before stored segments.
+            while let Some((start, bytes)) = self.out_of_order.pop_first() {
+                if start > self.received {
+                    self.out_of_order.insert(start, bytes);
                     break;
                 }
-                let old = (self.received - at) as usize;
-                if old < bytes.len() {
-                    self.deliver_in_order(&bytes[old..], out);
+                let overlap = (self.received - start) as usize;
+                if overlap < bytes.len() {
+                    self.deliver_in_order(&bytes[overlap..], out);
                 }
                 self.ack_now = true;
             }
             self.unacked_segments += 1;
-            if self.unacked_segments >= 2 || old > 0 {
+            // At least every second segment is acknowledged (RFC 1122 section 4.2.3.2).
+            if self.unacked_segments >= 2 || overlap > 0 {
                 self.ack_now = true;
             } else {
                 self.ack_at.get_or_insert(now + self.config.delayed_ack);
             }
         }
         if self.fin_at == Some(self.received) && !self.peer_closed {
+            // Report first, because `peer_closed` suppresses all events.
             self.report_event(StreamEvent::Closed, out);
             self.peer_closed = true;
             self.receive_next = self.receive_next.wrapping_add(1);
@@ -472,14 +510,15 @@ impl Connection {
         }
         let window = self.peer_window.min(u32::from(self.config.window)) as usize;
         loop {
-            let sent = self.send_next.wrapping_sub(self.send_unacked) as usize;
-            let unsent = self.buffer.len().saturating_sub(sent);
-            let room = window.saturating_sub(sent);
+            let in_flight = self.send_next.wrapping_sub(self.send_unacked) as usize;
+            let unsent = self.buffer.len().saturating_sub(in_flight);
+            let room = window.saturating_sub(in_flight);
             let count = unsent.min(self.config.segment_bytes_max).min(room);
-            let is_fin = self.closing && unsent == count && sent <= self.buffer.len();
+            // Once the FIN is in flight, `in_flight` exceeds the buffer by one.
+            let is_fin = self.closing && unsent == count && in_flight <= self.buffer.len();
             // Hold back a segment that the window would cut short, unless nothing is in flight to
             // trigger an acknowledgement.
-            let is_runt = count < unsent.min(self.config.segment_bytes_max) && sent > 0;
+            let is_runt = count < unsent.min(self.config.segment_bytes_max) && in_flight > 0;
             let has_fin = is_fin && !self.fin_acked;
             if is_runt || (count == 0 && !has_fin) {
                 return;
@@ -503,11 +542,13 @@ impl Connection {
         }
     }
 
+    /// Handles a retransmission timeout: sends again, or gives up at the limit of retries.
     fn retransmit(&mut self, now: SimTime, out: &mut TcpOutbox) -> ConnectionFate {
         let is_opening = matches!(self.state, TcpState::SynSent | TcpState::SynReceived);
         let TcpConfig { connect_retransmissions, data_retransmissions, .. } = self.config;
         let limit = if is_opening { connect_retransmissions } else { data_retransmissions };
         if self.retries >= limit {
+            // The user learns of an incoming connection only when it is established.
             if self.state != TcpState::SynReceived {
                 self.report_event(StreamEvent::TimedOut, out);
             }
@@ -569,17 +610,22 @@ impl Connection {
         let Some(timed) = self.timing.take_if(|timed| !before(ack, timed.end)) else { return };
         let sample = now.since(timed.sent);
         self.round_trip = Some(match self.round_trip {
-            None => (sample, sample / 2),
-            Some((smooth, spread)) => {
-                let off = sample.saturating_sub(smooth).max(smooth.saturating_sub(sample));
-                ((smooth * 7 + sample) / 8, (spread * 3 + off) / 4)
+            None => RoundTrip { smoothed: sample, deviation: sample / 2 },
+            Some(RoundTrip { smoothed, deviation }) => {
+                let error = sample.saturating_sub(smoothed).max(smoothed.saturating_sub(sample));
+                RoundTrip {
+                    smoothed: (smoothed * 7 + sample) / 8,
+                    deviation: (deviation * 3 + error) / 4,
+                }
             }
         });
         self.rto = self.estimate_rto();
     }
 
     fn estimate_rto(&self) -> SimDuration {
-        let Some((smooth, spread)) = self.round_trip else { return self.config.initial_rto };
-        (smooth + spread * 4).max(self.config.rto_min).min(self.config.rto_max)
+        let Some(RoundTrip { smoothed, deviation }) = self.round_trip else {
+            return self.config.initial_rto;
+        };
+        (smoothed + deviation * 4).max(self.config.rto_min).min(self.config.rto_max)
     }
 }
