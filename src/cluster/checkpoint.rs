@@ -22,6 +22,16 @@
 //! unreadable), it keeps its contents, event 1024 is logged, and the resource starts anyway
 //! (Q316772, Q192493). The next save then overwrites the good file with those contents. If the file
 //! is missing, nothing is restored.
+//!
+//! Each checkpoint has a slot, which runs one operation at a time:
+//!
+//! ```text
+//! restore:  Idle ─▶ Reading (file) ────▶ Restoring (registry) ─▶ Idle
+//! save:     Idle ─▶ Saving (registry) ─▶ Writing (file) ───────▶ Idle
+//! ```
+//!
+//! A reply counts only if it has the slot's latest ticket and fits the slot's activity. Whatever
+//! makes a slot idle or removes it must end with `complete_wait`, or the resource waits forever.
 
 use super::checkpoint_slots::{Activity, ListedCheckpoint, Slot, Slots};
 use super::context::{Context, Notice, Proposer};
@@ -71,7 +81,8 @@ pub(super) struct Checkpoints {
     abandoned_writes: SortedMap<u32, AbandonedWrite>,
     /// The files of the checkpoints that were removed last.
     removed_files: Vec<String>,
-    tickets: u32,
+    /// The latest ticket number, in which the bit [`WATCH`] is never set.
+    last_ticket: u32,
 }
 
 impl Checkpoints {
@@ -96,15 +107,15 @@ impl Checkpoints {
         cx: &mut Context<'_>,
     ) {
         let mut removed_files = Vec::new();
-        for at in self.slots.absent_from(&listed) {
-            let slot = self.slot(at);
+        for index in self.slots.absent_from(&listed) {
+            let slot = self.slot(index);
             removed_files.push(slot.listed.file.clone());
             let has_saved = slot.has_saved;
-            self.unwatch(at, cx);
+            self.unwatch(index, cx);
             if holds_quorum || has_saved {
-                self.file(at, QuorumFileOperation::Delete, cx);
+                self.file(index, QuorumFileOperation::Delete, cx);
             }
-            if let Some(asker) = self.slots.remove(at).asker {
+            if let Some(asker) = self.slots.remove(index).asker {
                 answer(asker, Err(errors::FILE_NOT_FOUND), cx);
             }
         }
@@ -118,15 +129,15 @@ impl Checkpoints {
         }
     }
 
-    /// Returns the ticket for a new operation on the checkpoint at index `at`.
-    fn new_ticket(&mut self, at: usize) -> Ticket {
+    /// Returns the ticket for a new operation on the checkpoint at `index`.
+    fn new_ticket(&mut self, index: usize) -> Ticket {
         let number = self.next_number();
-        self.slots.set_ticket(at, number);
+        self.slots.set_ticket(index, number);
         ticket(number)
     }
 
-    fn slot(&mut self, at: usize) -> &mut Slot {
-        self.slots.at(at)
+    fn slot(&mut self, index: usize) -> &mut Slot {
+        self.slots.at(index)
     }
 
     /// Restores the resource's registry keys from their checkpoint files. Queues a
@@ -134,11 +145,11 @@ impl Checkpoints {
     pub(crate) fn restore(&mut self, resource: ResourceId, cx: &mut Context<'_>) {
         self.active.insert(resource);
         self.waits.insert(resource, Notice::Restored { resource });
-        for at in self.slots.of(resource) {
-            self.unwatch(at, cx);
-            self.abandon(at, cx);
-            self.slot(at).activity = Activity::Reading;
-            self.file(at, QuorumFileOperation::Read, cx);
+        for index in self.slots.of(resource) {
+            self.unwatch(index, cx);
+            self.abandon(index, cx);
+            self.slot(index).activity = Activity::Reading;
+            self.file(index, QuorumFileOperation::Read, cx);
         }
         self.complete_wait(resource, cx);
     }
@@ -146,9 +157,9 @@ impl Checkpoints {
     /// Starts watching the resource's checkpointed registry keys for changes. Keys that are already
     /// watched, as they normally are after a restore, are skipped.
     pub(crate) fn watch(&mut self, resource: ResourceId, cx: &mut Context<'_>) {
-        for at in self.slots.of(resource) {
-            if !self.slot(at).watched {
-                self.arm(at, cx);
+        for index in self.slots.of(resource) {
+            if !self.slot(index).watched {
+                self.arm(index, cx);
             }
         }
     }
@@ -158,21 +169,22 @@ impl Checkpoints {
     pub(crate) fn close(&mut self, resource: ResourceId, save: bool, cx: &mut Context<'_>) {
         self.active.remove(&resource);
         self.waits.insert(resource, Notice::Saved { resource });
-        for at in self.slots.of(resource) {
-            self.unwatch(at, cx);
-            let slot = self.slot(at);
+        for index in self.slots.of(resource) {
+            self.unwatch(index, cx);
+            let slot = self.slot(index);
             match slot.activity {
-                _ if !save => self.abandon(at, cx),
+                _ if !save => self.abandon(index, cx),
+                // The running save may miss the latest changes, so `finish_save` adds another.
                 Activity::Saving | Activity::Writing(_) => slot.last_save = true,
-                _ => self.save(at, SaveCause::Offline, cx),
+                _ => self.save(index, SaveCause::Offline, cx),
             }
         }
         self.complete_wait(resource, cx);
     }
 
     /// Abandons the operation in progress on a checkpoint.
-    fn abandon(&mut self, at: usize, cx: &mut Context<'_>) {
-        let slot = self.slot(at);
+    fn abandon(&mut self, index: usize, cx: &mut Context<'_>) {
+        let slot = self.slot(index);
         slot.last_save = false;
         let ticket = slot.ticket();
         let asker = slot.asker.take();
@@ -189,9 +201,9 @@ impl Checkpoints {
     /// does this to recreate lost checkpoint files.
     pub(crate) fn save_all(&mut self, resources: &[ResourceId], cx: &mut Context<'_>) {
         for &resource in resources {
-            for at in self.slots.of(resource) {
-                if self.slot(at).activity == Activity::Idle {
-                    self.save(at, SaveCause::Recovered, cx);
+            for index in self.slots.of(resource) {
+                if self.slot(index).activity == Activity::Idle {
+                    self.save(index, SaveCause::Recovered, cx);
                 }
             }
         }
@@ -201,6 +213,7 @@ impl Checkpoints {
     /// notice for `asker`.
     pub(crate) fn add(&mut self, asker: Proposer, listed: ListedCheckpoint, cx: &mut Context<'_>) {
         let number = self.next_number();
+        // This read only checks that the key is readable. `first_read` discards the contents.
         cx.registry(ticket(number), RegistryAction::Save(listed.key.clone()));
 
         self.adding.insert(number, PendingAdd { asker, listed });
@@ -208,8 +221,8 @@ impl Checkpoints {
 
     /// Returns the numbers of the checkpoints that are being added to a resource.
     pub(crate) fn pending(&self, resource: ResourceId) -> Vec<u32> {
-        let all = self.adding.values().map(|adding| &adding.listed);
-        all.filter(|listed| listed.resource == resource).map(|listed| listed.number).collect()
+        let additions = self.adding.values().map(|adding| &adding.listed);
+        additions.filter(|listed| listed.resource == resource).map(|listed| listed.number).collect()
     }
 
     /// Handles the outcome of the database update that `add` proposed.
@@ -221,17 +234,17 @@ impl Checkpoints {
     ) {
         let adding = self.adding.remove(&number).expect("a proposal is answered once");
         match (result, self.slots.find(&adding.listed)) {
-            (Ok(()), Some(at)) => {
-                self.slot(at).asker = Some(adding.asker);
+            (Ok(()), Some(index)) => {
+                self.slot(index).asker = Some(adding.asker);
                 // A restore in progress ends in `begin_watch`, which then saves the key.
-                if matches!(self.slot(at).activity, Activity::Reading | Activity::Restoring(_)) {
+                if matches!(self.slot(index).activity, Activity::Reading | Activity::Restoring(_)) {
                     return;
                 }
                 // The resource may have started or stopped, and the key changed, since the request.
                 if self.active.contains(&adding.listed.resource) {
-                    self.arm(at, cx);
+                    self.arm(index, cx);
                 }
-                self.save(at, SaveCause::Added, cx);
+                self.save(index, SaveCause::Added, cx);
             }
             (Ok(()), None) => answer(adding.asker, Err(errors::FILE_NOT_FOUND), cx),
             (Err(error), _) => answer(adding.asker, Err(error), cx),
@@ -247,17 +260,17 @@ impl Checkpoints {
             return self.first_read(ticket.number, reply, cx);
         }
         // The operation may have been abandoned, or its checkpoint removed.
-        let Some(at) = self.slots.waiting_for(ticket.number) else { return };
-        let slot = self.slot(at);
+        let Some(index) = self.slots.waiting_for(ticket.number) else { return };
+        let slot = self.slot(index);
         match (slot.activity.clone(), reply) {
-            (Activity::Saving, RegistryReply::Saved(Ok(bytes))) => self.write(at, bytes, cx),
+            (Activity::Saving, RegistryReply::Saved(Ok(bytes))) => self.write(index, bytes, cx),
             (Activity::Saving, RegistryReply::Saved(Err(_))) => {
                 // The key is gone or the service lacks access, so there is nothing to save.
                 slot.activity = Activity::Idle;
-                self.finish_save(at, Err(errors::FILE_NOT_FOUND), cx);
+                self.finish_save(index, Err(errors::FILE_NOT_FOUND), cx);
             }
             (Activity::Restoring(digest), RegistryReply::Restored(result)) => {
-                self.restored(at, result.is_ok().then_some(digest), cx);
+                self.restored(index, result.is_ok().then_some(digest), cx);
             }
             _ => {}
         }
@@ -306,48 +319,37 @@ impl Checkpoints {
             return;
         }
         // The operation may have been abandoned, or its checkpoint removed.
-        let Some(at) = self.slots.waiting_for(ticket.number) else { return };
-        match (self.slot(at).activity.clone(), result) {
+        let Some(index) = self.slots.waiting_for(ticket.number) else { return };
+        match (self.slot(index).activity.clone(), result) {
             (Activity::Reading, QuorumFileResult::Content(bytes)) => {
                 let checked = cx.config.profile.checkpoint_checked;
                 let digest = hash_bytes(&bytes);
-                let slot = self.slot(at);
+                let slot = self.slot(index);
                 slot.activity = Activity::Restoring(digest);
                 let key = slot.listed.key.clone();
-                cx.registry(self.new_ticket(at), RegistryAction::Restore { key, bytes, checked });
+                cx.registry(
+                    self.new_ticket(index),
+                    RegistryAction::Restore { key, bytes, checked },
+                );
             }
             (Activity::Reading, QuorumFileResult::Missing) => {
                 // The file was lost with its disk or folder. The node keeps its current key and
                 // logs nothing.
-                self.slot(at).activity = Activity::Idle;
-                let ListedCheckpoint { resource, number, .. } = self.slot(at).listed;
+                self.slot(index).activity = Activity::Idle;
+                let ListedCheckpoint { resource, number, .. } = self.slot(index).listed;
                 cx.observe(ClusterObservation::CheckpointMissing { resource, number });
-                self.begin_watch(at, cx);
+                self.begin_watch(index, cx);
                 self.complete_wait(resource, cx);
             }
-            (Activity::Reading, _) => self.restored(at, None, cx),
-            (Activity::Writing(digest), result) => {
-                let result = write_result(&result);
-                let slot = self.slot(at);
-                slot.activity = Activity::Idle;
-                if let Err(error) = result {
-                    if slot.watched {
-                        slot.changed = true;
-                        self.slots.set_due(at, Some(cx.now.time + RETRY));
-                    }
-                    cx.log(ClusterEvent::QuorumWriteFailed { error });
-                } else {
-                    let ListedCheckpoint { resource, number, .. } = slot.listed;
-                    cx.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
-                }
-                self.finish_save(at, result, cx);
-            }
+            (Activity::Reading, _) => self.restored(index, None, cx),
+            (Activity::Writing(digest), result) => self.written(index, digest, &result, cx),
             _ => {}
         }
     }
 
-    fn restored(&mut self, at: usize, digest: Option<u64>, cx: &mut Context<'_>) {
-        let slot = self.slot(at);
+    /// Ends a restore. `digest` identifies the restored file, and is `None` if the restore failed.
+    fn restored(&mut self, index: usize, digest: Option<u64>, cx: &mut Context<'_>) {
+        let slot = self.slot(index);
         slot.activity = Activity::Idle;
         let resource = slot.listed.resource;
         let number = slot.listed.number;
@@ -356,109 +358,140 @@ impl Checkpoints {
             cx.log(ClusterEvent::CheckpointNotRestored { resource, key });
         }
         cx.observe(ClusterObservation::CheckpointRestored { resource, number, digest });
-        self.begin_watch(at, cx);
+        self.begin_watch(index, cx);
         self.complete_wait(resource, cx);
     }
 
-    /// Starts watching the registry key of the checkpoint at index `at` for changes. This happens
+    /// Starts watching the registry key of the checkpoint at `index` for changes. This happens
     /// after the key is restored and before the resource starts.
     ///
     /// A key that was added during the restore is also saved. The `restore_after_online` bug omits the
     /// watch.
-    fn begin_watch(&mut self, at: usize, cx: &mut Context<'_>) {
+    fn begin_watch(&mut self, index: usize, cx: &mut Context<'_>) {
         if !cx.config.profile.injected_bugs.restore_after_online {
-            self.arm(at, cx);
+            self.arm(index, cx);
         }
-        if self.slot(at).asker.is_some() {
-            self.save(at, SaveCause::Added, cx);
+        if self.slot(index).asker.is_some() {
+            self.save(index, SaveCause::Added, cx);
         }
     }
 
     /// Sets the registry watch, which fires once.
-    fn arm(&mut self, at: usize, cx: &mut Context<'_>) {
-        self.set_watched(at, true, cx);
-        let key = self.slot(at).listed.key.clone();
-        cx.registry(ticket(WATCH | at as u32), RegistryAction::Watch(key));
+    fn arm(&mut self, index: usize, cx: &mut Context<'_>) {
+        self.set_watched(index, true, cx);
+        let key = self.slot(index).listed.key.clone();
+        cx.registry(watch_ticket(index), RegistryAction::Watch(key));
     }
 
     /// Cancels the registry watch and any save that is due.
-    fn unwatch(&mut self, at: usize, cx: &mut Context<'_>) {
-        self.slots.set_due(at, None);
-        let slot = self.slot(at);
+    fn unwatch(&mut self, index: usize, cx: &mut Context<'_>) {
+        self.slots.set_due(index, None);
+        let slot = self.slot(index);
         slot.changed = false;
         if slot.watched {
-            self.set_watched(at, false, cx);
-            cx.registry(ticket(WATCH | at as u32), RegistryAction::Unwatch);
+            self.set_watched(index, false, cx);
+            cx.registry(watch_ticket(index), RegistryAction::Unwatch);
         }
     }
 
-    fn set_watched(&mut self, at: usize, watched: bool, cx: &mut Context<'_>) {
-        let slot = self.slot(at);
+    fn set_watched(&mut self, index: usize, watched: bool, cx: &mut Context<'_>) {
+        let slot = self.slot(index);
         if std::mem::replace(&mut slot.watched, watched) != watched {
             let ListedCheckpoint { resource, number, .. } = slot.listed;
             cx.observe(ClusterObservation::CheckpointWatched { resource, number, watched });
         }
     }
 
-    /// Schedules a save of the checkpoint at index `at` after its registry key has changed, and
+    /// Schedules a save of the checkpoint at `index` after its registry key has changed, and
     /// resumes watching the key.
-    fn signalled(&mut self, at: usize, cx: &mut Context<'_>) {
+    fn signalled(&mut self, index: usize, cx: &mut Context<'_>) {
         // A signal can arrive after its watch has been cancelled.
-        let Some(slot) = self.slots.get_mut(at) else { return };
+        let Some(slot) = self.slots.get_mut(index) else { return };
         if !slot.watched {
             return;
         }
         slot.changed = true;
         if slot.due().is_none() {
-            self.slots.set_due(at, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));
+            self.slots.set_due(index, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));
         }
         if !cx.config.profile.injected_bugs.late_rearm {
-            self.arm(at, cx);
+            self.arm(index, cx);
         }
     }
 
-    fn save(&mut self, at: usize, cause: SaveCause, cx: &mut Context<'_>) {
-        self.slots.set_due(at, None);
-        let slot = self.slot(at);
+    /// Starts a save by reading the key from the registry, which covers all changes so far.
+    fn save(&mut self, index: usize, cause: SaveCause, cx: &mut Context<'_>) {
+        self.slots.set_due(index, None);
+        let slot = self.slot(index);
         (slot.activity, slot.cause) = (Activity::Saving, cause);
         (slot.changed, slot.last_save) = (false, false);
         slot.has_saved = true;
         let key = slot.listed.key.clone();
-        cx.registry(self.new_ticket(at), RegistryAction::Save(key));
+        cx.registry(self.new_ticket(index), RegistryAction::Save(key));
     }
 
-    fn write(&mut self, at: usize, bytes: Vec<u8>, cx: &mut Context<'_>) {
+    /// Continues a save by writing the key's contents to the checkpoint file.
+    fn write(&mut self, index: usize, bytes: Vec<u8>, cx: &mut Context<'_>) {
         let digest = hash_bytes(&bytes);
         let operation = if cx.config.profile.checkpoint_atomic {
             QuorumFileOperation::Replace(bytes)
         } else {
             QuorumFileOperation::Overwrite(bytes)
         };
-        let slot = self.slot(at);
+        let slot = self.slot(index);
         slot.activity = Activity::Writing(digest);
         let resource = slot.listed.resource;
         let number = slot.listed.number;
         let cause = slot.cause;
         cx.observe(ClusterObservation::CheckpointSaving { resource, number, cause, digest });
-        self.file(at, operation, cx);
+        self.file(index, operation, cx);
+    }
+
+    /// Handles the result of a write. A failed write is repeated if the key is still watched.
+    fn written(
+        &mut self,
+        index: usize,
+        digest: u64,
+        result: &QuorumFileResult,
+        cx: &mut Context<'_>,
+    ) {
+        let result = write_result(result);
+        let slot = self.slot(index);
+        slot.activity = Activity::Idle;
+        if let Err(error) = result {
+            if slot.watched {
+                slot.changed = true;
+                self.slots.set_due(index, Some(cx.now.time + RETRY));
+            }
+            cx.log(ClusterEvent::QuorumWriteFailed { error });
+        } else {
+            let ListedCheckpoint { resource, number, .. } = slot.listed;
+            cx.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
+        }
+        self.finish_save(index, result, cx);
     }
 
     /// Finishes a save: answers the requester and starts or schedules the next save, if any.
-    fn finish_save(&mut self, at: usize, result: Result<(), ClusterError>, cx: &mut Context<'_>) {
-        if let Some(asker) = self.slot(at).asker.take() {
+    fn finish_save(
+        &mut self,
+        index: usize,
+        result: Result<(), ClusterError>,
+        cx: &mut Context<'_>,
+    ) {
+        if let Some(asker) = self.slot(index).asker.take() {
             answer(asker, result, cx);
         }
-        if std::mem::take(&mut self.slot(at).last_save) {
-            return self.save(at, SaveCause::Offline, cx);
+        if std::mem::take(&mut self.slot(index).last_save) {
+            return self.save(index, SaveCause::Offline, cx);
         }
-        let slot = self.slot(at);
+        let slot = self.slot(index);
         let resource = slot.listed.resource;
         let is_watched = slot.watched;
         if slot.changed && slot.due().is_none() {
-            self.slots.set_due(at, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));
+            self.slots.set_due(index, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));
         }
         if cx.config.profile.injected_bugs.late_rearm && is_watched {
-            self.arm(at, cx);
+            self.arm(index, cx);
         }
         self.complete_wait(resource, cx);
     }
@@ -475,11 +508,11 @@ impl Checkpoints {
 
     /// Starts the saves that are due.
     pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
-        for at in self.slots.due_by(cx.now.time) {
-            match self.slot(at).activity {
-                Activity::Idle => self.save(at, SaveCause::Changed, cx),
+        for index in self.slots.due_by(cx.now.time) {
+            match self.slot(index).activity {
+                Activity::Idle => self.save(index, SaveCause::Changed, cx),
                 // An earlier operation is still running. `finish_save` schedules the save again.
-                _ => self.slots.set_due(at, None),
+                _ => self.slots.set_due(index, None),
             }
         }
     }
@@ -490,19 +523,24 @@ impl Checkpoints {
     }
 
     fn next_number(&mut self) -> u32 {
-        self.tickets = (self.tickets + 1) & !WATCH;
-        self.tickets
+        self.last_ticket = (self.last_ticket + 1) & !WATCH;
+        self.last_ticket
     }
 
-    /// Starts an operation on the file of the checkpoint at index `at`.
-    fn file(&mut self, at: usize, operation: QuorumFileOperation, cx: &mut Context<'_>) {
-        let path = self.slot(at).listed.file.clone();
-        cx.notice(Notice::QuorumFile { ticket: self.new_ticket(at), path, operation });
+    /// Starts an operation on the file of the checkpoint at `index`.
+    fn file(&mut self, index: usize, operation: QuorumFileOperation, cx: &mut Context<'_>) {
+        let path = self.slot(index).listed.file.clone();
+        cx.notice(Notice::QuorumFile { ticket: self.new_ticket(index), path, operation });
     }
 }
 
 fn ticket(number: u32) -> Ticket {
     Ticket { part: Part::Checkpoints, number }
+}
+
+/// Returns the ticket of the registry watch for the checkpoint at `index`.
+fn watch_ticket(index: usize) -> Ticket {
+    ticket(WATCH | index as u32)
 }
 
 /// Converts the result of writing a checkpoint file to a Windows error.

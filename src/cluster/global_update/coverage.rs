@@ -63,9 +63,9 @@ impl GlobalUpdates {
             Sending::Requested { .. } => State::Requested,
             Sending::Validating(_) | Sending::Logging(_) => State::Logging,
             Sending::Spreading { .. } => State::Spreading,
-            Sending::No if self.lock.holder.is_some() => State::Granted,
-            Sending::No if self.asked.is_some() => State::Forwarded,
-            Sending::No => State::Idle,
+            Sending::Idle if self.lock.holder.is_some() => State::Granted,
+            Sending::Idle if self.forwarded_to.is_some() => State::Forwarded,
+            Sending::Idle => State::Idle,
         }
     }
 }

@@ -15,6 +15,15 @@
 //!
 //! The protocol relies on three guarantees of the transport: messages arrive in order, none is lost
 //! between members, and none is delivered from a node that has left.
+//!
+//! A change must keep these rules:
+//!
+//! - A node's proposals are sent one at a time and in order. The newest applied origin of each node
+//!   (`seen`) is therefore enough to recognize a proposal that is repeated after a failure.
+//! - A node sends no messages to itself, but calls the handler directly, and that call may run a
+//!   whole update. Set `sending` before requesting or releasing the lock.
+//! - Every `WriteLog` notice gets one call of `validated`, and every change that this returns gets
+//!   one call of `logged`, in order. Obsolete results are recognized only by counting them.
 
 pub(crate) mod coverage;
 mod repair;
@@ -42,11 +51,18 @@ struct QueuedProposal {
     update: Update,
 }
 
+/// A database change that another node has asked the quorum owner to send.
+#[derive(Debug)]
+struct ForwardedProposal {
+    origin: UpdateOrigin,
+    update: Update,
+}
+
 /// This node's progress in sending one global update to the other members.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 enum Sending {
     #[default]
-    No,
+    Idle,
     /// The node has requested the lock from the locker.
     Requested { origin: UpdateOrigin, update: Update },
     /// The node holds the lock, and checks the change against the database.
@@ -55,7 +71,7 @@ enum Sending {
     Logging(SequencedUpdate),
     /// The update is being delivered to the members one at a time. `waiting_for` is the node whose
     /// acknowledgement is awaited.
-    Spreading { what: SequencedUpdate, left: Recipients, waiting_for: NodeId },
+    Spreading { sequenced: SequencedUpdate, remaining: Recipients, waiting_for: NodeId },
 }
 
 /// The nodes that have yet to receive an update. The sets are served in order: the locker, the
@@ -64,6 +80,7 @@ enum Sending {
 struct Recipients([NodeSet; 4]);
 
 impl Recipients {
+    /// Removes the next recipient from all sets, so that a node with several roles is served once.
     fn pop_first(&mut self) -> Option<NodeId> {
         let next = self.0.iter().find_map(|nodes| nodes.lowest())?;
         for nodes in &mut self.0 {
@@ -91,23 +108,26 @@ struct LockRequest {
 /// A node's state in the global update protocol.
 #[derive(Debug, Default)]
 pub(super) struct GlobalUpdates {
+    /// See [`GlobalUpdates::new`].
     start: u32,
     members: NodeSet,
     locker: Option<NodeId>,
     sequence: u64,
+    /// The last applied update, which this node reports in a repair.
     last: Option<SequencedUpdate>,
     /// The newest applied update from each originating node.
     seen: SortedMap<NodeId, UpdateOrigin>,
+    /// This node's proposals. The first one stays in the queue until its result is known.
     proposals: VecDeque<QueuedProposal>,
     next_number: u32,
     /// The node to which the proposal at the front of the queue has been forwarded, if any.
     /// Proposals are forwarded to the quorum owner.
-    asked: Option<NodeId>,
+    forwarded_to: Option<NodeId>,
     /// On the quorum owner, the database changes that other nodes have forwarded.
-    forwarded: VecDeque<(UpdateOrigin, Update)>,
+    forwarded: VecDeque<ForwardedProposal>,
     sending: Sending,
     /// The number of this node's latest lock request. Grants for older requests are ignored.
-    request: u32,
+    request_number: u32,
     lock: Lock,
     /// The reports in which members state their latest updates after a regroup, keyed by member.
     /// Only the locker (the node that grants the update lock) collects them.
@@ -178,7 +198,7 @@ impl GlobalUpdates {
             }
             // Resend any proposal that went to the previous owner. If it was already applied, its
             // origin identifies it as a duplicate.
-            self.asked = None;
+            self.forwarded_to = None;
             self.next_proposal(cx);
         }
     }
@@ -196,29 +216,31 @@ impl GlobalUpdates {
     /// Returns `true` if this node has no proposal queued or in progress.
     #[cfg(test)]
     pub(crate) fn is_idle(&self) -> bool {
-        self.proposals.is_empty() && self.sending == Sending::No
+        self.proposals.is_empty() && self.sending == Sending::Idle
     }
 
-    /// Starts the next update, unless one is in progress.
+    /// Starts the next update, unless one is in progress. Forwarded proposals go before this
+    /// node's own.
     fn next_proposal(&mut self, cx: &mut Context<'_>) {
-        if self.repairing || !matches!(self.sending, Sending::No) || !self.members.contains(cx.me) {
+        if self.repairing || !matches!(self.sending, Sending::Idle) || !self.members.contains(cx.me)
+        {
             return;
         }
-        if let Some((origin, update)) = self.forwarded.front()
+        if let Some(ForwardedProposal { origin, update }) = self.forwarded.front()
             && self.quorum_owner == Some(cx.me)
         {
             return self.request(*origin, update.clone(), cx);
         }
         let Some(first) = self.proposals.front() else { return };
         let origin = UpdateOrigin { node: cx.me, start: self.start, number: first.number };
-        let through = match first.update {
+        let sender = match first.update {
             Update::Database(_) | Update::Request(_) => self.quorum_owner,
             _ => Some(cx.me),
         };
-        match through {
+        match sender {
             Some(node) if node == cx.me => self.request(origin, first.update.clone(), cx),
-            Some(node) if self.asked.is_none() => {
-                self.asked = Some(node);
+            Some(node) if self.forwarded_to.is_none() => {
+                self.forwarded_to = Some(node);
                 send(node, UpdateMessage::Ask { origin, update: first.update.clone() }, cx);
             }
             // Either no node holds the quorum now, or the proposal has already been forwarded.
@@ -226,14 +248,15 @@ impl GlobalUpdates {
         }
     }
 
+    /// Asks the locker for the lock in order to send `update`.
     fn request(&mut self, origin: UpdateOrigin, update: Update, cx: &mut Context<'_>) {
         let Some(locker) = self.locker else { return };
         self.sending = Sending::Requested { origin, update };
-        self.request += 1;
+        self.request_number += 1;
         if locker == cx.me {
-            self.requested(cx.me, self.request, cx);
+            self.requested(cx.me, self.request_number, cx);
         } else {
-            send(locker, UpdateMessage::Request { number: self.request }, cx);
+            send(locker, UpdateMessage::Request { number: self.request_number }, cx);
         }
     }
 
@@ -247,6 +270,7 @@ impl GlobalUpdates {
         self.grant(cx);
     }
 
+    /// Grants the lock to the oldest request, if this node is the locker and the lock is free.
     fn grant(&mut self, cx: &mut Context<'_>) {
         if self.repairing || self.lock.holder.is_some() || self.locker != Some(cx.me) {
             return;
@@ -261,6 +285,7 @@ impl GlobalUpdates {
         }
     }
 
+    /// Frees the lock, unless the release belongs to a superseded request.
     fn unlocked(&mut self, by: NodeId, number: u32, cx: &mut Context<'_>) {
         if self.lock.holder == Some(LockRequest { node: by, number }) {
             self.lock.holder = None;
@@ -271,7 +296,7 @@ impl GlobalUpdates {
     /// Starts sending this node's pending update after the node has been granted the update lock.
     /// `sequence` is the sequence number assigned to the update.
     fn granted(&mut self, number: u32, sequence: u64, cx: &mut Context<'_>) {
-        if self.repairing || number != self.request {
+        if self.repairing || number != self.request_number {
             // The grant predates the locker's notice that members left, so it is void.
             return;
         }
@@ -282,23 +307,24 @@ impl GlobalUpdates {
         if self.is_seen(origin) {
             return self.finish_sending(origin, Ok(()), cx);
         }
+        // The joiner's snapshot ends with the update `after`, so it would miss any later one.
         if let Update::NodeUp { after, .. } = update
             && after + 1 != sequence
         {
             return self.finish_sending(origin, Err(errors::SEQUENCE_CHANGED), cx);
         }
-        let what = SequencedUpdate { sequence, origin, update };
-        match &what.update {
+        let sequenced = SequencedUpdate { sequence, origin, update };
+        match &sequenced.update {
             // The quorum has moved while this node waited for the lock.
             Update::Database(_) | Update::Request(_) if self.quorum_owner != Some(cx.me) => {
                 self.unlock(cx);
                 self.next_proposal(cx);
             }
             Update::Database(_) | Update::Request(_) => {
-                cx.notice(Notice::WriteLog { sequence, update: what.update.clone() });
-                self.sending = Sending::Validating(what);
+                cx.notice(Notice::WriteLog { sequence, update: sequenced.update.clone() });
+                self.sending = Sending::Validating(sequenced);
             }
-            _ => self.spread(what, cx),
+            _ => self.spread(sequenced, cx),
         }
     }
 
@@ -313,17 +339,17 @@ impl GlobalUpdates {
             self.stale_validations -= 1;
             return None;
         }
-        let Sending::Validating(mut what) = std::mem::take(&mut self.sending) else {
+        let Sending::Validating(mut sequenced) = std::mem::take(&mut self.sending) else {
             unreachable!("only a regroup interrupts a validation")
         };
         match result {
             Ok(changes) => {
-                what.update = Update::Database(changes.clone());
-                self.sending = Sending::Logging(what);
+                sequenced.update = Update::Database(changes.clone());
+                self.sending = Sending::Logging(sequenced);
                 Some(changes)
             }
             Err(error) => {
-                self.finish_sending(what.origin, Err(error), cx);
+                self.finish_sending(sequenced.origin, Err(error), cx);
                 None
             }
         }
@@ -341,41 +367,44 @@ impl GlobalUpdates {
             self.stale_logs -= 1;
             return;
         }
-        let what = match std::mem::take(&mut self.sending) {
-            Sending::Logging(what) if what.sequence == sequence => what,
+        let sequenced = match std::mem::take(&mut self.sending) {
+            Sending::Logging(sequenced) if sequenced.sequence == sequence => sequenced,
             other => return self.sending = other,
         };
         match logged {
-            Ok(()) => self.spread(what, cx),
-            Err(error) => self.finish_sending(what.origin, Err(error), cx),
+            Ok(()) => self.spread(sequenced, cx),
+            Err(error) => self.finish_sending(sequenced.origin, Err(error), cx),
         }
     }
 
-    fn spread(&mut self, what: SequencedUpdate, cx: &mut Context<'_>) {
-        cx.observe(ClusterObservation::UpdateSent { sequence: what.sequence });
-        let joiner = if let Update::NodeUp { node, .. } = what.update { Some(node) } else { None };
+    /// Starts delivering an update, for which this node holds the lock.
+    fn spread(&mut self, sequenced: SequencedUpdate, cx: &mut Context<'_>) {
+        cx.observe(ClusterObservation::UpdateSent { sequence: sequenced.sequence });
+        let joiner =
+            if let Update::NodeUp { node, .. } = sequenced.update { Some(node) } else { None };
         let only = |node: Option<NodeId>| node.map_or(NodeSet::EMPTY, NodeSet::only);
-        let left =
+        let remaining =
             Recipients([only(self.locker), NodeSet::only(cx.me), self.members, only(joiner)]);
-        self.sending = Sending::Spreading { what, left, waiting_for: NodeId(0) };
+        // No node has the ID 0. `deliver_to_next` fills in the first remote recipient.
+        self.sending = Sending::Spreading { sequenced, remaining, waiting_for: NodeId(0) };
         self.deliver_to_next(cx);
     }
 
     /// Delivers the update to the next node, or finishes it if none is left.
     fn deliver_to_next(&mut self, cx: &mut Context<'_>) {
-        while let Sending::Spreading { what, left, waiting_for } = &mut self.sending {
-            match left.pop_first() {
+        while let Sending::Spreading { sequenced, remaining, waiting_for } = &mut self.sending {
+            match remaining.pop_first() {
                 Some(next) if next == cx.me => {
-                    let what = what.clone();
-                    self.apply(what, cx);
+                    let sequenced = sequenced.clone();
+                    self.apply(sequenced, cx);
                 }
                 Some(next) => {
                     *waiting_for = next;
-                    return send(next, UpdateMessage::Apply(what.clone()), cx);
+                    return send(next, UpdateMessage::Apply(sequenced.clone()), cx);
                 }
                 None => {
-                    observe_commit(what, cx);
-                    let origin = what.origin;
+                    observe_commit(sequenced, cx);
+                    let origin = sequenced.origin;
                     return self.finish_sending(origin, Ok(()), cx);
                 }
             }
@@ -390,7 +419,7 @@ impl GlobalUpdates {
         result: Result<(), ClusterError>,
         cx: &mut Context<'_>,
     ) {
-        self.sending = Sending::No;
+        self.sending = Sending::Idle;
         self.unlock(cx);
         self.finish(origin, result, cx);
         self.next_proposal(cx);
@@ -398,8 +427,8 @@ impl GlobalUpdates {
 
     fn unlock(&mut self, cx: &mut Context<'_>) {
         match self.locker {
-            Some(locker) if locker == cx.me => self.unlocked(cx.me, self.request, cx),
-            Some(locker) => send(locker, UpdateMessage::Unlock { number: self.request }, cx),
+            Some(locker) if locker == cx.me => self.unlocked(cx.me, self.request_number, cx),
+            Some(locker) => send(locker, UpdateMessage::Unlock { number: self.request_number }, cx),
             None => {}
         }
     }
@@ -411,13 +440,13 @@ impl GlobalUpdates {
         result: Result<(), ClusterError>,
         cx: &mut Context<'_>,
     ) {
-        self.forwarded.retain(|(other, _)| *other != origin);
+        self.forwarded.retain(|other| other.origin != origin);
         if origin.node == cx.me {
             if origin.start == self.start
                 && self.proposals.front().is_some_and(|proposal| proposal.number == origin.number)
                 && let Some(first) = self.proposals.pop_front()
             {
-                self.asked = None;
+                self.forwarded_to = None;
                 cx.notice(Notice::Proposed { asker: first.asker, result });
             }
         } else if self.members.contains(origin.node) {
@@ -428,39 +457,44 @@ impl GlobalUpdates {
 
     fn is_sending(&self, origin: UpdateOrigin) -> bool {
         match &self.sending {
-            Sending::No => false,
+            Sending::Idle => false,
             Sending::Requested { origin: sending, .. } => *sending == origin,
-            Sending::Validating(what)
-            | Sending::Logging(what)
-            | Sending::Spreading { what, .. } => what.origin == origin,
+            Sending::Validating(sequenced)
+            | Sending::Logging(sequenced)
+            | Sending::Spreading { sequenced, .. } => sequenced.origin == origin,
         }
     }
 
+    /// Returns `true` if this node has applied the proposal `origin`, or a later one of its node.
     fn is_seen(&self, origin: UpdateOrigin) -> bool {
         self.seen.get(&origin.node).is_some_and(|&seen| seen >= origin)
     }
 
     /// Applies an update unless it has already been applied. Every member applies updates in
     /// sequence order.
-    fn apply(&mut self, what: SequencedUpdate, cx: &mut Context<'_>) {
-        if what.sequence <= self.sequence {
+    fn apply(&mut self, sequenced: SequencedUpdate, cx: &mut Context<'_>) {
+        if sequenced.sequence <= self.sequence {
             return;
         }
-        if what.sequence != self.sequence + 1 {
+        if sequenced.sequence != self.sequence + 1 {
             // A gap should be impossible: only one update is in flight at a time, and a repair
             // completes any open one.
             return cx.notice(Notice::Halt(HaltReason::UpdateFailed));
         }
-        self.sequence = what.sequence;
-        let seen = self.seen.entry(what.origin.node).or_insert(what.origin);
-        *seen = what.origin.max(*seen);
-        if let Update::NodeUp { node, .. } = what.update {
+        self.sequence = sequenced.sequence;
+        let seen = self.seen.entry(sequenced.origin.node).or_insert(sequenced.origin);
+        *seen = sequenced.origin.max(*seen);
+        if let Update::NodeUp { node, .. } = sequenced.update {
             self.members.insert(node);
         }
-        let (digest, is_routine) = summarize(&what.update, cx);
-        cx.observe(ClusterObservation::Applied { sequence: what.sequence, digest, is_routine });
-        cx.notice(Notice::Apply { sequence: what.sequence, update: what.update.clone() });
-        self.last = Some(what);
+        let Summary { digest, is_routine } = summarize(&sequenced.update, cx);
+        cx.observe(ClusterObservation::Applied {
+            sequence: sequenced.sequence,
+            digest,
+            is_routine,
+        });
+        cx.notice(Notice::Apply { sequence: sequenced.sequence, update: sequenced.update.clone() });
+        self.last = Some(sequenced);
     }
 
     /// Handles a global update message from another node. Undecodable messages are ignored.
@@ -475,8 +509,8 @@ impl GlobalUpdates {
                     // has.
                 } else if self.is_seen(origin) && !self.repairing {
                     self.finish(origin, Ok(()), cx);
-                } else if !self.forwarded.iter().any(|(other, _)| *other == origin) {
-                    self.forwarded.push_back((origin, update));
+                } else if !self.forwarded.iter().any(|other| other.origin == origin) {
+                    self.forwarded.push_back(ForwardedProposal { origin, update });
                     self.next_proposal(cx);
                 }
             }
@@ -486,14 +520,14 @@ impl GlobalUpdates {
             }
             UpdateMessage::Request { number } => self.requested(from, number, cx),
             UpdateMessage::Grant { number, sequence } => self.granted(number, sequence, cx),
-            UpdateMessage::Apply(what) => {
-                let sequence = what.sequence;
-                self.apply(what, cx);
+            UpdateMessage::Apply(sequenced) => {
+                let sequence = sequenced.sequence;
+                self.apply(sequenced, cx);
                 send(from, UpdateMessage::Applied { sequence }, cx);
             }
             UpdateMessage::Applied { sequence } => {
-                if let Sending::Spreading { what, waiting_for, .. } = &self.sending
-                    && what.sequence == sequence
+                if let Sending::Spreading { sequenced, waiting_for, .. } = &self.sending
+                    && sequenced.sequence == sequence
                     && *waiting_for == from
                     && !self.repairing
                 {
@@ -521,17 +555,25 @@ impl GlobalUpdates {
 /// Reports that every member has applied `update`, if it is a database change.
 fn observe_commit(update: &SequencedUpdate, cx: &mut Context<'_>) {
     if let Update::Database(_) = update.update {
-        let (digest, is_routine) = summarize(&update.update, cx);
+        let Summary { digest, is_routine } = summarize(&update.update, cx);
         cx.observe(ClusterObservation::Committed { sequence: update.sequence, digest, is_routine });
     }
 }
 
-/// Returns the digest of `update`, and whether it changes only keys of cluster-aware programs.
-fn summarize(update: &Update, cx: &mut Context<'_>) -> (u64, bool) {
+/// What observers are told about an update.
+struct Summary {
+    digest: u64,
+    /// Whether the update changes only keys of cluster-aware programs.
+    is_routine: bool,
+}
+
+fn summarize(update: &Update, cx: &mut Context<'_>) -> Summary {
     let mut buffer = cx.buffers.take();
     let digest = update.digest(&mut buffer);
     cx.buffers.put_back(buffer);
-    (digest, matches!(update, Update::Database(all) if !all.iter().any(affects_configuration)))
+    let is_routine =
+        matches!(update, Update::Database(changes) if !changes.iter().any(affects_configuration));
+    Summary { digest, is_routine }
 }
 
 fn send(to: NodeId, message: UpdateMessage, cx: &mut Context<'_>) {

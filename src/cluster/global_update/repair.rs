@@ -18,14 +18,14 @@ impl GlobalUpdates {
         self.members = members;
         self.epoch = epoch;
         self.seen.retain(|node, _| cx.config.node(*node).is_some());
-        self.forwarded.retain(|(origin, _)| members.contains(origin.node));
+        self.forwarded.retain(|proposal| members.contains(proposal.origin.node));
         if !self.locker.is_some_and(|locker| members.contains(locker)) {
             self.locker = members.lowest();
         }
         self.lock = Lock::default();
         self.repairing = true;
         self.catching_up = NodeSet::EMPTY;
-        self.asked = None;
+        self.forwarded_to = None;
         self.withdraw_joins(cx);
         let skips =
             cx.config.profile.injected_bugs.no_locker_succession && was_locker != self.locker;
@@ -41,8 +41,8 @@ impl GlobalUpdates {
                 self.stale_logs += 1;
                 self.sending = Sending::Requested { origin, update };
             }
-            Sending::Spreading { what, .. } => known.push(what),
-            Sending::No | Sending::Requested { .. } => {}
+            Sending::Spreading { sequenced, .. } => known.push(sequenced),
+            Sending::Idle | Sending::Requested { .. } => {}
         }
         if skips {
             known.clear();
@@ -62,13 +62,13 @@ impl GlobalUpdates {
     /// because a regroup ends every join that is in progress.
     fn withdraw_joins(&mut self, cx: &mut Context<'_>) {
         let delivering = match &self.sending {
-            Sending::Spreading { what, .. } if what.origin.node == cx.me => {
-                Some(what.origin.number)
+            Sending::Spreading { sequenced, .. } if sequenced.origin.node == cx.me => {
+                Some(sequenced.origin.number)
             }
             _ => None,
         };
         if let Sending::Requested { update: Update::NodeUp { .. }, .. } = self.sending {
-            self.sending = Sending::No;
+            self.sending = Sending::Idle;
         }
         self.proposals.retain(|proposal| {
             let is_withdrawn = matches!(proposal.update, Update::NodeUp { .. })
@@ -87,8 +87,8 @@ impl GlobalUpdates {
     /// remove it.
     pub(crate) fn not_admitted(&mut self, node: NodeId, cx: &mut Context<'_>) {
         self.members.remove(node);
-        if let Sending::Spreading { left, waiting_for, .. } = &mut self.sending {
-            for nodes in &mut left.0 {
+        if let Sending::Spreading { remaining, waiting_for, .. } = &mut self.sending {
+            for nodes in &mut remaining.0 {
                 nodes.remove(node);
             }
             if *waiting_for == node && !self.repairing {
@@ -112,20 +112,20 @@ impl GlobalUpdates {
         let (newest, oldest) = (applied().max().unwrap_or(0), applied().min().unwrap_or(0));
         cx.observe(ClusterObservation::Repairs { newest, oldest });
         let mut known: Vec<SequencedUpdate> = Vec::new();
-        for what in reports.values().flat_map(|report| &report.known) {
-            if !known.contains(what) {
-                known.push(what.clone());
+        for sequenced in reports.values().flat_map(|report| &report.known) {
+            if !known.contains(sequenced) {
+                known.push(sequenced.clone());
             }
         }
-        sort_by_key(&mut known, |what| what.sequence);
+        sort_by_key(&mut known, |sequenced| sequenced.sequence);
         for node in self.members.iter() {
             let has = reports.get(&node).map_or(0, |report| report.sequence);
-            for what in known.iter().filter(|what| what.sequence > has) {
+            for sequenced in known.iter().filter(|sequenced| sequenced.sequence > has) {
                 if node == cx.me {
-                    self.apply(what.clone(), cx);
+                    self.apply(sequenced.clone(), cx);
                 } else {
                     self.catching_up.insert(node);
-                    send(node, UpdateMessage::Apply(what.clone()), cx);
+                    send(node, UpdateMessage::Apply(sequenced.clone()), cx);
                 }
             }
         }
@@ -151,9 +151,9 @@ impl GlobalUpdates {
         self.repairing = false;
         cx.notice(Notice::Repaired);
         match std::mem::take(&mut self.sending) {
-            Sending::Spreading { what, .. } if self.is_seen(what.origin) => {
-                observe_commit(&what, cx);
-                self.finish(what.origin, Ok(()), cx);
+            Sending::Spreading { sequenced, .. } if self.is_seen(sequenced.origin) => {
+                observe_commit(&sequenced, cx);
+                self.finish(sequenced.origin, Ok(()), cx);
             }
             Sending::Requested { origin, .. } if self.is_seen(origin) => {
                 self.finish(origin, Ok(()), cx)

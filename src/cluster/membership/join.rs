@@ -13,6 +13,15 @@
 //! time may form one; a cluster that consists only of paused or unreachable nodes does not block
 //! it. If a member or the sponsor fails during the join, the attempt ends and the joiner starts
 //! over with a new incarnation.
+//!
+//! The three columns keep their state in `Joining`, `Sponsoring` and `PendingJoin`. A change must
+//! keep these rules:
+//!
+//! - An attempt is identified by the joiner *and* its incarnation. Any message can arrive after its
+//!   attempt has ended, so a handler first checks the attempt or the phase.
+//! - The snapshot is sent only after every member has opened a channel to the joiner. Messages to a
+//!   node without a channel are dropped.
+//! - Once `NodeUp` is proposed, only the result of that update or a new membership ends the join.
 
 use super::{Membership, Mode, index};
 use crate::context::{Context, Notice, Proposer};
@@ -40,7 +49,7 @@ pub(super) struct Joining {
     /// The time at which the current phase times out.
     until: SimTime,
     /// The time at which the next probe or join request is sent.
-    next: SimTime,
+    next_send: SimTime,
     /// The time until which this node keeps probing a cluster that has answered "busy". `None` if
     /// no cluster has given that answer.
     busy_until: Option<SimTime>,
@@ -50,15 +59,17 @@ pub(super) struct Joining {
     members: NodeSet,
 }
 
+/// The joiner's progress in one attempt.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum JoinPhase {
+    /// Probing all nodes for an offer.
     Seeking,
-    Asked(NodeId),
-    Loading {
-        sponsor: NodeId,
-        sequence: u64,
-    },
-    Loaded(NodeId),
+    /// Repeating the join request until the snapshot arrives.
+    Asked { sponsor: NodeId },
+    /// Waiting for the service to load the snapshot, which was taken after the update `sequence`.
+    Loading { sponsor: NodeId, sequence: u64 },
+    /// Waiting for the `NodeUp` update.
+    Loaded { sponsor: NodeId },
     /// Backing off before the next attempt.
     BackingOff,
 }
@@ -71,13 +82,17 @@ pub(super) struct Sponsoring {
     /// Members that have not yet answered the announcement.
     waiting: NodeSet,
     phase: SponsorPhase,
+    /// The time at which the current phase times out.
     until: SimTime,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum SponsorPhase {
+    /// Waiting for the other members to answer the announcement.
     Announced,
+    /// Waiting for the snapshot to be taken, and then for the joiner to load it.
     Snapshot,
+    /// Waiting for the result of the `NodeUp` update.
     Proposed,
 }
 
@@ -87,6 +102,7 @@ pub(super) struct PendingJoin {
     joiner: NodeId,
     incarnation: u64,
     sponsor: NodeId,
+    /// The time from which this join no longer blocks others. No timer is set for it.
     until: SimTime,
     /// Whether this node has answered the sponsor's announcement.
     is_accepted: bool,
@@ -96,11 +112,24 @@ impl Joining {
     /// Returns the sponsor, or `None` if none has been chosen yet.
     pub(super) fn sponsor(&self) -> Option<NodeId> {
         match self.phase {
-            JoinPhase::Asked(sponsor)
+            JoinPhase::Asked { sponsor }
             | JoinPhase::Loading { sponsor, .. }
-            | JoinPhase::Loaded(sponsor) => Some(sponsor),
+            | JoinPhase::Loaded { sponsor } => Some(sponsor),
             JoinPhase::Seeking | JoinPhase::BackingOff => None,
         }
+    }
+}
+
+impl Sponsoring {
+    fn is_attempt(&self, joiner: NodeId, incarnation: u64) -> bool {
+        self.joiner == joiner && self.incarnation == incarnation
+    }
+}
+
+impl PendingJoin {
+    /// Returns `true` if this join keeps `node` from joining at `now`.
+    fn blocks(&self, node: NodeId, now: SimTime) -> bool {
+        self.joiner != node && self.until > now
     }
 }
 
@@ -114,6 +143,7 @@ impl Membership {
         self.seek(0, cx);
     }
 
+    /// Starts a new attempt and sends its first probes.
     fn seek(&mut self, failed_attempts: u32, cx: &mut Context<'_>) {
         self.begin_attempt(JoinPhase::Seeking, cx.config.profile.join_wait, failed_attempts, cx);
         self.on_join_deadline(cx);
@@ -129,11 +159,11 @@ impl Membership {
     ) {
         self.begin(cx);
         self.mode = Mode::Joining;
-        let next = cx.now.time;
+        let next_send = cx.now.time;
         let until = cx.now.time + timeout;
         let members = NodeSet::EMPTY;
         self.joining =
-            Some(Joining { phase, until, next, busy_until: None, failed_attempts, members });
+            Some(Joining { phase, until, next_send, busy_until: None, failed_attempts, members });
     }
 
     /// Tells the sponsor, the member that is admitting this node, that its snapshot has been
@@ -142,12 +172,13 @@ impl Membership {
         let Some(joining) = &mut self.joining else { return };
         let JoinPhase::Loading { sponsor, sequence: arrived } = joining.phase else { return };
         if arrived == sequence {
-            joining.phase = JoinPhase::Loaded(sponsor);
+            joining.phase = JoinPhase::Loaded { sponsor };
             joining.until = cx.now.time + cx.config.profile.join_timeout;
             self.send_join(sponsor, &JoinMessage::Loaded { sequence }, cx);
         }
     }
 
+    /// Handles a member's answer to a probe. The first member that is ready becomes the sponsor.
     pub(super) fn on_offer(
         &mut self,
         header: &ClusterHeader,
@@ -175,9 +206,9 @@ impl Membership {
             joining.until = (now + profile.join_wait).min(busy_until);
         } else if state == OFFER_READY {
             let sponsor = NodeId(header.from);
-            joining.phase = JoinPhase::Asked(sponsor);
+            joining.phase = JoinPhase::Asked { sponsor };
             joining.until = now + profile.join_timeout;
-            joining.next = now;
+            joining.next_send = now;
             self.add_peer(sponsor, header.incarnation);
             self.record_reception(sponsor, network, cx);
             self.on_join_deadline(cx);
@@ -227,13 +258,14 @@ impl Membership {
     #[inline]
     pub(super) fn next_join_deadline(&self) -> Option<SimTime> {
         let joining = self.joining.as_ref().map(|joining| match joining.phase {
-            JoinPhase::Seeking | JoinPhase::Asked(_) => joining.next.min(joining.until),
+            JoinPhase::Seeking | JoinPhase::Asked { .. } => joining.next_send.min(joining.until),
             _ => joining.until,
         });
         let sponsoring = self.sponsoring.as_ref().map(|join| join.until);
         earliest(&[joining, sponsoring])
     }
 
+    /// Ends the phases that have timed out, or else sends the probes or the request that are due.
     pub(super) fn on_join_deadline(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.time;
         if self.sponsoring.as_ref().is_some_and(|join| join.until <= now) {
@@ -241,23 +273,26 @@ impl Membership {
         }
         let Some(joining) = &mut self.joining else { return };
         if joining.until <= now {
-            let failed = joining.failed_attempts;
-            return match (joining.phase, joining.busy_until) {
-                (JoinPhase::BackingOff, _) => self.seek(failed, cx),
-                (JoinPhase::Seeking, Some(busy)) if busy <= now => {
-                    self.attempt_failed(errors::JOIN_IN_PROGRESS, cx);
+            let stayed_busy = joining.busy_until.is_some_and(|until| until <= now);
+            let failed_attempts = joining.failed_attempts;
+            return match joining.phase {
+                JoinPhase::BackingOff => self.seek(failed_attempts, cx),
+                JoinPhase::Seeking if stayed_busy => {
+                    self.attempt_failed(errors::JOIN_IN_PROGRESS, cx)
                 }
-                (JoinPhase::Seeking, _) => {
+                JoinPhase::Seeking => {
                     self.reset();
                     cx.notice(Notice::NoSponsor);
                 }
-                _ => self.attempt_failed(errors::JOIN_ABORTED, cx),
+                JoinPhase::Asked { .. } | JoinPhase::Loading { .. } | JoinPhase::Loaded { .. } => {
+                    self.attempt_failed(errors::JOIN_ABORTED, cx)
+                }
             };
         }
-        if joining.next > now {
+        if joining.next_send > now {
             return;
         }
-        joining.next = now + cx.config.profile.join_probe;
+        joining.next_send = now + cx.config.profile.join_probe;
         match joining.phase {
             JoinPhase::Seeking => {
                 let me = cx.me;
@@ -265,13 +300,14 @@ impl Membership {
                     self.send_everywhere(node, ClusterBody::Probe(self.applicant(cx)), cx);
                 }
             }
-            JoinPhase::Asked(sponsor) => {
+            JoinPhase::Asked { sponsor } => {
                 self.send_everywhere(sponsor, ClusterBody::Join(self.applicant(cx)), cx);
             }
             _ => {}
         }
     }
 
+    /// Returns the versions and the account with which this node applies to join.
     fn applicant(&self, cx: &Context<'_>) -> Applicant {
         let version = cx.config.profile.version as u32 + 1;
         // Each version is compatible with itself and its predecessor, which allows rolling
@@ -283,6 +319,7 @@ impl Membership {
 
 // The side of the sponsor and the other members.
 impl Membership {
+    /// Answers a probe with an offer or a refusal. An offer reserves nothing for the joiner.
     pub(super) fn on_probe(
         &mut self,
         header: &ClusterHeader,
@@ -313,6 +350,7 @@ impl Membership {
         self.send_packet(network, &Packet { header: self.reply_header(header), body }, cx);
     }
 
+    /// Handles a join request, which the joiner repeats until it has the snapshot.
     pub(super) fn on_join(
         &mut self,
         header: &ClusterHeader,
@@ -322,33 +360,47 @@ impl Membership {
     ) {
         let node = NodeId(header.from);
         let incarnation = header.incarnation;
-        let mine = header.to_incarnation == self.incarnation;
-        if self.mode != Mode::Member || !mine || self.silenced || self.stale.contains(node) {
+        let is_for_me = header.to_incarnation == self.incarnation;
+        if self.mode != Mode::Member || !is_for_me || self.silenced || self.stale.contains(node) {
             return;
         }
-        let same = |join: &Sponsoring| join.joiner == node && join.incarnation == incarnation;
-        if self.sponsoring.as_ref().is_some_and(same) || self.is_current(header) {
+        let is_repeated = |join: &Sponsoring| join.is_attempt(node, incarnation);
+        if self.sponsoring.as_ref().is_some_and(is_repeated) || self.is_current(header) {
             return;
         }
         self.detect_restart(header, cx);
-        let own = self.applicant(cx);
-        let apart = applicant.version_highest < own.version_lowest
-            || applicant.version_lowest > own.version_highest;
-        let error = if self.evicted.contains(node) {
-            errors::NODE_NOT_FOUND
+        match self.check_applicant(node, incarnation, applicant, cx) {
+            Ok(()) => self.sponsor(node, incarnation, network, cx),
+            Err(error) => self.refuse(header, error, cx),
+        }
+    }
+
+    /// Checks whether this node can sponsor `node`. The errors in [`PERMANENT_ERRORS`] take
+    /// precedence over the one after which the joiner tries again.
+    fn check_applicant(
+        &self,
+        node: NodeId,
+        incarnation: u64,
+        applicant: Applicant,
+        cx: &Context<'_>,
+    ) -> Result<(), ClusterError> {
+        let sponsor = self.applicant(cx);
+        let is_incompatible = applicant.version_highest < sponsor.version_lowest
+            || applicant.version_lowest > sponsor.version_highest;
+        if self.evicted.contains(node) {
+            Err(errors::NODE_NOT_FOUND)
         } else if self.refuses_joins {
             // The source gives no error number, so this one is a guess.
-            errors::ONLINE_FAILED
-        } else if apart {
-            errors::INCOMPATIBLE_VERSIONS
+            Err(errors::ONLINE_FAILED)
+        } else if is_incompatible {
+            Err(errors::INCOMPATIBLE_VERSIONS)
         } else if applicant.account != self.account && cx.config.profile.sponsor_keeps_token {
-            errors::ACCESS_DENIED
+            Err(errors::ACCESS_DENIED)
         } else if self.is_busy(node, incarnation, cx) {
-            errors::JOIN_IN_PROGRESS
+            Err(errors::JOIN_IN_PROGRESS)
         } else {
-            return self.sponsor(node, incarnation, network, cx);
-        };
-        self.refuse(header, error, cx);
+            Ok(())
+        }
     }
 
     /// Starts sponsoring `joiner`. The members are notified before the joiner is sent anything.
@@ -424,8 +476,10 @@ impl Membership {
         }
     }
 
+    /// Ends the sponsored join in any phase, and tells the joiner and the other members.
     fn end_join(&mut self, error: ClusterError, cx: &mut Context<'_>) {
         let Some(Sponsoring { joiner, incarnation, .. }) = self.sponsoring.take() else { return };
+        // The header needs the joiner's incarnation, so this must precede `forget_attempt`.
         self.send_everywhere(joiner, ClusterBody::Refusal { error }, cx);
         let message = JoinMessage::End { joiner, incarnation };
         for member in self.members.except(cx.me).iter() {
@@ -450,7 +504,7 @@ impl Membership {
             for member in joining.members.iter() {
                 self.restart_silence_timers(member, cx);
             }
-        } else if self.mode != Mode::Member || self.incarnation_of(node) == 0 {
+        } else if self.mode != Mode::Member || !self.is_peer(node) {
             return;
         } else {
             self.sponsoring.take_if(|join| join.joiner == node);
@@ -471,7 +525,7 @@ impl Membership {
         match message {
             JoinMessage::Snapshot { epoch, sequence, members, bytes } => {
                 let Some(joining) = &mut self.joining else { return };
-                if joining.phase != JoinPhase::Asked(from) {
+                if joining.phase != (JoinPhase::Asked { sponsor: from }) {
                     return;
                 }
                 let set = members.iter().map(|&(node, _)| node).collect();
@@ -507,7 +561,7 @@ impl Membership {
             }
             JoinMessage::Answer { joiner, incarnation, result } => {
                 let Some(join) = &mut self.sponsoring else { return };
-                if join.joiner != joiner || join.incarnation != incarnation {
+                if !join.is_attempt(joiner, incarnation) {
                     return;
                 }
                 if let Err(error) = result {
@@ -535,13 +589,12 @@ impl Membership {
         cx: &mut Context<'_>,
     ) -> Result<(), ClusterError> {
         let now = cx.now.time;
-        let other = |join: &PendingJoin| {
-            join.joiner != joiner && self.members.contains(join.sponsor) && join.until > now
-        };
+        let blocks_joiner =
+            |join: &PendingJoin| join.blocks(joiner, now) && self.members.contains(join.sponsor);
         let busy = self.regroup.is_some()
             || self.members.contains(joiner)
             || self.sponsoring.is_some()
-            || self.pending.as_ref().is_some_and(other);
+            || self.pending.as_ref().is_some_and(blocks_joiner);
         if busy || index(joiner) >= self.peers.len() || self.mode != Mode::Member {
             return Err(errors::JOIN_IN_PROGRESS);
         }
@@ -612,27 +665,26 @@ impl Membership {
     /// the sender was joining through this node, its previous attempt is aborted.
     fn detect_restart(&mut self, header: &ClusterHeader, cx: &mut Context<'_>) {
         let node = NodeId(header.from);
-        let former =
+        let is_superseded =
             |join: &Sponsoring| join.joiner == node && join.incarnation < header.incarnation;
-        if self.sponsoring.as_ref().is_some_and(former) {
+        if self.sponsoring.as_ref().is_some_and(is_superseded) {
             self.abort_join(errors::JOIN_ABORTED, cx);
         }
         let known = self.peers[index(node)].incarnation;
         if self.members.contains(node) && header.incarnation > known && !self.dead.contains(node) {
-            self.dead.insert(node);
-            self.start_regroup(self.current_epoch() + 1, cx);
+            self.declare_dead(node, cx);
         }
     }
 
+    /// Returns `true` if this attempt of `node` has to wait. A node that still counts as a member
+    /// must first be removed by a regroup.
     fn is_busy(&self, node: NodeId, incarnation: u64, cx: &Context<'_>) -> bool {
         let now = cx.now.time;
-        let other = |join: &PendingJoin| join.joiner != node && join.until > now;
-        let stuck = |join: &Sponsoring| join.joiner != node || join.incarnation != incarnation;
         self.regroup.is_some()
             || self.holds_joins
             || self.members.contains(node)
-            || self.sponsoring.as_ref().is_some_and(stuck)
-            || self.pending.as_ref().is_some_and(other)
+            || self.sponsoring.as_ref().is_some_and(|join| !join.is_attempt(node, incarnation))
+            || self.pending.as_ref().is_some_and(|join| join.blocks(node, now))
     }
 
     pub(super) fn refuse(&self, header: &ClusterHeader, error: ClusterError, cx: &mut Context<'_>) {
@@ -642,7 +694,7 @@ impl Membership {
     /// Handles a reliable message from an unknown node by informing the sender that its join is no
     /// longer in progress.
     pub(super) fn on_stray_segment(&mut self, header: &ClusterHeader, cx: &mut Context<'_>) {
-        let unknown = self.incarnation_of(NodeId(header.from)) == 0;
+        let unknown = !self.is_peer(NodeId(header.from));
         if self.mode == Mode::Member && unknown && header.to_incarnation == self.incarnation {
             self.refuse(header, errors::JOIN_NOT_IN_PROGRESS, cx);
         }

@@ -11,6 +11,14 @@
 //! Every start of the service, and every new attempt to join, is a new *incarnation* of the node.
 //! Messages from or for another incarnation are rejected. A non-member that behaves like a member
 //! is sent a poison message and halts (error 5907).
+//!
+//! A change must keep these rules:
+//!
+//! - `begin` sizes the tables of peers, and `reset` and `halt` empty them. Code that runs after a
+//!   possible reset must not index them.
+//! - A node ID from a packet is a valid index only after a check. `datagram` checks the sender's.
+//! - `rpc_due` caches the deadlines of the channels, so `flush` must follow every message or
+//!   segment that is given to a channel.
 
 mod channel;
 mod clique;
@@ -23,7 +31,9 @@ mod tests;
 
 use super::context::{Context, Notice};
 use crate::votes::Votes;
-use crate::wire::{Ballot, ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
+use crate::wire::{
+    Ballot, ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Segment, Wire, errors,
+};
 use crate::{ClusterObservation, HaltReason, NetworkConfig, NetworkId, NodeId, NodeSet};
 use channel::Channel;
 use join::{Joining, PendingJoin, Sponsoring};
@@ -49,18 +59,22 @@ pub(super) struct Membership {
     instance: u32,
     /// The epoch of the last regroup that this node completed.
     epoch: u64,
+    /// The state for every configured node, at the position that [`index`] returns.
     peers: Vec<Peer>,
     /// The reception state of each peer interface, indexed by node and then by network.
     last_received: Vec<LastReceived>,
     /// The networks on which this node's adapter is down.
     down: Vec<NetworkId>,
     heartbeat_due: Option<SimTime>,
+    /// The earliest deadline of any channel, as of the last [`Membership::schedule_messages`]. It
+    /// is too early if that channel has been discarded since.
     rpc_due: Option<SimTime>,
     /// An empty list for the messages that a segment completes, kept for its allocation.
     complete: Vec<(u8, Vec<u8>)>,
     /// Whether the system is shutting down, which stops heartbeats and regroups (Q252974).
     silenced: bool,
     regroup: Option<Box<RegroupState>>,
+    /// The state of the arbitration, which is kept when a regroup restarts with a higher epoch.
     arbitration: RegroupArbitration,
     /// The owner of the quorum resource, as far as this node knows.
     quorum_owner: Option<NodeId>,
@@ -70,6 +84,7 @@ pub(super) struct Membership {
     dead: NodeSet,
     votes: Votes,
     evicted: NodeSet,
+    /// See [`Membership::set_account`].
     account: u32,
     joining: Option<Joining>,
     sponsoring: Option<Sponsoring>,
@@ -204,8 +219,8 @@ impl Membership {
     /// replies.
     pub(crate) fn leave(&mut self, cx: &mut Context<'_>) {
         let sponsor = self.joining.as_ref().and_then(Joining::sponsor);
-        let reported = self.members.union(sponsor.into_iter().collect());
-        for node in reported.except(cx.me).iter() {
+        let recipients = self.members.union(sponsor.into_iter().collect());
+        for node in recipients.except(cx.me).iter() {
             self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, cx);
         }
         self.reset();
@@ -229,16 +244,23 @@ impl Membership {
         self.send_kind(to, kind.code(), body, cx);
     }
 
+    /// Queues a reliable message. `kind` is [`KIND_JOIN`] or the code of an [`RpcKind`]. A member
+    /// whose channel accepts no more messages counts as dead.
     fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, cx: &mut Context<'_>) {
-        if self.incarnation_of(to) == 0 || to == cx.me {
+        if !self.is_peer(to) || to == cx.me {
             return;
         }
         if self.peers[index(to)].channel.push(kind, body) {
             self.flush(to, cx);
         } else if self.members.contains(to) {
-            self.dead.insert(to);
-            self.start_regroup(self.current_epoch() + 1, cx);
+            self.declare_dead(to, cx);
         }
+    }
+
+    /// Starts a regroup that does not wait for the member `node`.
+    fn declare_dead(&mut self, node: NodeId, cx: &mut Context<'_>) {
+        self.dead.insert(node);
+        self.start_regroup(self.current_epoch() + 1, cx);
     }
 
     /// Handles a received datagram.
@@ -258,8 +280,8 @@ impl Membership {
             return;
         }
         let sender = NodeId(header.from);
-        let known = address(cx, sender, network) == Some(from) && is_internal(cx, network);
-        if !known || header.to != cx.me.0 || sender == cx.me {
+        let is_configured = address(cx, sender, network) == Some(from) && is_internal(cx, network);
+        if !is_configured || header.to != cx.me.0 || sender == cx.me {
             return;
         }
         if header.instance != self.instance {
@@ -271,30 +293,10 @@ impl Membership {
         match body {
             ClusterBody::Heartbeat { epoch, .. } => self.on_heartbeat(&header, network, epoch, cx),
             ClusterBody::Regroup(regroup) => self.on_regroup(&header, network, &regroup, cx),
-            ClusterBody::Segment(segment) => {
-                if !self.is_current(&header) {
-                    return self.on_stray_segment(&header, cx);
-                }
-                self.record_reception(sender, network, cx);
-                let mut complete = std::mem::take(&mut self.complete);
-                let channel = &mut self.peers[index(sender)].channel;
-                channel.receive(
-                    &segment,
-                    cx.now.time,
-                    &cx.config.profile,
-                    &mut complete,
-                    cx.buffers,
-                );
-                self.flush(sender, cx);
-                complete.reverse();
-                while let Some((kind, body)) = complete.pop() {
-                    self.deliver(sender, kind, body, cx);
-                }
-                self.complete = complete;
-            }
+            ClusterBody::Segment(segment) => self.on_segment(&header, network, &segment, cx),
             ClusterBody::Poison { .. } => {
-                let mine = header.to_incarnation == self.incarnation;
-                if mine && self.mode == Mode::Member {
+                let is_for_me = header.to_incarnation == self.incarnation;
+                if is_for_me && self.mode == Mode::Member {
                     self.halt(HaltReason::Poisoned, cx);
                 }
             }
@@ -313,6 +315,31 @@ impl Membership {
             ClusterBody::Refusal { error } => self.on_refusal(&header, error, cx),
             ClusterBody::Leave { .. } | ClusterBody::Unknown { .. } => {}
         }
+    }
+
+    /// Passes a segment to its sender's channel, and delivers the completed messages in order.
+    #[inline]
+    fn on_segment(
+        &mut self,
+        header: &ClusterHeader,
+        network: NetworkId,
+        segment: &Segment<'_>,
+        cx: &mut Context<'_>,
+    ) {
+        let sender = NodeId(header.from);
+        if !self.is_current(header) {
+            return self.on_stray_segment(header, cx);
+        }
+        self.record_reception(sender, network, cx);
+        let mut complete = std::mem::take(&mut self.complete);
+        let channel = &mut self.peers[index(sender)].channel;
+        channel.receive(segment, cx.now.time, &cx.config.profile, &mut complete, cx.buffers);
+        self.flush(sender, cx);
+        complete.reverse();
+        while let Some((kind, body)) = complete.pop() {
+            self.deliver(sender, kind, body, cx);
+        }
+        self.complete = complete;
     }
 
     /// Runs the heartbeat, regroup, retransmission and join timers that are due.
@@ -349,7 +376,7 @@ impl Membership {
         if self.members.contains(node) {
             self.left.insert(node);
             self.start_regroup(self.current_epoch() + 1, cx);
-        } else if self.sponsoring.as_ref().is_some_and(|joins| joins.joiner == node) {
+        } else if self.sponsoring.as_ref().is_some_and(|join| join.joiner == node) {
             self.abort_join(errors::JOIN_ABORTED, cx);
         }
     }
@@ -420,6 +447,12 @@ impl Membership {
         known != 0 && known == header.incarnation && header.to_incarnation == self.incarnation
     }
 
+    /// Returns `true` if this node has a channel to `node`, which is then a member or joining.
+    #[inline]
+    fn is_peer(&self, node: NodeId) -> bool {
+        self.incarnation_of(node) != 0
+    }
+
     /// Returns the incarnation of a member or joining node, or zero for any other node.
     #[inline]
     fn incarnation_of(&self, node: NodeId) -> u64 {
@@ -466,8 +499,10 @@ impl Membership {
     }
 
     fn send_packet(&self, network: NetworkId, packet: &Packet<'_>, cx: &mut Context<'_>) {
-        let theirs = address(cx, NodeId(packet.header.to), network);
-        let (Some(to), true) = (theirs, self.works(network, cx)) else { return };
+        let Some(to) = address(cx, NodeId(packet.header.to), network) else { return };
+        if !self.works(network, cx) {
+            return;
+        }
         let bytes = cx.out.write(|out| packet.encode(out));
         cx.out.push(super::ClusterOutput::Send { network, to, bytes });
     }
@@ -508,6 +543,7 @@ impl Membership {
         self.schedule_messages();
     }
 
+    /// Recomputes `rpc_due`.
     fn schedule_messages(&mut self) {
         let earlier = |first, peer: &Peer| earliest(&[first, peer.channel.next_deadline()]);
         self.rpc_due = self.peers.iter().fold(None, earlier);
@@ -530,11 +566,14 @@ impl Membership {
         !self.down.is_empty() && self.down.contains(&network)
     }
 
+    /// Returns `true` if this node has an adapter on `network` that is not known to be down.
     fn works(&self, network: NetworkId, cx: &Context<'_>) -> bool {
         !self.is_down(network) && address(cx, cx.me, network).is_some()
     }
 }
 
+/// Returns the position of `node` in a table of nodes. IDs start at 1, and the invalid ID 0 maps to
+/// a position that no table has.
 #[inline]
 fn index(node: NodeId) -> usize {
     (node.0 as usize).wrapping_sub(1)

@@ -20,6 +20,10 @@
 //! accepted it. Two memberships installed in the same epoch are therefore identical or disjoint,
 //! and the quorum lets only one of two disjoint ones survive. A further failure starts a regroup
 //! with a higher epoch, which supersedes the current one on every node.
+//!
+//! Packets only add to what a node knows (`RegroupState::merge`). Stages advance only at a tick,
+//! where `evaluate_stage` decides and `enter` acts. A node's own row must not change after the
+//! activate stage, nor its proposal after the closing stage, because the other nodes rely on both.
 
 use super::{Membership, Mode, clique, index};
 use crate::config::Witness;
@@ -28,6 +32,9 @@ use crate::votes::{Partition, Verdict};
 use crate::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
 use crate::{ClusterEvent, ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet};
 use winstorm_base::{SimDuration, SimTime};
+
+/// The value of a node field of a [`Proposal`] that names no node.
+const NO_NODE: u8 = 0;
 
 /// The state of a regroup in progress.
 #[derive(Debug)]
@@ -41,11 +48,15 @@ pub(super) struct RegroupState {
     pub next_tick: SimTime,
     /// The connectivity matrix: for each node, the nodes it receives from.
     rows: Vec<NodeSet>,
+    /// The nodes whose rows are final.
     frozen: NodeSet,
+    /// The nodes that consider themselves the quorum owner.
     owners: NodeSet,
+    /// The nodes that have won the arbitration.
     won: NodeSet,
     /// All nodes that at least one participant counted as a member before this regroup began.
     previous: NodeSet,
+    /// The nodes that have announced that they are leaving.
     left: NodeSet,
     /// The participants in this regroup that count as members although they are not yet in this
     /// node's own member set.
@@ -55,11 +66,14 @@ pub(super) struct RegroupState {
     reports: Vec<Report>,
 }
 
+/// What a node said in its latest packet of this regroup.
 #[derive(Copy, Clone, Debug)]
 struct Report {
+    /// The time at which the packet arrived, or the start of the regroup if none has.
     at: SimTime,
     stage: RegroupStage,
-    set: u64,
+    /// The members of the proposal that the node has accepted, if it has accepted one.
+    accepted: Option<NodeSet>,
 }
 
 /// The state of this node's quorum arbitration in the current regroup.
@@ -76,6 +90,7 @@ enum Outcome {
     Stay,
     Enter(RegroupStage),
     Halt(HaltReason),
+    /// Start over with the next epoch.
     Restart,
 }
 
@@ -144,11 +159,12 @@ impl Membership {
             left: self.left,
             extra: NodeSet::EMPTY,
             proposal: None,
-            reports: vec![Report { at: now, stage: RegroupStage::Activate, set: 0 }; nodes],
+            reports: vec![Report { at: now, stage: RegroupStage::Activate, accepted: None }; nodes],
         }));
         self.abort_join(errors::JOIN_ABORTED, cx);
     }
 
+    /// Handles a regroup packet. A higher epoch draws this node into the sender's regroup.
     pub(super) fn on_regroup(
         &mut self,
         header: &ClusterHeader,
@@ -168,25 +184,27 @@ impl Membership {
         }
         self.record_reception(from, network, cx);
         let reported = NodeSet::from_bits(packet.members);
-        let joins = reported.contains(cx.me) && reported.contains(from);
-        if !self.members.contains(from) && !joins {
+        let counts_both_as_members = reported.contains(cx.me) && reported.contains(from);
+        if !self.members.contains(from) && !counts_both_as_members {
             return;
         }
         if packet.epoch > self.current_epoch() {
             // A sender that is past the closing stage has decided without this node's row, so
             // restart the regroup for all nodes.
-            let opening = packet.stage < RegroupStage::Pruning;
-            self.start_regroup(packet.epoch + u64::from(!opening), cx);
+            let has_decided = packet.stage >= RegroupStage::Pruning;
+            let epoch = if has_decided { packet.epoch + 1 } else { packet.epoch };
+            self.start_regroup(epoch, cx);
         }
-        let member = self.members.contains(from);
+        let is_member = self.members.contains(from);
         match &mut self.regroup {
             Some(regroup) if regroup.epoch == packet.epoch => {
-                if !member {
+                if !is_member {
                     regroup.extra.insert(from);
                 }
                 let hears = !self.dead.contains(from);
                 regroup.merge(from, packet, hears, cx);
             }
+            // The sender is still in a regroup that this node has left behind.
             None if packet.stage != RegroupStage::Stabilized => {
                 self.send_on(network, from, ClusterBody::Regroup(self.status()), cx);
             }
@@ -279,27 +297,43 @@ impl Membership {
         }
     }
 
+    /// Evaluates the closing stage, in which this node has `waited` so far, and makes a proposal
+    /// if that falls to this node.
     fn evaluate_closing(
         &mut self,
         regroup: &mut RegroupState,
         waited: SimDuration,
         cx: &mut Context<'_>,
     ) -> Outcome {
+        if let Some(proposal) = regroup.proposal {
+            return self.evaluate_proposal(regroup, proposal, waited, cx);
+        }
+        let timeout = cx.config.profile.regroup_stage_timeout;
+        if regroup.is_matrix_final(cx.me) || waited >= timeout {
+            regroup.proposal = self.propose(regroup, cx);
+        }
+        match regroup.proposal {
+            // Stay for one more tick, so that the others learn the whole matrix before this node
+            // halts.
+            Some(proposal) if proposal.set == 0 => Outcome::Stay,
+            Some(proposal) => self.evaluate_proposal(regroup, proposal, waited, cx),
+            // The tie-breaker may itself wait for one timeout before it proposes.
+            None if waited >= timeout * 2 => Outcome::Restart,
+            None => Outcome::Stay,
+        }
+    }
+
+    /// Decides whether this node accepts `proposal`, which it does by entering the pruning stage.
+    /// Requests the arbitration if the proposal names this node as the arbiter.
+    fn evaluate_proposal(
+        &mut self,
+        regroup: &RegroupState,
+        proposal: Proposal,
+        waited: SimDuration,
+        cx: &mut Context<'_>,
+    ) -> Outcome {
         let profile = &cx.config.profile;
         let timeout = profile.regroup_stage_timeout;
-        let Some(proposal) = regroup.proposal else {
-            let ready = regroup.is_matrix_final(cx.me) || waited >= timeout;
-            if ready && let Some(proposal) = self.propose(regroup, cx) {
-                regroup.proposal = Some(proposal);
-                // Stay for one more tick, so that the others learn the whole matrix before this
-                // node halts.
-                if proposal.set == 0 {
-                    return Outcome::Stay;
-                }
-                return self.evaluate_closing(regroup, waited, cx);
-            }
-            return if waited >= timeout * 2 { Outcome::Restart } else { Outcome::Stay };
-        };
         let set = NodeSet::from_bits(proposal.set);
         if set.is_empty() {
             return Outcome::Halt(match self.votes.witness {
@@ -309,7 +343,7 @@ impl Membership {
         }
         let too_long = waited >= timeout * 2 + profile.arbitration_max;
         if !set.contains(cx.me) {
-            if set.iter().any(|node| regroup.has_accepted(node, proposal.set)) {
+            if set.iter().any(|node| regroup.has_accepted(node, set)) {
                 return Outcome::Halt(HaltReason::Pruned);
             }
             // The proposed members may have died before they could accept.
@@ -321,7 +355,7 @@ impl Membership {
             return Outcome::Restart;
         }
         let arbiter = NodeId(proposal.arbiter);
-        if proposal.arbiter == 0 || regroup.won.contains(arbiter) {
+        if proposal.arbiter == NO_NODE || regroup.won.contains(arbiter) {
             return Outcome::Enter(RegroupStage::Pruning);
         }
         if arbiter == cx.me && self.arbitration == RegroupArbitration::None {
@@ -335,31 +369,33 @@ impl Membership {
     /// proposal. The proposing node is the lowest-numbered one among the nodes that can reach each
     /// other. If these nodes cannot continue, each of them gets a proposal without members.
     fn propose(&self, regroup: &RegroupState, cx: &Context<'_>) -> Option<Proposal> {
-        let both = clique::symmetric(&regroup.rows);
-        let reached = clique::component(&both, cx.me);
-        let open = reached.without(regroup.left);
-        let holders = [regroup.won.intersection(open), regroup.owners.intersection(open)];
+        let two_way = clique::symmetric(&regroup.rows);
+        let reached = clique::component(&two_way, cx.me);
+        let candidates = reached.without(regroup.left);
+        // The winner of an arbitration takes precedence over a node that claims to be the owner.
+        let holders =
+            [regroup.won.intersection(candidates), regroup.owners.intersection(candidates)];
         let mut holder = holders.into_iter().find_map(NodeSet::lowest);
-        let mut set = clique::largest(&both, open, holder.into_iter().collect());
+        let mut set = clique::largest(&two_way, candidates, holder.into_iter().collect());
         // The owner of a disk would defend it, but a majority can take the replicas from their owner.
         if self.votes.witness == Witness::None && !self.votes.is_majority(set) {
-            set = clique::largest(&both, open, NodeSet::EMPTY);
+            set = clique::largest(&two_way, candidates, NodeSet::EMPTY);
             holder = holder.filter(|&node| set.contains(node));
         }
         let by = cx.me.0;
         // The nodes take turns with the replicas, so that those that cannot reach them do not keep
         // handing them to each other.
-        let next = match self.votes.witness {
+        let next_in_turn = match self.votes.witness {
             Witness::None => set.iter().find(|&node| Some(node) > self.quorum_owner),
             Witness::Disk(_) => None,
         };
-        let owner = holder.or(next).or(set.lowest())?.0;
+        let owner = holder.or(next_in_turn).or(set.lowest())?.0;
         let previous = regroup.previous.without(regroup.left);
         let partition = Partition { nodes: set, previous, owns_witness: holder.is_some() };
         let arbiter = match self.votes.decide(partition) {
             Verdict::Stops => return Some(Proposal { by, ..Proposal::default() }),
             Verdict::Arbitrates => owner,
-            Verdict::Continues => 0,
+            Verdict::Continues => NO_NODE,
         };
         let is_tie_breaker = reached.lowest() == Some(cx.me);
         is_tie_breaker.then_some(Proposal { by, arbiter, owner, set: set.bits() })
@@ -380,8 +416,8 @@ impl Membership {
             RegroupStage::Cleanup2 => {
                 let left = self.noticed.without(set);
                 self.noticed = set;
-                let owner = regroup.proposal.map_or(0, |proposal| proposal.owner);
-                let quorum_owner = (owner != 0).then_some(NodeId(owner));
+                let owner = regroup.proposal.map_or(NO_NODE, |proposal| proposal.owner);
+                let quorum_owner = (owner != NO_NODE).then_some(NodeId(owner));
                 self.quorum_owner = quorum_owner;
                 cx.notice(Notice::MembersChanged { members: set, left, quorum_owner, epoch });
             }
@@ -395,7 +431,10 @@ impl Membership {
         }
     }
 
+    /// Makes `set` the membership. `MembersChanged` follows a stage later, when all members have
+    /// installed it.
     fn install(&mut self, epoch: u64, set: NodeSet, cx: &mut Context<'_>) {
+        // The notice carries the old epoch, the last one in which the removed nodes were members.
         cx.notice(Notice::Removed { nodes: self.members.without(set), epoch: self.epoch });
         self.epoch = epoch;
         for node in self.members.without(set).iter() {
@@ -442,13 +481,17 @@ impl RegroupState {
         if hears && self.stage == RegroupStage::Activate {
             self.rows[index(cx.me)].insert(from);
         }
-        let theirs = packet.proposal;
-        let better = self.proposal.is_none_or(|mine| theirs.by < mine.by);
-        if theirs.by != 0 && theirs.set != 0 && better && self.stage <= RegroupStage::Closing {
-            self.proposal = Some(theirs);
+        // The lowest-numbered proposer wins, until this node has accepted. A proposal without
+        // members is never adopted: each node must reach that verdict by itself.
+        let offered = packet.proposal;
+        let has_members = offered.by != NO_NODE && offered.set != 0;
+        let takes_precedence = self.proposal.is_none_or(|current| offered.by < current.by);
+        if has_members && takes_precedence && self.stage <= RegroupStage::Closing {
+            self.proposal = Some(offered);
         }
-        let set = if packet.stage >= RegroupStage::Pruning { theirs.set } else { 0 };
-        self.reports[index(from)] = Report { at: cx.now.time, stage: packet.stage, set };
+        let accepted =
+            (packet.stage >= RegroupStage::Pruning).then_some(NodeSet::from_bits(offered.set));
+        self.reports[index(from)] = Report { at: cx.now.time, stage: packet.stage, accepted };
     }
 
     /// Builds the packet in which this node reports its regroup state to the other participating
@@ -472,30 +515,27 @@ impl RegroupState {
     /// Returns `true` if every node connected to `me` has either left or finished working out which
     /// nodes it can hear. Indirect and one-way connections count.
     fn is_matrix_final(&self, me: NodeId) -> bool {
-        let mut either = self.rows.clone();
+        let mut either_way = self.rows.clone();
         for (node, row) in (1u8..).map(NodeId).zip(&self.rows) {
             for received in row.iter() {
-                if let Some(back) = either.get_mut(index(received)) {
+                if let Some(back) = either_way.get_mut(index(received)) {
                     back.insert(node);
                 }
             }
         }
-        self.frozen.union(self.left).is_superset(clique::component(&either, me))
+        self.frozen.union(self.left).is_superset(clique::component(&either_way, me))
     }
 
-    fn has_accepted(&self, node: NodeId, set: u64) -> bool {
-        let report = self.reports.get(index(node));
-        report.is_some_and(|report| report.stage >= RegroupStage::Pruning && report.set == set)
+    fn has_accepted(&self, node: NodeId, set: NodeSet) -> bool {
+        self.reports.get(index(node)).is_some_and(|report| report.accepted == Some(set))
     }
 
     /// Returns `true` if all other nodes of the proposal have accepted it and reached `stage`.
     fn all_at(&self, stage: RegroupStage, me: NodeId) -> bool {
         let Some(proposal) = self.proposal else { return false };
-        let others = NodeSet::from_bits(proposal.set).except(me);
-        others.iter().all(|node| {
-            let there = self.reports.get(index(node)).is_some_and(|report| report.stage >= stage);
-            there && self.has_accepted(node, proposal.set)
-        })
+        let set = NodeSet::from_bits(proposal.set);
+        let is_at_stage = |report: &Report| report.stage >= stage && report.accepted == Some(set);
+        set.except(me).iter().all(|node| self.reports.get(index(node)).is_some_and(is_at_stage))
     }
 
     /// Returns `true` if a node of the proposal has been silent for too long.

@@ -12,6 +12,19 @@
 //!
 //! A service that halts ends immediately: its resources are terminated and its disks
 //! released. It does not restart by itself.
+//!
+//! # Dispatch
+//!
+//! An input or a timer goes to one component, which queues a `Notice` for whatever the others must
+//! know or do. `Service::dispatch_notices` then passes the notices on, oldest first. A change must
+//! keep these rules:
+//!
+//! - Every event ends with a dispatch, which refreshes the cached `Service::threads_deadline`. Only
+//!   an event that reaches nothing but the *drivers* (membership and the disk driver) may skip it.
+//! - Work that has to wait (see `quorum_disk`) is retried whenever the queue is empty. New work of
+//!   that kind belongs in both `Service::needs_dispatch` and `Service::resume_waiting_work`.
+//! - A joiner's snapshot is taken only when no other kind of notice is queued.
+//! - A stopped service discards its notices. A hung service keeps them for its next dispatch.
 
 mod control;
 mod database;
@@ -29,10 +42,11 @@ use super::quorum::Quorum;
 use super::votes::Votes;
 use crate::wire::{DbRequest, RpcKind, Snapshot, Wire, errors};
 use crate::{
-    ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, DbChange,
-    GroupId, HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches,
-    StoredHive, Update,
+    ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, GroupId,
+    HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches, StoredHive,
+    Update,
 };
+use quorum_disk::{Handover, LogQueue};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime, TimerPhase, earliest};
@@ -44,16 +58,25 @@ pub const PORT: u16 = 3343;
 /// reaching it means that a bug makes components notify each other endlessly.
 const NOTICES_MAX: u32 = 1 << 20;
 
+/// The Win32 error `ERROR_NOT_REGISTRY_FILE`, for a local copy of the database that does not load.
+const NOT_REGISTRY_FILE: ClusterError = ClusterError(1017);
+
 /// The lifecycle phase of the cluster service.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 enum Phase {
     #[default]
     Stopped,
+    /// The node is looking for a sponsor, or is being admitted.
     Joining,
+    /// The node has found no sponsor, and competes for the right to form a cluster.
     Arbitrating,
+    /// The node has won that right, and recovers the database from the quorum.
     Forming,
     Member,
+    /// First step of a graceful stop: the groups go offline, and then the quorum log is closed.
     Leaving,
+    /// Last step of a graceful stop, if the quorum disk is mounted here: the disk is released.
+    ReleasingQuorum,
 }
 
 /// The cluster service of one node.
@@ -91,29 +114,15 @@ struct Service {
     /// The result of [`Service::find_threads_deadline`] when notices were last dispatched.
     ///
     /// Most events are heartbeats and reservation renewals, which concern only the drivers. All
-    /// other events end with a dispatch.
+    /// other events end with a dispatch. Only [`Service::finish_dispatch`] writes this cache, and
+    /// debug builds check it in `next_deadline`.
     threads_deadline: Option<SimTime>,
     /// The sponsor's snapshot, kept until this node is a member.
     snapshot: Option<Snapshot>,
-
-    /// The database changes that wait to be logged, each with its sequence number. Changes wait
-    /// while this node owns the quorum but has not yet opened the quorum log.
-    held_logs: VecDeque<(u64, Arc<[DbChange]>)>,
-    /// Whether the quorum has yet to report the result of logging a change.
-    is_logging: bool,
-    /// Whether the quorum files are closed and the disk is being released, which is the last step
-    /// of a graceful stop.
-    releasing_quorum: bool,
-    /// Whether this node is still the quorum owner but has released the disk. The update that names
-    /// the next owner is in flight.
-    quorum_released: bool,
-    /// Whether the pending release of the quorum disk is orderly, or `None` if no release is
-    /// pending. A release waits while a regroup is running.
-    deferred_quorum_release: Option<bool>,
     /// The joining node whose snapshot waits for the end of the repair after a regroup.
     deferred_snapshot: Option<NodeId>,
-    /// The time at which this node halts if it is still the quorum owner without holding the disk.
-    quorum_disk_due: Option<SimTime>,
+    log_queue: LogQueue,
+    handover: Handover,
 }
 
 /// Construction and accessors.
@@ -236,6 +245,7 @@ impl Machine for ClusterNode {
         let (me, started, timer_phase) = (*me, *started, *timer_phase);
         let cx = &mut Context { now, config, me, started, timer_phase, out, notices, buffers };
         match input {
+            // The order of the arms matters: a hung service does not even refuse a request.
             ClusterInput::Start { hive, switches } => service.start(hive, switches, cx),
             _ if *hung => return service.driver_input(input, cx),
             ClusterInput::Control { request, .. } if service.phase == Phase::Stopped => {
@@ -244,11 +254,11 @@ impl Machine for ClusterNode {
             _ if service.phase == Phase::Stopped => {}
             ClusterInput::Datagram { network, from, bytes } => {
                 service.membership.datagram(network, from, bytes, cx);
-                return service.dispatch_driver_notices(cx);
+                return service.dispatch_if_needed(cx);
             }
             ClusterInput::Scsi { ticket, result } if ticket.part == Part::Disks => {
                 service.disks.scsi(ticket, result, cx);
-                return service.dispatch_driver_notices(cx);
+                return service.dispatch_if_needed(cx);
             }
             _ => service.input(input, cx),
         }
@@ -272,32 +282,39 @@ impl Machine for ClusterNode {
         if !self.is_running() {
             return None;
         }
-        let parts = &self.service;
+        let service = &self.service;
         if self.hung {
-            return earliest(&[parts.membership.driver_deadline(), parts.disks.next_deadline()]);
+            return earliest(&[
+                service.membership.driver_deadline(),
+                service.disks.next_deadline(),
+            ]);
         }
-        debug_assert_eq!(parts.threads_deadline, parts.find_threads_deadline());
-        let membership = parts.membership.next_deadline();
-        let disks = parts.disks.next_deadline();
-        earliest(&[membership, disks, parts.threads_deadline])
+        debug_assert_eq!(service.threads_deadline, service.find_threads_deadline());
+        let membership = service.membership.next_deadline();
+        let disks = service.disks.next_deadline();
+        earliest(&[membership, disks, service.threads_deadline])
     }
 }
 
 /// Input handling.
 impl Service {
     fn is_member(&self) -> bool {
-        matches!(self.phase, Phase::Member | Phase::Leaving)
+        matches!(self.phase, Phase::Member | Phase::Leaving | Phase::ReleasingQuorum)
     }
 
     /// Returns the earliest deadline of the components other than membership and the disk driver.
+    ///
+    /// Each deadline in this list needs a branch in [`Service::on_deadline`].
     fn find_threads_deadline(&self) -> Option<SimTime> {
         let quorum = self.quorum.next_deadline();
         let failover = self.failover.next_deadline();
         let checkpoints = self.checkpoints.next_deadline();
         let election = self.election.next_deadline();
-        earliest(&[quorum, failover, checkpoints, election, self.flush, self.quorum_disk_due])
+        earliest(&[quorum, failover, checkpoints, election, self.flush, self.handover.deadline()])
     }
 
+    /// Runs the timers that are due: those of the drivers, then those that concern the quorum, and
+    /// then the rest, which thus see the effects of the earlier ones.
     fn on_deadline(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.time;
         let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
@@ -307,10 +324,11 @@ impl Service {
         if due(self.disks.next_deadline()) {
             self.disks.on_deadline(cx);
         }
-        if !due(self.threads_deadline) && !self.has_notices(cx) {
+        // Only the drivers have run so far, so the cached deadline is still valid.
+        if !due(self.threads_deadline) && !self.needs_dispatch(cx) {
             return;
         }
-        if due(self.quorum_disk_due) {
+        if due(self.handover.deadline()) {
             return self.halt(HaltReason::QuorumOffline, cx);
         }
         if due(self.election.next_deadline()) {
@@ -332,6 +350,8 @@ impl Service {
         self.dispatch_notices(cx);
     }
 
+    /// Resets all components and starts to join. `hive` is this node's copy of the database, if it
+    /// has one. Does nothing if the service is running.
     fn start(
         &mut self,
         hive: Option<StoredHive<'_>>,
@@ -352,7 +372,7 @@ impl Service {
         };
         let Ok(database) = database else {
             cx.log(ClusterEvent::DatabaseNotOpened);
-            cx.log(ClusterEvent::Fatal { error: ClusterError(1017) });
+            cx.log(ClusterEvent::Fatal { error: NOT_REGISTRY_FILE });
             return cx.out.push(ClusterOutput::Halted(HaltReason::CannotStart));
         };
         self.database = database;
@@ -363,6 +383,7 @@ impl Service {
         self.membership.join(cx);
     }
 
+    /// Passes an input to its component. The caller must dispatch the notices afterwards.
     fn input(&mut self, input: ClusterInput<'_>, cx: &mut Context<'_>) {
         match input {
             ClusterInput::Start { .. } | ClusterInput::Datagram { .. } => {
@@ -395,9 +416,13 @@ impl Service {
         }
     }
 
+    /// Stops the service gracefully. `shutting_down` is `true` if the whole system is going down.
+    ///
+    /// A member's stop continues with the notices `AllOffline`, `QuorumClosed` and, if the quorum
+    /// disk is mounted here, `DiskOffline`.
     fn stop(&mut self, shutting_down: bool, cx: &mut Context<'_>) {
         match self.phase {
-            Phase::Stopped | Phase::Leaving => {}
+            Phase::Stopped | Phase::Leaving | Phase::ReleasingQuorum => {}
             Phase::Joining | Phase::Arbitrating | Phase::Forming => {
                 self.disks.halt(cx);
                 self.stopped(cx);
@@ -415,6 +440,7 @@ impl Service {
         }
     }
 
+    /// Completes a graceful stop.
     fn stopped(&mut self, cx: &mut Context<'_>) {
         self.phase = Phase::Stopped;
         cx.notices.clear();
@@ -466,16 +492,16 @@ impl Service {
 impl Service {
     /// Returns `true` if [`Service::dispatch_notices`] may have something to do.
     #[inline]
-    fn has_notices(&self, cx: &Context<'_>) -> bool {
+    fn needs_dispatch(&self, cx: &Context<'_>) -> bool {
         !cx.notices.is_empty()
-            || self.deferred_quorum_release.is_some()
-            || !self.held_logs.is_empty()
+            || self.handover.is_release_deferred()
+            || self.log_queue.has_waiting()
     }
 
     /// Dispatches the notices, if any, after an input to membership or the disk driver.
     #[inline]
-    fn dispatch_driver_notices(&mut self, cx: &mut Context<'_>) {
-        if self.has_notices(cx) {
+    fn dispatch_if_needed(&mut self, cx: &mut Context<'_>) {
+        if self.needs_dispatch(cx) {
             self.dispatch_notices(cx);
         }
     }
@@ -483,17 +509,9 @@ impl Service {
     /// Dispatches queued notices, including those raised along the way, until the queue is empty.
     fn dispatch_notices(&mut self, cx: &mut Context<'_>) {
         for _ in 0..NOTICES_MAX {
-            if cx.notices.is_empty() && self.deferred_quorum_release.is_some() {
-                self.release_deferred_quorum(cx);
-            }
-            if cx.notices.is_empty() && !self.held_logs.is_empty() && self.phase != Phase::Stopped {
-                self.write_held_logs(cx);
-            }
+            self.resume_waiting_work(cx);
             let Some(notice) = cx.notices.pop_front() else {
-                self.membership.hold_joins(self.quorum.is_log_unread(cx), cx);
-                self.watch_quorum_disk(cx);
-                self.threads_deadline = self.find_threads_deadline();
-                return;
+                return self.finish_dispatch(cx);
             };
             if self.phase == Phase::Stopped {
                 cx.notices.clear();
@@ -507,6 +525,28 @@ impl Service {
         panic!("the components of the cluster service notify each other endlessly");
     }
 
+    /// Retries the work that had to wait, provided that the components have seen all notices.
+    #[inline]
+    fn resume_waiting_work(&mut self, cx: &mut Context<'_>) {
+        if cx.notices.is_empty() && self.handover.is_release_deferred() {
+            self.release_deferred_quorum(cx);
+        }
+        // The release may have queued notices, which go first.
+        if cx.notices.is_empty() && self.log_queue.has_waiting() && self.phase != Phase::Stopped {
+            self.write_held_logs(cx);
+        }
+    }
+
+    /// Recomputes the state that is derived from several components.
+    #[inline]
+    fn finish_dispatch(&mut self, cx: &mut Context<'_>) {
+        self.membership.hold_joins(self.quorum.is_log_unread(cx), cx);
+        self.watch_quorum_disk(cx);
+        // This comes last, because `watch_quorum_disk` sets one of the deadlines.
+        self.threads_deadline = self.find_threads_deadline();
+    }
+
+    /// Passes one notice to the components that it concerns.
     fn notice(&mut self, notice: Notice, cx: &mut Context<'_>) {
         match notice {
             Notice::Rpc { to, kind, body } => self.membership.send(to, kind, body, cx),
@@ -527,10 +567,9 @@ impl Service {
             Notice::Removed { nodes, epoch } => self.quorum.nodes_absent(nodes, epoch),
             Notice::MembersChanged { members, left, quorum_owner, epoch } => {
                 self.updates.members_changed(members, epoch, cx);
-                // The regroup has withdrawn these changes, and their numbers may go to others.
-                for (sequence, _) in self.held_logs.drain(..) {
-                    self.updates.logged(sequence, Err(errors::NOT_ONLINE), cx);
-                }
+                // The regroup has withdrawn the held changes, and their numbers may go to others.
+                // They must be gone before `set_quorum_owner`, which would log them.
+                self.reject_held_logs(cx);
                 self.set_quorum_owner(quorum_owner, cx);
                 self.quorum.members_changed(members, epoch, &self.database, cx);
                 self.failover.members_changed(members, left, quorum_owner, cx);
@@ -550,40 +589,14 @@ impl Service {
                 cx.log(ClusterEvent::Fatal { error });
                 self.halt(HaltReason::CannotStart, cx);
             }
-            // An update that has its number may not have reached all components yet.
-            Notice::SnapshotWanted { .. }
-                if cx
-                    .notices
-                    .iter()
-                    .any(|other| !matches!(other, Notice::SnapshotWanted { .. })) =>
-            {
-                cx.notice(notice)
-            }
-            // The end of a repair can change the quorum owner, and no update would tell the joiner.
-            Notice::SnapshotWanted { joiner } if self.updates.is_repairing() => {
-                self.deferred_snapshot = Some(joiner);
-            }
-            Notice::SnapshotWanted { joiner } => {
-                let snapshot = Snapshot {
-                    forced_voters: self.switches.force_quorum.unwrap_or_default(),
-                    hive: self.database.save(),
-                    updates: self.updates.snapshot(),
-                    failover: self.failover.snapshot(),
-                    quorum_owner: self.quorum.owner(),
-                    absent_nodes: self.quorum.absent_nodes(),
-                };
-                let sequence = self.updates.sequence();
-                self.membership.send_snapshot(joiner, sequence, &snapshot.to_bytes(), cx);
-            }
+            Notice::SnapshotWanted { joiner } => self.snapshot_wanted(joiner, cx),
             Notice::SnapshotArrived { members, sequence, bytes } => {
                 self.load_snapshot(members, sequence, &bytes, cx);
             }
             Notice::Arbitrated { won } => self.arbitrated(won, cx),
             Notice::DiskOnline { disk, ok } => {
                 if ok {
-                    self.quorum_released &= Some(disk) != cx.config.quorum_disk();
-                    self.quorum.disk_online(disk, cx);
-                    self.write_held_logs(cx);
+                    self.disk_mounted(disk, cx);
                 } else {
                     self.quorum.disk_failed(disk, cx);
                 }
@@ -600,10 +613,7 @@ impl Service {
                 }
             }
             Notice::DatabaseReady { epoch, hive } => self.formed(epoch, &hive, cx),
-            Notice::Logged { sequence, result } => {
-                self.is_logging = false;
-                self.updates.logged(sequence, result, cx);
-            }
+            Notice::Logged { sequence, result } => self.logged(sequence, result, cx),
             Notice::QuorumClosed => self.quorum_closed(cx),
             Notice::QuorumFile { ticket, path, operation } => {
                 self.quorum.file_request(ticket, path, operation, cx);
@@ -614,8 +624,7 @@ impl Service {
             Notice::Apply { sequence, update } => self.apply(sequence, update, cx),
             Notice::WriteLog { sequence, update } => {
                 if let Some(changes) = self.updates.validated(self.validate(update), cx) {
-                    self.held_logs.push_back((sequence, changes));
-                    self.write_held_logs(cx);
+                    self.log_changes(sequence, changes, cx);
                 }
             }
             Notice::Proposed { asker, result } => self.proposed(asker, result, cx),
@@ -643,6 +652,30 @@ impl Service {
             }
             Notice::Halt(reason) => self.halt(reason, cx),
         }
+    }
+
+    /// Sends `joiner` a snapshot of the cluster, or postpones it until the state is settled.
+    fn snapshot_wanted(&mut self, joiner: NodeId, cx: &mut Context<'_>) {
+        // An update that has its number may not have reached all components yet. Other requests
+        // for a snapshot do not count, or two of them would wait for each other forever.
+        if cx.notices.iter().any(|other| !matches!(other, Notice::SnapshotWanted { .. })) {
+            return cx.notice(Notice::SnapshotWanted { joiner });
+        }
+        // The end of a repair can change the quorum owner, and no update would tell the joiner.
+        if self.updates.is_repairing() {
+            self.deferred_snapshot = Some(joiner);
+            return;
+        }
+        let snapshot = Snapshot {
+            forced_voters: self.switches.force_quorum.unwrap_or_default(),
+            hive: self.database.save(),
+            updates: self.updates.snapshot(),
+            failover: self.failover.snapshot(),
+            quorum_owner: self.quorum.owner(),
+            absent_nodes: self.quorum.absent_nodes(),
+        };
+        let sequence = self.updates.sequence();
+        self.membership.send_snapshot(joiner, sequence, &snapshot.to_bytes(), cx);
     }
 
     fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], cx: &mut Context<'_>) {

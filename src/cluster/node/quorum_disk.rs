@@ -1,9 +1,77 @@
 //! This node's handling of the quorum disk: ownership, logging, and when the disk may be released.
+//!
+//! The owner hands the quorum to another node in three steps:
+//!
+//! - `release_disk` waits for the end of any regroup, has the log closed, and starts the release.
+//! - `disk_offline` records that the disk is gone. This node still counts as the owner, but rejects
+//!   all database changes.
+//! - `group_moved` follows the global update that names the next owner. That node holds database
+//!   changes back until `disk_mounted`.
+//!
+//! A regroup can come between any two steps, and the old owner may then win the disk back.
 
 use super::{Phase, Service};
 use crate::context::Context;
 use crate::wire::errors;
-use crate::{DiskId, GroupId, NodeId, QuorumKind};
+use crate::{ClusterError, DbChange, DiskId, GroupId, NodeId, QuorumKind};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+
+/// This node's part in a move of the quorum disk.
+#[derive(Debug, Default)]
+pub(super) struct Handover {
+    deferred_release: Option<DeferredRelease>,
+    /// Whether this node has released the disk as the quorum owner. Cleared when the quorum's group
+    /// moves to another node, or the disk is mounted here again.
+    awaits_next_owner: bool,
+    /// The time at which this node halts if it is still the quorum owner without holding the disk.
+    deadline: Option<SimTime>,
+}
+
+/// A release of the quorum disk that waits for the end of a regroup.
+#[derive(Debug)]
+struct DeferredRelease {
+    disk: DiskId,
+    /// Whether the disk is dismounted first.
+    orderly: bool,
+}
+
+impl Handover {
+    #[inline]
+    pub(super) fn is_release_deferred(&self) -> bool {
+        self.deferred_release.is_some()
+    }
+
+    #[inline]
+    pub(super) fn deadline(&self) -> Option<SimTime> {
+        self.deadline
+    }
+}
+
+/// The database changes on their way to the quorum log, which gets one update at a time.
+///
+/// Every entry is answered by exactly one call of `GlobalUpdates::logged`, unless the service ends.
+#[derive(Debug, Default)]
+pub(super) struct LogQueue {
+    held: VecDeque<HeldLog>,
+    /// Whether the quorum has yet to report the result of logging an update.
+    is_logging: bool,
+}
+
+/// The changes of one global update that wait to be logged.
+#[derive(Debug)]
+struct HeldLog {
+    sequence: u64,
+    changes: Arc<[DbChange]>,
+}
+
+impl LogQueue {
+    #[inline]
+    pub(super) fn has_waiting(&self) -> bool {
+        !self.held.is_empty()
+    }
+}
 
 impl Service {
     /// Limits the time for which this node is the quorum owner without holding the disk, as during a
@@ -12,9 +80,10 @@ impl Service {
         let must_hold = self.quorum.owner() == Some(cx.me) && !self.switches.fix_quorum;
         if must_hold && cx.config.quorum_disk().is_some_and(|disk| !self.disks.is_held(disk)) {
             // The limit leaves room for a regroup and its arbitration.
-            self.quorum_disk_due.get_or_insert(cx.now.time + cx.config.profile.arbitration_max * 2);
+            let limit = cx.config.profile.arbitration_max * 2;
+            self.handover.deadline.get_or_insert(cx.now.time + limit);
         } else {
-            self.quorum_disk_due = None;
+            self.handover.deadline = None;
         }
     }
 
@@ -37,14 +106,16 @@ impl Service {
     /// Makes `to` the quorum owner if the group that has moved to that node contains the quorum
     /// resource.
     pub(super) fn group_moved(&mut self, group: GroupId, to: NodeId, cx: &mut Context<'_>) {
-        let its_group = cx.config.quorum_resource().map(|resource| resource.group);
+        let quorum_group = cx.config.quorum_resource().map(|resource| resource.group);
 
         // A node that has died in the meantime never gets the quorum. The holder named by the
         // regroup keeps it until a node claims the group.
-        if its_group != Some(group) || !self.membership.members().contains(to) {
+        if quorum_group != Some(group) || !self.membership.members().contains(to) {
             return;
         }
-        self.quorum_released &= to == cx.me;
+        if to != cx.me {
+            self.handover.awaits_next_owner = false;
+        }
         self.set_quorum_owner(Some(to), cx);
         // This node may have won the disk back in a regroup while the group was moving to another
         // node.
@@ -78,7 +149,7 @@ impl Service {
     /// this node having won the disk, and a release would let the next challenger win it too.
     pub(super) fn release_disk(&mut self, disk: DiskId, orderly: bool, cx: &mut Context<'_>) {
         if Some(disk) == cx.config.quorum_disk() && self.membership.is_in_regroup() {
-            self.deferred_quorum_release = Some(orderly);
+            self.handover.deferred_release = Some(DeferredRelease { disk, orderly });
             return;
         }
         if self.quorum.prepare_release(disk, orderly, &self.database, cx) {
@@ -90,8 +161,7 @@ impl Service {
     /// while the regroup is still running.
     pub(super) fn release_deferred_quorum(&mut self, cx: &mut Context<'_>) {
         if !self.membership.is_in_regroup()
-            && let Some(orderly) = self.deferred_quorum_release.take()
-            && let Some(disk) = cx.config.quorum_disk()
+            && let Some(DeferredRelease { disk, orderly }) = self.handover.deferred_release.take()
         {
             self.release_disk(disk, orderly, cx);
         }
@@ -100,13 +170,54 @@ impl Service {
     /// Handles the completed release of a disk.
     pub(super) fn disk_offline(&mut self, disk: DiskId, cx: &mut Context<'_>) {
         let is_quorum = Some(disk) == cx.config.quorum_disk();
-        self.quorum_released |= is_quorum && self.quorum.owner() == Some(cx.me);
+        if is_quorum && self.quorum.owner() == Some(cx.me) {
+            self.handover.awaits_next_owner = true;
+        }
         self.failover.disk_offline(disk, cx);
         if is_quorum {
             self.write_held_logs(cx);
         }
-        if is_quorum && self.releasing_quorum {
+        if is_quorum && self.phase == Phase::ReleasingQuorum {
             self.finish_leaving(cx);
+        }
+    }
+
+    /// Handles a disk that has come online on this node.
+    pub(super) fn disk_mounted(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        if Some(disk) == cx.config.quorum_disk() {
+            self.handover.awaits_next_owner = false;
+        }
+        // The quorum accepts changes for its log only once it has begun to open the log.
+        self.quorum.disk_online(disk, cx);
+        self.write_held_logs(cx);
+    }
+
+    /// Logs the changes of the update `sequence`, after those that are already waiting.
+    pub(super) fn log_changes(
+        &mut self,
+        sequence: u64,
+        changes: Arc<[DbChange]>,
+        cx: &mut Context<'_>,
+    ) {
+        self.log_queue.held.push_back(HeldLog { sequence, changes });
+        self.write_held_logs(cx);
+    }
+
+    /// Handles the result of logging an update. The running dispatch goes on to log the next one.
+    pub(super) fn logged(
+        &mut self,
+        sequence: u64,
+        result: Result<(), ClusterError>,
+        cx: &mut Context<'_>,
+    ) {
+        self.log_queue.is_logging = false;
+        self.updates.logged(sequence, result, cx);
+    }
+
+    /// Fails all updates that wait to be logged, oldest first.
+    pub(super) fn reject_held_logs(&mut self, cx: &mut Context<'_>) {
+        for HeldLog { sequence, .. } in self.log_queue.held.drain(..) {
+            self.updates.logged(sequence, Err(errors::NOT_ONLINE), cx);
         }
     }
 
@@ -119,33 +230,31 @@ impl Service {
     /// are rejected. The next update must be the one that names the new quorum owner.
     pub(super) fn write_held_logs(&mut self, cx: &mut Context<'_>) {
         // The results must come in order. And during a regroup, it is open whether a node is down.
-        if self.is_logging || self.membership.is_in_regroup() {
+        if self.log_queue.is_logging || self.membership.is_in_regroup() {
             return;
         }
         let mounted = cx.config.quorum_disk().is_none_or(|disk| self.disks.is_mounted(disk));
         let is_owner = self.quorum.owner() == Some(cx.me);
         if is_owner && !mounted && !self.switches.fix_quorum {
-            while self.quorum_released
-                && let Some((sequence, _)) = self.held_logs.pop_front()
-            {
-                self.updates.logged(sequence, Err(errors::NOT_ONLINE), cx);
+            if self.handover.awaits_next_owner {
+                self.reject_held_logs(cx);
             }
             return;
         }
-        if let Some((sequence, changes)) = self.held_logs.pop_front() {
-            self.is_logging = true;
+        if let Some(HeldLog { sequence, changes }) = self.log_queue.held.pop_front() {
+            self.log_queue.is_logging = true;
             self.quorum.log(sequence, changes, &self.database, cx);
         }
     }
 
     /// Releases the quorum disk after the log has closed, as the last step of a graceful stop.
     pub(super) fn quorum_closed(&mut self, cx: &mut Context<'_>) {
-        if self.phase != Phase::Leaving {
+        if !matches!(self.phase, Phase::Leaving | Phase::ReleasingQuorum) {
             return;
         }
         match cx.config.quorum_disk() {
             Some(disk) if self.disks.is_mounted(disk) => {
-                self.releasing_quorum = true;
+                self.phase = Phase::ReleasingQuorum;
                 self.disks.give(disk, true, cx);
             }
             _ => self.finish_leaving(cx),

@@ -54,7 +54,9 @@ impl Service {
                 self.membership.join(cx);
             }
             Phase::Arbitrating => self.halt(HaltReason::CannotStart, cx),
-            Phase::Member | Phase::Leaving => self.membership.arbitrated(won, cx),
+            Phase::Member | Phase::Leaving | Phase::ReleasingQuorum => {
+                self.membership.arbitrated(won, cx)
+            }
             Phase::Stopped | Phase::Joining | Phase::Forming => {}
         }
     }

@@ -14,6 +14,18 @@
 //! Guarantee: as long as the quorum survives, the forming node recovers every change that was
 //! logged before it was applied, no matter when power fails. The exception is a profile that
 //! enables a rule by which its Windows version loses changes.
+//!
+//! Owning the quorum does not mean that its files are usable. An owner passes through these states:
+//!
+//! | state | `volume` | `opening` | file requests |
+//! | --- | --- | --- | --- |
+//! | waiting for the disk | closed | `None` or `Mounting` | wait |
+//! | reading the log | open | a later phase | wait |
+//! | open | open | `None` | are performed |
+//! | releasing (`is_releasing`) | open | `None` | wait for the next owner |
+//!
+//! `journal` and `files` only queue their work. Call `run_journal` or `dispatch_file_requests`
+//! after giving them any, and after a change of state that lets waiting work proceed.
 
 mod arbitration;
 pub(crate) mod coverage;
@@ -39,7 +51,7 @@ use arbitration::{Arbitration, Strategy};
 use files::Files;
 use journal::{JournalContext, QuorumJournal, SequencedChange};
 pub(super) use log::LOG;
-use opening::{OpeningPhase, QuorumOpening};
+use opening::{OpeningGoal, OpeningPhase, QuorumOpening};
 use replicas::Replicas;
 use std::sync::Arc;
 use volume::{FilePurpose, Finished, QuorumVolume};
@@ -73,7 +85,7 @@ pub(super) struct Quorum {
     journal: QuorumJournal,
     files: Files,
     /// Whether this node is releasing the quorum disk, and accepts no more file requests.
-    is_leaving: bool,
+    is_releasing: bool,
     /// The networks on which this node's adapter has failed.
     failed_networks: Vec<NetworkId>,
 }
@@ -111,6 +123,7 @@ impl Quorum {
         self.arbitration.begin(strategy, disk, disks, cx);
     }
 
+    /// Returns the time that a challenger gives the owner to renew its reservation.
     fn challenge_wait(&self, cx: &Context<'_>) -> SimDuration {
         let profile = &cx.config.profile;
         if profile.injected_bugs.hasty_challenger {
@@ -122,11 +135,12 @@ impl Quorum {
         }
     }
 
+    /// Chooses how the holder of the disk arbitrates for the partition `members`.
     fn defence(&self, members: NodeSet, cx: &Context<'_>) -> Strategy {
         let profile = &cx.config.profile;
         let gone = self.members.without(members);
-        if profile.trusts_announced_shutdown && self.announced.is_superset(gone) && !gone.is_empty()
-        {
+        let all_announced = !gone.is_empty() && self.announced.is_superset(gone);
+        if profile.trusts_announced_shutdown && all_announced {
             Strategy::Keep
         } else if profile.isolated_owner_yields && self.in_cluster && self.is_isolated(cx) {
             Strategy::Yield
@@ -138,13 +152,18 @@ impl Quorum {
     /// Returns `true` if this node has client networks and all of them have failed.
     fn is_isolated(&self, cx: &Context<'_>) -> bool {
         let Some(node) = cx.config.node(cx.me) else { return false };
-        let for_clients = (0u8..).zip(&cx.config.networks).filter(|(i, network)| {
-            matches!(network.role, NetworkRole::Client | NetworkRole::All)
-                && node.addresses.get(usize::from(*i)).is_some_and(Option::is_some)
-        });
-        let mut works =
-            for_clients.map(|(i, _)| !self.failed_networks.contains(&NetworkId(i))).peekable();
-        works.peek().is_some() && works.all(|works| !works)
+        let mut has_client_network = false;
+        for (id, network) in (0u8..).zip(&cx.config.networks) {
+            let is_for_clients = matches!(network.role, NetworkRole::Client | NetworkRole::All);
+            let has_adapter = node.addresses.get(usize::from(id)).is_some_and(Option::is_some);
+            if is_for_clients && has_adapter {
+                if !self.failed_networks.contains(&NetworkId(id)) {
+                    return false;
+                }
+                has_client_network = true;
+            }
+        }
+        has_client_network
     }
 
     /// Records whether the adapter on `network` works, as far as this Windows version can detect.
@@ -177,7 +196,7 @@ impl Quorum {
         }
         self.owner = Some(cx.me);
         self.journal.logging_wanted = self.wants_logging(database, cx);
-        self.opening = Some(QuorumOpening::new(true));
+        self.opening = Some(QuorumOpening::new(OpeningGoal::Form));
         match cx.config.store() {
             QuorumStore::SharedDisk(_) => disks.take_quorum(cx),
             QuorumStore::OwnDisk => {
@@ -231,6 +250,8 @@ impl Quorum {
         self.dispatch_file_requests(cx);
     }
 
+    /// Records the epoch in which this node became the owner. `take_over` halts the node if the log
+    /// has a record from a later one.
     fn on_acquired(&mut self) {
         self.held_in_epoch = self.journal.epoch.max(self.arbitrated_in_epoch);
     }
@@ -261,7 +282,7 @@ impl Quorum {
         if self.owner.replace(cx.me) != Some(cx.me) {
             self.on_acquired();
         }
-        self.opening.get_or_insert_with(|| QuorumOpening::new(false));
+        self.opening.get_or_insert_with(|| QuorumOpening::new(OpeningGoal::TakeOver));
         self.volume.open_disk(FileLocation::Disk(disk));
         self.mounted(cx);
     }
@@ -274,7 +295,7 @@ impl Quorum {
         if cx.config.quorum_disk() != Some(disk) || self.switches.fix_quorum {
             return;
         }
-        if self.opening.take().is_some_and(|opening| opening.forms) {
+        if self.opening.take().is_some_and(|opening| opening.goal == OpeningGoal::Form) {
             cx.notice(Notice::CannotForm { error: errors::ONLINE_FAILED });
         } else {
             cx.notice(Notice::Halt(HaltReason::QuorumOffline));
@@ -300,8 +321,8 @@ impl Quorum {
             self.close_volume(cx);
             return true;
         }
-        if !self.is_leaving {
-            (self.is_leaving, self.is_closed) = (true, true);
+        if !self.is_releasing {
+            (self.is_releasing, self.is_closed) = (true, true);
             self.journal.release(disk, self.is_alone(cx));
             self.run_journal(database, cx);
         }
@@ -342,7 +363,7 @@ impl Quorum {
             self.owner == Some(cx.me) && !self.volume.is_open() && !self.switches.fix_quorum;
         // Replicas need no arbitration and no mount, so their new owner opens them at once.
         if must_open && cx.config.store() == QuorumStore::Replicas {
-            self.opening = Some(QuorumOpening::new(false));
+            self.opening = Some(QuorumOpening::new(OpeningGoal::TakeOver));
             self.open_replicas(database, cx);
         }
         let wanted = self.wants_logging(database, cx);
@@ -366,10 +387,11 @@ impl Quorum {
 
     /// Returns `true` if changes must be logged.
     fn wants_logging(&self, database: &Database, cx: &Context<'_>) -> bool {
-        let nodes = Some(database.nodes()).filter(|nodes| !nodes.is_empty());
-        cx.config
-            .store()
-            .logs_changes(self.members, nodes.unwrap_or_else(|| cx.config.node_ids().collect()))
+        let mut nodes = database.nodes();
+        if nodes.is_empty() {
+            nodes = cx.config.node_ids().collect();
+        }
+        cx.config.store().logs_changes(self.members, nodes)
     }
 
     /// Logs a change if this node owns the quorum and logging is on. The outcome is a `Logged`
@@ -382,14 +404,15 @@ impl Quorum {
         cx: &mut Context<'_>,
     ) {
         let change = SequencedChange { sequence, changes };
-        let is_here = self.journal.is_open() || self.opening.is_some();
-        let is_off = self.switches.fix_quorum || self.switches.no_quorum_logging;
-        if is_here && !is_off && !self.is_closed {
+        let has_log = self.journal.is_open() || self.opening.is_some();
+        let is_disabled = self.switches.fix_quorum || self.switches.no_quorum_logging;
+        if has_log && !is_disabled && !self.is_closed {
             self.journal.change(change, cx);
             return self.run_journal(database, cx);
         }
         // The other members have the change only in memory, which is not enough while a node is down.
-        if !is_off && (self.journal.logging_wanted || self.is_closed && self.is_alone(cx)) {
+        let needs_log = self.journal.logging_wanted || (self.is_closed && self.is_alone(cx));
+        if needs_log && !is_disabled {
             return cx.notice(Notice::Logged { sequence, result: Err(errors::NOT_ONLINE) });
         }
         self.journal.skip_change(change, database);
@@ -446,13 +469,13 @@ impl Quorum {
         if let Some(disk) = cx.config.quorum_disk() {
             let was_running = self.arbitration.is_running();
             self.arbitration.scsi(ticket, result, disk, disks, cx);
-            self.arbitrated(was_running, disk, disks, cx);
+            self.mount_if_won(was_running, disk, disks, cx);
         }
     }
 
     /// Mounts the quorum disk if this node has just won it from another node in a running cluster.
     /// The disk is mounted immediately because changes are waiting to be logged.
-    fn arbitrated(
+    fn mount_if_won(
         &mut self,
         was_running: bool,
         disk: DiskId,
@@ -462,7 +485,7 @@ impl Quorum {
         let won = was_running && !self.arbitration.is_running() && disks.is_held(disk);
         if won && self.in_cluster && self.opening.is_none() && !self.volume.is_open() {
             self.set_owner(Some(cx.me), cx);
-            self.opening = Some(QuorumOpening::new(false));
+            self.opening = Some(QuorumOpening::new(OpeningGoal::TakeOver));
             disks.take_quorum(cx);
         }
     }
@@ -498,6 +521,7 @@ impl Quorum {
         }
     }
 
+    /// Passes the result of a file operation to the part of the quorum that began it.
     fn file_done(
         &mut self,
         purpose: FilePurpose,
@@ -519,9 +543,9 @@ impl Quorum {
                 self.dispatch_file_requests(cx);
             }
             FilePurpose::Journal => {
-                let on = &mut JournalContext { volume: &mut self.volume, database, cx };
-                let event = self.journal.ended(&outcome, on);
-                self.formed(event, cx);
+                let journal_cx = &mut JournalContext { volume: &mut self.volume, database, cx };
+                let event = self.journal.ended(&outcome, journal_cx);
+                self.on_journal_event(event, cx);
                 self.run_journal(database, cx);
             }
         }
@@ -537,7 +561,7 @@ impl Quorum {
         if let Some(disk) = cx.config.quorum_disk() {
             let was_running = self.arbitration.is_running();
             self.arbitration.on_deadline(disk, disks, cx);
-            self.arbitrated(was_running, disk, disks, cx);
+            self.mount_if_won(was_running, disk, disks, cx);
         }
         if let Some(replicas) = self.volume.replicas() {
             replicas.on_deadline(cx);
@@ -575,7 +599,7 @@ impl Quorum {
 
     /// Starts listing the files on the newly available volume.
     fn mounted(&mut self, cx: &mut Context<'_>) {
-        (self.is_leaving, self.is_closed) = (false, false);
+        (self.is_releasing, self.is_closed) = (false, false);
         if let Some(opening) = &mut self.opening {
             opening.phase = OpeningPhase::Listing;
             self.volume.begin(FilePurpose::Opening, share::FOLDER, FileOperation::List, cx);
@@ -595,18 +619,20 @@ impl Quorum {
         }
         self.journal.forget(cx);
         self.opening = None;
-        self.is_leaving = false;
+        self.is_releasing = false;
         self.files.owner_gone(cx.me);
     }
 
+    /// Starts the journal's queued jobs, and closes the volume once a release has closed the log.
     fn run_journal(&mut self, database: &Database, cx: &mut Context<'_>) {
+        // The recovered database is still in `opening`; `database` is the node's old copy.
         if let Some(QuorumOpening { phase: OpeningPhase::Writing { .. }, .. }) = self.opening {
             return;
         }
         let event =
             self.journal.run_jobs(&mut JournalContext { volume: &mut self.volume, database, cx });
-        self.formed(event, cx);
-        if self.is_leaving && !self.journal.is_open() {
+        self.on_journal_event(event, cx);
+        if self.is_releasing && !self.journal.is_open() {
             self.close_volume(cx);
         }
     }
@@ -618,7 +644,7 @@ impl Quorum {
             self.files.send_back(cx);
         }
         // Until the log has been read, the files may belong to a newer cluster than this node's.
-        if self.has_read_log() && !self.is_leaving {
+        if self.has_read_log() && !self.is_releasing {
             self.files.perform(&mut self.volume, cx);
         } else if let Some(owner) = remote_owner {
             self.files.forward(owner, cx);

@@ -4,6 +4,17 @@
 //! The log always overrides the node's local copy of the database, even a newer one (Q216064).
 //! Changes made while every node was up reach the quorum only with the next checkpoint. Windows
 //! versions differ most in how they treat a missing or damaged log or checkpoint; see [`BadLogPolicy`].
+//!
+//! ```text
+//! Mounting ─▶ Listing ─▶ ReadingLog ─┬─ take over ────────────────────────────────────────▶ open
+//!                                    ├─ form, good log ─▶ ReadingCheckpoint ─┐
+//!                                    ├─ form, empty quorum ─▶ NewLog ────────┼─▶ Writing ─▶ open
+//!                                    └─ form, from the local copy ───────────┘
+//! ```
+//!
+//! `Quorum::continue_opening` takes the state out of `Quorum::opening` for each file result. A step
+//! that waits for another result must put the state back with `Quorum::await_phase`. Otherwise the
+//! opening has ended, in success or failure.
 
 use super::journal::{Event, JournalContext, Reason, TOMBSTONE};
 use super::log::{LOG, Log, LogError, LoggedChange, Replay};
@@ -24,11 +35,19 @@ const CHECKPOINT_FILE: &str = ".CPT";
 /// The state of opening the quorum.
 #[derive(Debug)]
 pub(super) struct QuorumOpening {
-    /// Whether the node is forming a cluster.
-    pub forms: bool,
+    pub goal: OpeningGoal,
     pub phase: OpeningPhase,
     /// The names of the files on the quorum.
     pub names: Vec<String>,
+}
+
+/// The reason why a node opens the quorum.
+#[derive(PartialEq, Debug)]
+pub(super) enum OpeningGoal {
+    /// The node is forming a cluster, and recovers the database from the log.
+    Form,
+    /// The node has become the quorum owner in a running cluster, and has the database already.
+    TakeOver,
 }
 
 /// The progress of opening the quorum.
@@ -52,7 +71,7 @@ pub(super) enum OpeningPhase {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum LogRemedy {
     /// Use the node's local copy of the database.
-    Own,
+    LocalCopy,
     /// Read the checkpoint with the given `number`, then replay the logged changes on top of it.
     Load { replay: Replay, number: u32 },
     /// No cluster can be formed.
@@ -73,10 +92,9 @@ pub(super) enum FoundLog {
 }
 
 impl QuorumOpening {
-    /// Creates the initial state for opening the quorum, before its disk is mounted. `forms` is
-    /// `true` if this node is forming a cluster.
-    pub(super) fn new(forms: bool) -> QuorumOpening {
-        QuorumOpening { forms, phase: OpeningPhase::Mounting, names: Vec::new() }
+    /// Creates the initial state for opening the quorum, before its disk is mounted.
+    pub(super) fn new(goal: OpeningGoal) -> QuorumOpening {
+        QuorumOpening { goal, phase: OpeningPhase::Mounting, names: Vec::new() }
     }
 
     /// Returns the highest number of any checkpoint file.
@@ -110,44 +128,45 @@ impl QuorumOpening {
     pub(crate) fn choose_remedy(
         &self,
         found: FoundLog,
-        own_sequence: u64,
+        local_sequence: u64,
         switches: StartSwitches,
         cx: &mut Context<'_>,
     ) -> LogRemedy {
         let profile = &cx.config.profile;
 
         let log = match found {
-            FoundLog::Empty if profile.empty_quorum_is_new => return LogRemedy::Own,
+            FoundLog::Empty if profile.empty_quorum_is_new => return LogRemedy::LocalCopy,
             // A tombstone means that the quorum has moved: the log is invalid rather than missing.
-            FoundLog::Missing if self.has_file(TOMBSTONE) => return LogRemedy::Own,
-            FoundLog::Empty | FoundLog::Missing => return bad_log(true, switches, cx),
-            FoundLog::Damaged(_) => return bad_log(false, switches, cx),
+            FoundLog::Missing if self.has_file(TOMBSTONE) => return LogRemedy::LocalCopy,
+            FoundLog::Empty | FoundLog::Missing | FoundLog::Damaged(_) => {
+                return bad_log(&found, switches, cx);
+            }
             FoundLog::Good(log) => log,
         };
         let replay = log::replay(log, profile.injected_bugs.keeps_earlier_record);
-        if !profile.log_always_wins && own_sequence > replay.tail {
-            return LogRemedy::Own;
+        if !profile.log_always_wins && local_sequence > replay.tail {
+            return LogRemedy::LocalCopy;
         }
 
         // Versions without the checksum take the newest file, whichever one the log names.
         let number = match replay.checkpoint {
             // The quorum was new, and its first checkpoint was not finished.
-            None => return LogRemedy::Own,
+            None => return LogRemedy::LocalCopy,
             Some(checkpoint) if profile.checkpoint_checksum => Some(checkpoint.number),
             Some(_) => self.newest_checkpoint(),
         };
-        number.map_or(LogRemedy::Own, |number| LogRemedy::Load { replay, number })
+        number.map_or(LogRemedy::LocalCopy, |number| LogRemedy::Load { replay, number })
     }
 }
 
 /// Decides what to do about a missing or damaged log.
-fn bad_log(is_missing: bool, switches: StartSwitches, cx: &mut Context<'_>) -> LogRemedy {
+fn bad_log(found: &FoundLog, switches: StartSwitches, cx: &mut Context<'_>) -> LogRemedy {
     let rebuilds = cx.config.profile.bad_log == BadLogPolicy::Rebuild;
-    if !(rebuilds && is_missing) {
+    if matches!(found, FoundLog::Damaged(_)) || !rebuilds {
         cx.log(ClusterEvent::LogCorrupt);
     }
     if rebuilds || switches.reset_quorum_log {
-        return LogRemedy::Own;
+        return LogRemedy::LocalCopy;
     }
     cx.log(ClusterEvent::LogFatal);
     LogRemedy::Refuse(errors::TERMINATED)
@@ -159,7 +178,7 @@ pub(super) enum ReplayedLog {
     /// The recovered database.
     Database(Box<Database>),
     /// The node's local copy must be used.
-    Own,
+    LocalCopy,
     /// The database is lost. A damaged checkpoint overwrote the node's local copy and cannot be
     /// loaded (Q216064).
     Destroyed,
@@ -178,9 +197,10 @@ pub(super) fn load(
     let profile = &cx.config.profile;
     let sum = replay.checkpoint.and_then(|checkpoint| checkpoint.checksum);
     let is_checked = profile.checkpoint_checksum;
-    let sound = |bytes: &&[u8]| !is_checked || sum.is_none_or(|sum| sum == crc32fast::hash(bytes));
+    let is_intact =
+        |bytes: &&[u8]| !is_checked || sum.is_none_or(|sum| sum == crc32fast::hash(bytes));
     let checks = if is_checked { Checks::All } else { Checks::None };
-    let loaded = bytes.filter(sound).map(|bytes| Database::load_with(bytes, checks));
+    let loaded = bytes.filter(is_intact).map(|bytes| Database::load_with(bytes, checks));
     let mut database = match loaded {
         Some(Ok(database)) => database,
         None | Some(Err(_)) if is_checked => {
@@ -190,15 +210,15 @@ pub(super) fn load(
                 ClusterEvent::CheckpointNotObtained
             });
             return match profile.bad_checkpoint {
-                BadLogPolicy::Rebuild => ReplayedLog::Own,
-                BadLogPolicy::Refuse if switches.reset_quorum_log => ReplayedLog::Own,
+                BadLogPolicy::Rebuild => ReplayedLog::LocalCopy,
+                BadLogPolicy::Refuse if switches.reset_quorum_log => ReplayedLog::LocalCopy,
                 BadLogPolicy::Refuse => {
                     cx.log(ClusterEvent::LogFatal);
                     ReplayedLog::Refuse(errors::TERMINATED)
                 }
             };
         }
-        None => return ReplayedLog::Own,
+        None => return ReplayedLog::LocalCopy,
         Some(Err(_)) => return ReplayedLog::Destroyed,
     };
     // In versions without the checksum, the file may be newer than the log's record of it, so the
@@ -206,8 +226,14 @@ pub(super) fn load(
     if is_checked {
         database.sequence = replay.checkpoint_sequence;
     }
+    replay_changes(&replay.changes, &mut database, cx);
+    ReplayedLog::Database(Box::new(database))
+}
+
+/// Applies the logged changes that `database` does not contain yet.
+fn replay_changes(logged: &[LoggedChange], database: &mut Database, cx: &mut Context<'_>) {
     cx.observe(ClusterObservation::ReplayBegan { sequence: database.sequence });
-    for LoggedChange { sequence, body, .. } in &replay.changes {
+    for LoggedChange { sequence, body, .. } in logged {
         if *sequence <= database.sequence {
             continue;
         }
@@ -219,11 +245,11 @@ pub(super) fn load(
         }
         database.sequence = *sequence;
     }
-    ReplayedLog::Database(Box::new(database))
 }
 
 /// The steps of opening the quorum.
 impl Quorum {
+    /// Handles the result of the current phase's file operation. `database` is this node's copy.
     pub(super) fn continue_opening(
         &mut self,
         outcome: FileResult,
@@ -234,13 +260,12 @@ impl Quorum {
         match (std::mem::replace(&mut opening.phase, OpeningPhase::Mounting), outcome) {
             (OpeningPhase::Listing, FileResult::Names(names)) => {
                 opening.names = names;
-                opening.phase = OpeningPhase::ReadingLog;
-                self.opening = Some(opening);
+                self.await_phase(opening, OpeningPhase::ReadingLog);
                 self.volume.begin(FilePurpose::Opening, LOG, FileOperation::Read, cx);
             }
             // The switch is for a damaged log, so any outcome will do.
             (_, outcome) if self.switches.no_quorum_logging => {
-                if opening.forms {
+                if opening.goal == OpeningGoal::Form {
                     if let FileResult::Content(bytes) = outcome {
                         self.begin_epoch(&opening.classify_log(bytes.as_deref()));
                     }
@@ -250,7 +275,7 @@ impl Quorum {
             }
             (OpeningPhase::ReadingLog, FileResult::Content(bytes)) => {
                 let found = opening.classify_log(bytes.as_deref());
-                if opening.forms {
+                if opening.goal == OpeningGoal::Form {
                     self.recover_from_log(opening, found, database, cx);
                 } else {
                     self.take_over(&opening, found, database, cx);
@@ -259,21 +284,26 @@ impl Quorum {
             (OpeningPhase::ReadingCheckpoint { replay }, FileResult::Content(bytes)) => {
                 let bytes = bytes.as_deref();
                 let loaded = load(bytes, &replay, self.switches, cx);
-                self.loaded(opening, bytes, loaded, database, cx);
+                self.on_replayed(opening, bytes, loaded, database, cx);
             }
-            (OpeningPhase::NewLog { database: own }, FileResult::Done) => {
-                self.write_first_checkpoint(opening, own, cx);
+            (OpeningPhase::NewLog { database: local_copy }, FileResult::Done) => {
+                self.write_first_checkpoint(opening, local_copy, cx);
             }
             (OpeningPhase::NewLog { .. }, FileResult::Full) => self.cannot_form_full(cx),
             _ => {
                 cx.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
-                if opening.forms {
+                if opening.goal == OpeningGoal::Form {
                     cx.notice(Notice::CannotForm { error: errors::LOG_NOT_USABLE });
                 } else {
                     cx.notice(Notice::Halt(HaltReason::Inconsistent));
                 }
             }
         }
+    }
+
+    /// Keeps the opening going, in a `phase` that the result of a file operation will end.
+    fn await_phase(&mut self, opening: QuorumOpening, phase: OpeningPhase) {
+        self.opening = Some(QuorumOpening { phase, ..opening });
     }
 
     /// Gives a new cluster a higher epoch than that of every cluster that has written to this quorum.
@@ -285,9 +315,10 @@ impl Quorum {
         self.journal.epoch += 1;
     }
 
+    /// Starts the forming node's recovery of the database, once the log has been read.
     fn recover_from_log(
         &mut self,
-        mut opening: QuorumOpening,
+        opening: QuorumOpening,
         found: FoundLog,
         database: &Database,
         cx: &mut Context<'_>,
@@ -297,27 +328,26 @@ impl Quorum {
         let profile = &cx.config.profile;
         match opening.choose_remedy(found, database.sequence, self.switches, cx) {
             LogRemedy::Refuse(error) => cx.notice(Notice::CannotForm { error }),
-            LogRemedy::Own if is_empty => {
+            LogRemedy::LocalCopy if is_empty => {
                 // Write a log that marks the quorum as new first, so that a power cut during the
                 // first checkpoint cannot leave a checkpoint without a log.
                 let mut bytes = log::header();
                 log::put(self.journal.epoch, database.sequence, &log::LogRecord::New, &mut bytes);
-                opening.phase = OpeningPhase::NewLog { database: database.clone() };
-                self.opening = Some(opening);
+                self.await_phase(opening, OpeningPhase::NewLog { database: database.clone() });
                 let work = FileOperation::put(bytes, profile.quorum_files_atomic);
                 self.volume.begin(FilePurpose::Opening, LOG, work, cx);
             }
-            LogRemedy::Own => self.write_first_checkpoint(opening, database.clone(), cx),
+            LogRemedy::LocalCopy => self.write_first_checkpoint(opening, database.clone(), cx),
             LogRemedy::Load { replay, number } => {
-                opening.phase = OpeningPhase::ReadingCheckpoint { replay };
-                self.opening = Some(opening);
+                self.await_phase(opening, OpeningPhase::ReadingCheckpoint { replay });
                 let path = log::checkpoint_name(number);
                 self.volume.begin(FilePurpose::Opening, &path, FileOperation::Read, cx);
             }
         }
     }
 
-    fn loaded(
+    /// Acts on the result of [`load`]. `bytes` is the content of the checkpoint file.
+    fn on_replayed(
         &mut self,
         opening: QuorumOpening,
         bytes: Option<&[u8]>,
@@ -330,7 +360,7 @@ impl Quorum {
                 self.delete_unlisted(&opening, &database, cx);
                 self.write_first_checkpoint(opening, *database, cx);
             }
-            ReplayedLog::Own => self.write_first_checkpoint(opening, database.clone(), cx),
+            ReplayedLog::LocalCopy => self.write_first_checkpoint(opening, database.clone(), cx),
             ReplayedLog::Refuse(error) => cx.notice(Notice::CannotForm { error }),
             ReplayedLog::Destroyed => {
                 let ticket = Ticket { part: Part::Quorum, number: 0 };
@@ -346,21 +376,21 @@ impl Quorum {
     /// Writes the forming node's first checkpoint, after which the database is ready.
     fn write_first_checkpoint(
         &mut self,
-        mut opening: QuorumOpening,
+        opening: QuorumOpening,
         database: Database,
         cx: &mut Context<'_>,
     ) {
         let number = opening.newest_checkpoint().unwrap_or(0);
         self.journal.open(number, 0, false, opening.other_checkpoints(number), cx);
         self.journal.checkpoint_first(Reason::Form);
-        let on = &mut JournalContext { volume: &mut self.volume, database: &database, cx };
-        let event = self.journal.run_jobs(on);
-        opening.phase = OpeningPhase::Writing { database };
-        self.opening = Some(opening);
-        self.formed(event, cx);
+        let journal_cx = &mut JournalContext { volume: &mut self.volume, database: &database, cx };
+        let event = self.journal.run_jobs(journal_cx);
+        self.await_phase(opening, OpeningPhase::Writing { database });
+        self.on_journal_event(event, cx);
     }
 
-    pub(super) fn formed(&mut self, event: Option<Event>, cx: &mut Context<'_>) {
+    /// Ends the opening if `event` reports the result of the forming node's first checkpoint.
+    pub(super) fn on_journal_event(&mut self, event: Option<Event>, cx: &mut Context<'_>) {
         let Some(Event::Formed(result)) = event else { return };
         let Some(opening) = self.opening.take() else { return };
         let OpeningPhase::Writing { database } = opening.phase else { return };
@@ -374,6 +404,7 @@ impl Quorum {
         }
     }
 
+    /// Reports that the cluster can be formed with `database`.
     pub(super) fn ready(&self, database: &Database, cx: &mut Context<'_>) {
         cx.notice(Notice::DatabaseReady { epoch: self.journal.epoch, hive: database.snapshot() });
     }
@@ -407,24 +438,18 @@ impl Quorum {
             length = log.length;
             let is_whole = !log.torn;
             let replay = log::replay(log, cx.config.profile.injected_bugs.keeps_earlier_record);
-            // Halt if others continued without this node, because their confirmed changes must not
-            // be lost. The signs are a later epoch than this node's, a record that a node wrote after
-            // its removal, or more updates than the one that can be in flight.
-            let absent_after = replay.owner.and_then(|owner| self.absent_after.get(&owner));
-            if replay.epoch > self.held_in_epoch
-                || absent_after.is_some_and(|&epoch| replay.epoch > epoch)
-                || replay.tail > database.sequence + 1
-            {
+            // The confirmed changes of the other cluster must not be lost.
+            if self.others_continued(&replay, database) {
                 cx.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 return cx.notice(Notice::Halt(HaltReason::Inconsistent));
             }
             if let Some(checkpoint) = replay.checkpoint {
                 number = number.max(checkpoint.number);
+                let has_all_changes = replay.logging && replay.tail >= database.sequence;
                 continues = is_whole
                     && self.journal.is_settled(database)
                     && checkpoint.number == newest
-                    && (replay.logging && replay.tail >= database.sequence
-                        || !self.journal.logging_wanted);
+                    && (has_all_changes || !self.journal.logging_wanted);
                 let old = opening.other_checkpoints(number);
                 self.journal.open(number, length, replay.logging, old, cx);
                 self.journal.count = replay.applied(database.sequence);
@@ -445,6 +470,15 @@ impl Quorum {
         self.dispatch_file_requests(cx);
     }
 
+    /// Returns `true` if the log shows that other nodes have run the cluster without this one.
+    fn others_continued(&self, replay: &Replay, database: &Database) -> bool {
+        let has_later_epoch = replay.epoch > self.held_in_epoch;
+        let writer_absent_after = replay.owner.and_then(|owner| self.absent_after.get(&owner));
+        let written_after_removal = writer_absent_after.is_some_and(|&epoch| replay.epoch > epoch);
+        // The log may be ahead by the one update that can be in flight.
+        has_later_epoch || written_after_removal || replay.tail > database.sequence + 1
+    }
+
     /// Deletes the registry checkpoint files that the database does not list. Such files are left
     /// by a quorum owner that died before deleting them.
     ///
@@ -462,13 +496,14 @@ impl Quorum {
         if files.peek().is_none() || !cx.config.profile.checkpoint_checksum {
             return;
         }
-        let all = database.all_checkpoints().into_iter();
-        let file = |checkpoint: RegistryCheckpoint| {
-            database.checkpoint_file(checkpoint.resource, checkpoint.number)
-        };
-        let listed: Vec<String> = all.map(file).collect();
-        for name in files.filter(|name| !listed.iter().any(|own| own.eq_ignore_ascii_case(name))) {
-            self.volume.begin(FilePurpose::Nothing, name, FileOperation::Delete, cx);
+        let mut listed = Vec::new();
+        for RegistryCheckpoint { resource, number, .. } in database.all_checkpoints() {
+            listed.push(database.checkpoint_file(resource, number));
+        }
+        for name in files {
+            if !listed.iter().any(|path| path.eq_ignore_ascii_case(name)) {
+                self.volume.begin(FilePurpose::Nothing, name, FileOperation::Delete, cx);
+            }
         }
     }
 }
