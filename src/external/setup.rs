@@ -1,4 +1,11 @@
 //! Reads the `program` of each host, and puts it in the place of the host's simulated services.
+//!
+//! A scenario is read in passes. `AfterHosts` only marks the hosts that run programs. Their
+//! simulated services are still planned, so that other hosts can name them as servers or partners.
+//! `Settings` then reads each program and removes those services, in that order, because
+//! `read_program` takes the WINS partners from their plans.
+//!
+//! Reading a program inspects the real machine, and so must not happen if `refusal` objects.
 
 use crate::events::Executables;
 use crate::keywords::{Interface, KEYS, ProgramEntry};
@@ -73,7 +80,7 @@ impl Setup for ProgramSetup {
         }
         let Some((_, first)) = entries.first() else { return };
         let refusal = refusal(builder);
-        if let Some((message, hint)) = &refusal {
+        if let Some(Refusal { message, hint }) = &refusal {
             builder.out.add(Diagnostic::new(first.span, message).note(*hint));
         }
         for (host, entry) in entries {
@@ -153,35 +160,35 @@ pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
     }))
 }
 
+/// Lists the executables and scripts of the plan, followed by the executables that were started in
+/// `world`. Files with the same hash are listed once, under the first name.
 pub(crate) fn identities(plan: &Plan, world: Option<&World>) -> Vec<ProgramIdentity> {
-    let mut all: Vec<ProgramIdentity> = Vec::new();
+    let is_new = |listed: &[ProgramIdentity], sha256: &str| {
+        listed.iter().all(|identity| identity.sha256 != sha256)
+    };
+    let mut listed = Vec::new();
     for (_, program) in programs(plan) {
-        let name = program.title.clone();
-        let sha256 = program.executable.sha256.clone();
-        if all.iter().all(|known| known.sha256 != sha256) {
-            let version = program.version.0.get_or_init(|| linux::version(program)).clone();
-            all.push(ProgramIdentity {
-                name: file_name(&program.executable.path.to_string_lossy()).into(),
-                version,
-                sha256,
+        let executable = &program.executable;
+        if is_new(&listed, &executable.sha256) {
+            listed.push(ProgramIdentity {
+                name: file_name(&executable.path.to_string_lossy()).into(),
+                version: program.version.0.get_or_init(|| linux::version(program)).clone(),
+                sha256: executable.sha256.clone(),
             });
         }
         // For a script, the interpreter's hash says little.
-        let script = program
-            .files
-            .iter()
-            .any(|file| file.path == name)
-            .then(|| linux::find_executable(&name, &program.files));
-        if let Some(script) = script.flatten()
-            && all.iter().all(|known| known.sha256 != script.sha256)
+        let name = program.title.clone();
+        if program.files.iter().any(|file| file.path == name)
+            && let Some(script) = linux::find_executable(&name, &program.files)
+            && is_new(&listed, &script.sha256)
         {
-            all.push(ProgramIdentity { name, version: None, sha256: script.sha256 });
+            listed.push(ProgramIdentity { name, version: None, sha256: script.sha256 });
         }
     }
     if let Some(started) = world.and_then(World::shared::<Executables>) {
         for (sha256, name) in sorted_by_key(&started.names, |&(_, name)| name) {
-            if all.iter().all(|known| known.sha256 != *sha256) {
-                all.push(ProgramIdentity {
+            if is_new(&listed, sha256) {
+                listed.push(ProgramIdentity {
                     name: name.clone(),
                     version: None,
                     sha256: sha256.clone(),
@@ -189,7 +196,7 @@ pub(crate) fn identities(plan: &Plan, world: Option<&World>) -> Vec<ProgramIdent
             }
         }
     }
-    all
+    listed
 }
 
 /// Describes everything that determines what a program does, so that users can decide to trust it.
@@ -217,23 +224,33 @@ fn explanation(program: &ProgramPlan) -> Vec<String> {
     lines
 }
 
-/// Returns the message and the note of the error that rules out all programs of the scenario, if any.
-fn refusal(builder: &PlanBuilder<'_>) -> Option<(String, &'static str)> {
+/// An error that rules out all programs of a scenario.
+struct Refusal {
+    message: String,
+    hint: &'static str,
+}
+
+/// Returns the reason why the scenario may not run programs, if there is one.
+fn refusal(builder: &PlanBuilder<'_>) -> Option<Refusal> {
     if !linux::IS_SUPPORTED {
         let hint = "remove `program`; `profile = \"samba\"` simulates Samba on every platform";
-        Some(("external programs run only on Linux on x86-64".into(), hint))
+        let message = "external programs run only on Linux on x86-64".into();
+        Some(Refusal { message, hint })
     } else if !builder.plugins.allows_programs() {
         let hint = "programs can read and change all your files; if you trust the scenario, add \
                     --allow-programs to the command line";
-        Some(("this scenario runs external programs, which needs --allow-programs".into(), hint))
+        let message = "this scenario runs external programs, which needs --allow-programs".into();
+        Some(Refusal { message, hint })
     } else {
         let count = builder.plan.sum_over_hosts(|host| builder.plan.runs_program(host).into());
         let message = format!("{count} hosts run programs, but the limit is {HOSTS_MAX}");
-        (count > HOSTS_MAX as u64)
-            .then_some((message, "simulate the others with `profile = \"samba\"`"))
+        let hint = "simulate the others with `profile = \"samba\"`";
+        (count > HOSTS_MAX as u64).then_some(Refusal { message, hint })
     }
 }
 
+/// Plans the program of `host`. Returns `None` if its command or one of its files is missing, which
+/// has then been reported.
 fn read_program(
     builder: &mut PlanBuilder<'_>,
     host: HostId,
@@ -250,17 +267,7 @@ fn read_program(
     };
     check_keys(builder, host, entry, preset);
     let copies = copies(builder, keys.files);
-    let mut files = Vec::new();
-    for &FileCopy { path, source } in &copies {
-        let Some(InputFile { bytes, mut mode }) = builder.read_file_with_mode(source) else {
-            continue;
-        };
-        // Archives and editors lose modes, and the scenario has said that this file is a program.
-        if source.text() == Some(command) || path == command.trim_start_matches("./") {
-            mode |= 0o111;
-        }
-        files.push(InitialFile { path: path.into(), bytes, mode });
-    }
+    let files = read_files(builder, &copies, command);
     if files.len() < copies.len() {
         return None;
     }
@@ -270,12 +277,7 @@ fn read_program(
     };
     let Some(executable) = linux::find_executable(copy_of(command).unwrap_or(command), &files)
     else {
-        let hint = match preset.filter(|preset| preset.executable == command) {
-            Some(preset) => {
-                format!("on Debian, install it with: sudo apt-get install {}", preset.packages)
-            }
-            None => "write an absolute path or a name in PATH, or list the file in `files`".into(),
-        };
+        let hint = installation_hint(command, preset);
         let span = keys.command.span_or(entry.span);
         builder.out.add(
             Diagnostic::new(span, format!("the program `{command}` is not installed")).note(hint),
@@ -325,6 +327,16 @@ fn read_program(
     Some(program)
 }
 
+/// Returns the advice for a `command` that was not found.
+fn installation_hint(command: &str, preset: Option<&Preset>) -> String {
+    match preset.filter(|preset| preset.executable == command) {
+        Some(preset) => {
+            format!("on Debian, install it with: sudo apt-get install {}", preset.packages)
+        }
+        None => "write an absolute path or a name in PATH, or list the file in `files`".into(),
+    }
+}
+
 /// A file to copy to a host's disk.
 struct FileCopy<'a> {
     /// The path on the host's disk.
@@ -336,16 +348,16 @@ struct FileCopy<'a> {
 /// Reads the value of `files`, which is a list of sources or a table of sources by path.
 fn copies<'a>(builder: &mut PlanBuilder<'_>, files: Option<&'a Item>) -> Vec<FileCopy<'a>> {
     let Some(files) = files else { return Vec::new() };
-    let mut all = Vec::new();
+    let mut copies = Vec::new();
     for source in files.items() {
         if let Some(text) = source.text() {
-            all.push(FileCopy { path: file_name(text), source });
+            copies.push(FileCopy { path: file_name(text), source });
         }
     }
     for entry in &files.keys().entries {
-        all.push(FileCopy { path: &entry.key, source: &entry.node });
+        copies.push(FileCopy { path: &entry.key, source: &entry.node });
     }
-    for (index, &FileCopy { path, source }) in all.iter().enumerate() {
+    for (index, &FileCopy { path, source }) in copies.iter().enumerate() {
         if path.split('/').any(|part| matches!(part, "" | "." | "..")) {
             let message = format!("`{path}` is not a path on the host's disk");
             builder.out.refuse(
@@ -353,7 +365,7 @@ fn copies<'a>(builder: &mut PlanBuilder<'_>, files: Option<&'a Item>) -> Vec<Fil
                 message,
                 "write a relative path without `..`, such as `etc/hosts`",
             );
-        } else if all[..index].iter().any(|earlier| earlier.path == path) {
+        } else if copies[..index].iter().any(|earlier| earlier.path == path) {
             builder.out.refuse(
                 source.span,
                 format!("two files are copied to `{path}`"),
@@ -361,7 +373,27 @@ fn copies<'a>(builder: &mut PlanBuilder<'_>, files: Option<&'a Item>) -> Vec<Fil
             );
         }
     }
-    all
+    copies
+}
+
+/// Reads the files to copy. A file that cannot be read is reported and left out.
+fn read_files(
+    builder: &mut PlanBuilder<'_>,
+    copies: &[FileCopy<'_>],
+    command: &str,
+) -> Vec<InitialFile> {
+    let mut files = Vec::new();
+    for &FileCopy { path, source } in copies {
+        let Some(InputFile { bytes, mut mode }) = builder.read_file_with_mode(source) else {
+            continue;
+        };
+        // Archives and editors lose modes, and the scenario has said that this file is a program.
+        if source.text() == Some(command) || path == command.trim_start_matches("./") {
+            mode |= 0o111;
+        }
+        files.push(InitialFile { path: path.into(), bytes, mode });
+    }
+    files
 }
 
 /// Reports the keys of a host that its program would ignore.
@@ -371,7 +403,7 @@ fn check_keys(
     entry: &ProgramEntry<'_>,
     preset: Option<&Preset>,
 ) {
-    let known = preset.map_or(DECLARING_KEYS, |preset| preset.keys);
+    let supported = preset.map_or(DECLARING_KEYS, |preset| preset.keys);
     let subject = preset.map_or("a program without a preset".into(), |preset| {
         format!("the preset `{}`", preset.name)
     });
@@ -381,13 +413,13 @@ fn check_keys(
     };
 
     // Beside any other program, `dhcp_server` runs the simulated server.
-    let dhcp_server = Some(SERVER_KEY).filter(|key| known.contains(key));
+    let dhcp_server = Some(SERVER_KEY).filter(|key| supported.contains(key));
     for key in REPLACED_KEYS.into_iter().chain(dhcp_server) {
         let Some(service) = entry.host.entry(key) else { continue };
         if matches!(service.node.value, Toml::Switch(false)) {
             continue;
         }
-        if !known.contains(&key) {
+        if !supported.contains(&key) {
             reject(key, service.key_span);
             continue;
         }
@@ -396,7 +428,7 @@ fn check_keys(
             let is_software = setting.key == ServerKeys::SOFTWARE;
             let names_preset = is_software
                 && preset.is_some_and(|preset| setting.node.text() == Some(preset.name));
-            if !names_preset && !known.contains(&path.as_str()) {
+            if !names_preset && !supported.contains(&path.as_str()) {
                 reject(&path, setting.key_span);
             }
         }
@@ -429,12 +461,11 @@ fn check_keys(
 /// that they would have owned remain the truth against which lookups are judged.
 fn replace_services(plan: &mut WorldPlan, first: HostId, preset: Option<&str>) {
     let group = plan.hosts[first.index()].group;
-    for host in
-        Vec::from_iter(plan.host_refs().filter(|host| plan.hosts[host.index()].group == group))
-    {
-        if matches!(preset, None | Some("nmbd" | "smbd" | "samba-ad"))
-            && plan.nbt_of(host).is_some()
-        {
+    let hosts =
+        Vec::from_iter(plan.host_refs().filter(|host| plan.hosts[host.index()].group == group));
+    let owns_names = matches!(preset, None | Some("nmbd" | "smbd" | "samba-ad"));
+    for host in hosts {
+        if owns_names && plan.nbt_of(host).is_some() {
             let names =
                 plan.identity(host).into_iter().flat_map(|identity| identity.startup_names());
             let holder = Assignee::Host(host);
@@ -444,14 +475,15 @@ fn replace_services(plan: &mut WorldPlan, first: HostId, preset: Option<&str>) {
                 holder,
             }));
         }
-        let own = &mut plan.hosts[host.index()];
-        own.has_server |= matches!(preset, None | Some("dnsmasq" | "dhcpd" | "smbd" | "ctdb"));
-        own.needs_registry = false;
+        let planned = &mut plan.hosts[host.index()];
+        planned.has_server |= matches!(preset, None | Some("dnsmasq" | "dhcpd" | "smbd" | "ctdb"));
+        planned.needs_registry = false;
     }
     plan.remove_part_of_group::<NbtPlan>(first);
     plan.remove_part_of_group::<WinsPlan>(first);
     let group = &mut plan.groups[group.index()];
-    (group.are_clients, group.is_individual) = (false, false);
+    group.are_clients = false;
+    group.is_individual = false;
 }
 
 fn file_name(path: &str) -> &str {

@@ -4,6 +4,15 @@
 //! live (TTL) ends. The promise ends early if the holder releases the name or fails a challenge, if the
 //! server demands the name back, or if an operator or the loss of a disk changes the database. Only
 //! unique names are checked.
+//!
+//! `NameLedger` learns the promises from the packets that servers send and receive, so it treats
+//! simulated and external servers alike. A change must keep these rules:
+//!
+//! - `track_availability` creates a server's entry, and `expire` a name's. Both run before the
+//!   checks, which index those maps.
+//! - A response is checked against the earlier promises before its own is recorded.
+//! - A grant expires by its server's wall clock. All other times are simulated time.
+//! - A broken grant is forgotten, so that it is reported once.
 
 use crate::events::ProgramEvent;
 use crate::plan::{describe, program_of, pull_partners};
@@ -121,8 +130,13 @@ impl NameMessage {
             ttl: record.map_or(0, |record| record.ttl),
         })
     }
+
+    fn is_query_request(&self) -> bool {
+        self.opcode == Opcode::Query && self.result.is_none()
+    }
 }
 
+/// The promises of all servers, and the events that excuse a server from keeping them.
 #[derive(Clone, Default)]
 struct NameLedger {
     names: SortedMap<ScopedName, Name>,
@@ -146,6 +160,7 @@ struct PendingQuery {
 
 #[derive(Clone, Default)]
 struct Server {
+    /// The time of the server's latest start.
     started: SimTime,
     /// The time since which the server has been running without a pause, or [`SimTime::MAX`].
     running_since: SimTime,
@@ -157,6 +172,7 @@ struct Server {
     is_edited: bool,
 }
 
+/// The promises about one name.
 #[derive(Clone, Default)]
 struct Name {
     /// The latest grant to each address.
@@ -180,6 +196,7 @@ struct Release {
 #[derive(Clone)]
 struct Grant {
     server: HostId,
+    /// The host that had the address at the latest grant.
     holder: Option<HostId>,
     /// The time of the first of the uninterrupted grants by this server.
     since: SimTime,
@@ -195,6 +212,42 @@ struct Grant {
     /// Whether another running host has held the name at the same time. A server that has rejected a
     /// replica for that reason does not pull it again.
     had_rival: bool,
+}
+
+impl Grant {
+    /// Returns `true` if the server must still keep the promise when its clock reads `clock`.
+    fn is_binding_at(&self, clock: WallTime) -> bool {
+        clock + TOLERANCE < self.expires
+    }
+
+    /// Describes how `response` breaks this grant to `address`. `started` is the time of the
+    /// server's latest start.
+    fn violation(
+        &self,
+        invariant: Invariant,
+        address: &Ipv4Addr,
+        response: &Response<'_>,
+        started: SimTime,
+        plan: &Plan,
+    ) -> Violation {
+        let Response { server, message, action, at } = *response;
+        let holder = self.holder.map_or(address.to_string(), |host| plan.name_of(host).into());
+        let rest = match invariant {
+            GRANTED => format!("before its restart at {started}"),
+            _ => "which is running and has not failed a challenge".into(),
+        };
+        let who = describe(plan, server);
+        let text = format!(
+            "{who} {action}, although at {} it granted the name to {holder}, {rest}",
+            self.renewed
+        );
+        Violation::of(invariant, at, text)
+            .since(self.renewed)
+            .with_hosts([server])
+            .with_hosts(self.holder)
+            .with_object(message.key.name)
+            .with_object(address)
+    }
 }
 
 /// A server's response, or its silence, to be checked against its earlier promises.
@@ -260,9 +313,8 @@ impl NameLedger {
         if clock < before {
             // Setting a clock back does not renew the names that have expired.
             for name in self.names.values_mut() {
-                name.grants.retain(|_, grant| {
-                    grant.server != server || before + TOLERANCE < grant.expires
-                });
+                name.grants
+                    .retain(|_, grant| grant.server != server || grant.is_binding_at(before));
             }
         }
     }
@@ -313,13 +365,12 @@ impl NameLedger {
         if message.key.name.suffix() == Suffix::LOCAL_MASTER {
             return;
         }
-        let is_query = message.opcode == Opcode::Query && message.result.is_none();
         match packet.stage {
             PacketStage::Sent => {
                 self.on_sent(server, &message, *packet.header.destination.ip(), at, run)
             }
             // A query counts as ignored even if the server's port is closed.
-            PacketStage::Unclaimed if !is_query => {}
+            PacketStage::Unclaimed if !message.is_query_request() => {}
             PacketStage::Received | PacketStage::Unclaimed => {
                 self.on_received(server, &message, *packet.header.source.ip(), run);
             }
@@ -329,9 +380,11 @@ impl NameLedger {
     /// Forgets the expired grants of the message's name, and ensures that the name has an entry.
     fn expire(&mut self, message: &NameMessage) {
         let grants = &mut self.names.entry(message.key.clone()).or_default().grants;
-        grants.retain(|_, grant| self.servers[&grant.server].clock + TOLERANCE < grant.expires);
+        grants.retain(|_, grant| grant.is_binding_at(self.servers[&grant.server].clock));
     }
 
+    /// Records a message that `server` has received. As in `on_sent`, a result of `None` marks a
+    /// request.
     fn on_received(
         &mut self,
         server: HostId,
@@ -340,10 +393,12 @@ impl NameLedger {
         run: &mut Recording<'_>,
     ) {
         let at = run.now;
-        match (message.opcode, message.result, message.is_recursive) {
-            (Opcode::Query, None, true) => _ = self.direct_queries.remove(&(from, message.id)),
-            (Opcode::Query, None, false) => _ = self.direct_queries.insert((from, message.id)),
-            _ => {}
+        if message.is_query_request() {
+            if message.is_recursive {
+                self.direct_queries.remove(&(from, message.id));
+            } else {
+                self.direct_queries.insert((from, message.id));
+            }
         }
         let Some(name) = self.names.get_mut(&message.key) else { return };
         match (message.opcode, message.result, message.addresses.first()) {
@@ -375,6 +430,7 @@ impl NameLedger {
         }
     }
 
+    /// Checks a message that `server` has sent, and records the promises that it makes or ends.
     fn on_sent(
         &mut self,
         server: HostId,
@@ -420,6 +476,7 @@ impl NameLedger {
         }
     }
 
+    /// Checks a positive registration response against the earlier grants, and then records it.
     fn on_grant(
         &mut self,
         server: HostId,
@@ -505,12 +562,12 @@ impl NameLedger {
             }
             let who = describe(run.plan, server);
             let released = release.confirmed;
-            let mut found =
+            let mut text =
                 format!("{who} {action}, although it confirmed the release at {released}");
             if started > released {
-                found += &format!(", before its restart at {started}");
+                text += &format!(", before its restart at {started}");
             }
-            let violation = Violation::of(RELEASED, at, found)
+            let violation = Violation::of(RELEASED, at, text)
                 .since(released)
                 .with_hosts([server])
                 .with_hosts(host_at(*address, run.world));
@@ -535,6 +592,7 @@ impl NameLedger {
         if grant.challenged.is_some() || grant.had_rival || puller.is_edited || source.is_edited {
             return;
         }
+        // While either server is stopped, this is `SimTime::MAX`, and no quiet time has passed.
         let quiet_since =
             grant.since.max(self.disturbed).max(puller.running_since).max(source.running_since);
         if at.0.saturating_sub(quiet_since.0) / INTERVALS_TO_CONVERGE < interval.0 {
@@ -549,11 +607,11 @@ impl NameLedger {
         if !message.addresses.contains(address) {
             let who = describe(run.plan, server);
             let partner = run.plan.name_of(grant.server);
-            let found = format!(
+            let text = format!(
                 "{who} {action}, although its partner {partner} granted it to {address} at {}",
                 grant.since
             );
-            let violation = Violation::of(CONVERGE, at, found)
+            let violation = Violation::of(CONVERGE, at, text)
                 .since(grant.since)
                 .with_hosts([server, grant.server])
                 .with_hosts(grant.holder);
@@ -563,7 +621,7 @@ impl NameLedger {
 
     /// Checks the server's earlier grants against a response, and forgets those that it omits.
     fn check_grants(&mut self, response: &Response<'_>, run: &mut Recording<'_>) {
-        let Response { server, message, action, at } = *response;
+        let Response { server, message, at, .. } = *response;
         let Name { grants, releasing, .. } = self.names.entry(message.key.clone()).or_default();
         let started = self.servers[&server].started;
         let is_query = message.opcode == Opcode::Query;
@@ -582,6 +640,9 @@ impl NameLedger {
             let is_live = is_holder(address) && grant.holder.is_some_and(has_kept_running);
             let is_excused = grant.challenged.is_some() || (grant.is_shared && is_contested);
             let has_restarted = grant.confirmed < started;
+            // The invariant that the server violates if the response omits this grant. After a
+            // restart, `GRANTED` takes precedence, and an uncontested name must be answered even if
+            // its holder is gone.
             let at_stake = if is_excused {
                 None
             } else if has_restarted && (is_live || (is_query && !is_contested)) {
@@ -605,20 +666,8 @@ impl NameLedger {
                 return message.addresses.contains(address);
             }
             if let Some(invariant) = at_stake {
-                let holder =
-                    grant.holder.map_or(address.to_string(), |host| run.plan.name_of(host).into());
-                let rest = match invariant {
-                    GRANTED => format!("before its restart at {started}"),
-                    _ => "which is running and has not failed a challenge".into(),
-                };
-                let who = describe(run.plan, server);
-                let found = format!(
-                    "{who} {action}, although at {} it granted the name to {holder}, {rest}",
-                    grant.renewed
-                );
-                let violation = Violation::of(invariant, at, found).since(grant.renewed);
-                let violation = violation.with_hosts([server]).with_hosts(grant.holder);
-                run.violated(violation.with_object(message.key.name).with_object(address));
+                let violation = grant.violation(invariant, address, response, started, run.plan);
+                run.violated(violation);
             }
             false
         });

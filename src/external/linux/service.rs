@@ -1,4 +1,13 @@
 //! The service that runs a program on a simulated host, and applies the host's faults to it.
+//!
+//! The program runs only in *turns*. An event (a start, a packet, a timeout) lets it run until it
+//! waits again, while simulated time stands still. A change must keep these rules:
+//!
+//! - The result of `start` or `run` goes to `finish_turn`, which logs the output and reports
+//!   failures.
+//! - `write_back` precedes every turn and every power cut, because it flushes the files as they are
+//!   now in place of a flush that was due earlier.
+//! - Nothing that depends on real time may reach the digest.
 
 use super::folder::{Folder, Image, empty, write_readable};
 use super::installation::{command, run_to_end, sha256, start_command};
@@ -55,12 +64,13 @@ const RESOLVER_FILES: [(&str, &str); 4] = [
 
 pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostId) {
     let program = program_of(builder.plan, host).expect("the host has a program").clone();
-    let own = &builder.plan.hosts[host.index()];
+    let planned = &builder.plan.hosts[host.index()];
     // nmbd counts whole seconds, and hosts whose seconds begin together tie in elections.
-    let mut rng = builder.world.rng_factory().stream(&format!("host/{}/program/clock", own.name));
+    let mut rng =
+        builder.world.rng_factory().stream(&format!("host/{}/program/clock", planned.name));
     let clock_offset = if program.offsets_clock { rng.below(1_000_000_000) } else { 0 };
-    let name = own.name.clone();
-    let computer = own.computer.clone();
+    let name = planned.name.clone();
+    let computer = planned.computer.clone();
     let service =
         ProgramService { program, name, computer, clock_offset, ..ProgramService::default() };
     builder.world.add_streams(host, TCP);
@@ -83,7 +93,9 @@ pub(crate) fn written_files(host: &Host) -> Vec<(PathBuf, Vec<u8>)> {
 }
 
 enum Running {
+    /// A program whose system calls are intercepted.
     Traced(Box<System>),
+    /// A program that exchanges JSON lines with winstorm.
     Lines(Box<LineProgram>),
 }
 
@@ -100,15 +112,17 @@ struct ProgramService {
     folder: Option<Folder>,
     /// The image to which the disk returns at the next boot, or the error of taking that image.
     restored: Option<Result<Image, String>>,
+    /// The number of starts so far, which gives each start its own random stream.
     starts: u32,
+    /// The time at which a program with `every` starts again.
     starts_at: Option<SimTime>,
     /// During a shutdown, the time at which the program is killed.
     killed_at: Option<SimTime>,
     written_back_until: SimTime,
-    /// The time of the latest turn, and the number of turns at that time.
-    turns: (u64, u32),
-    /// The second of the latest timeout, and the number of timeouts in that second.
-    timeouts: (u64, u32),
+    /// The turns at the current instant.
+    turns: PeriodCounter,
+    /// The timeouts in the current second.
+    timeouts: PeriodCounter,
     /// The UDP ports that the program has bound, on each subnet of the host.
     ports: SortedSet<(SubnetId, u16)>,
 }
@@ -183,12 +197,12 @@ impl Service for ProgramService {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let own = match &self.running {
+        let deadline = match &self.running {
             Some(Running::Traced(system)) => system.next_deadline(),
             Some(Running::Lines(program)) => program.deadline,
             None => self.starts_at,
         };
-        own.into_iter().chain(self.killed_at).min()
+        deadline.into_iter().chain(self.killed_at).min()
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
@@ -196,9 +210,7 @@ impl Service for ProgramService {
             self.restart(cx);
         } else if self.killed_at.is_some_and(|at| at <= cx.time()) {
             self.end(cx);
-        } else if count_in(&mut self.timeouts, cx.time().0 / 1_000_000_000)
-            > TIMEOUTS_PER_SECOND_MAX
-        {
+        } else if self.timeouts.count_in(cx.time().0 / 1_000_000_000) > TIMEOUTS_PER_SECOND_MAX {
             let cause = format!(
                 "spun: it woke up over {TIMEOUTS_PER_SECOND_MAX} times in a simulated second"
             );
@@ -286,6 +298,7 @@ impl ProgramService {
         Ok(())
     }
 
+    /// Starts the program and runs its first turn.
     fn start(&mut self, cx: &mut HostContext<'_>) -> Result<(), Failure> {
         (self.starts, self.starts_at) = (self.starts + 1, None);
         self.write_back(cx)?;
@@ -314,13 +327,14 @@ impl ProgramService {
     fn receive(&mut self, received: &Received<'_>, adapter: Ipv4Addr, cx: &mut HostContext<'_>) {
         match &mut self.running {
             Some(Running::Traced(system)) => {
-                let (Received { from, to, bytes, broadcast, .. }, all) =
-                    (*received, &system.sockets.interfaces);
-                let interface =
-                    *all.iter().find(|interface| interface.address == adapter).unwrap_or(&all[1]);
-                system
-                    .sockets
-                    .deliver(&Datagram { from, to, interface, payload: bytes.into() }, broadcast);
+                let Received { from, to, bytes, broadcast, .. } = *received;
+                let interfaces = &system.sockets.interfaces;
+                // The loopback interface comes first.
+                let primary = &interfaces[1];
+                let addressed = interfaces.iter().find(|interface| interface.address == adapter);
+                let interface = *addressed.unwrap_or(primary);
+                let datagram = Datagram { from, to, interface, payload: bytes.into() };
+                system.sockets.deliver(&datagram, broadcast);
             }
             Some(Running::Lines(program)) => program.receive(received),
             None => return,
@@ -341,28 +355,31 @@ impl ProgramService {
         let folder = self.folder.as_mut().expect("the host has booted");
         let is_stopping = self.killed_at.is_some();
         let has_ended = loop {
-            if count_in(&mut self.turns, now.time.0) > SIMULTANEOUS_TURNS_MAX {
+            if self.turns.count_in(now.time.0) > SIMULTANEOUS_TURNS_MAX {
                 return Err(Failure::Program(
                     "spun: it kept causing events without letting time pass".into(),
                 ));
             }
             match self.running.as_mut().expect("only a running program gets turns") {
                 Running::Lines(program) => {
-                    break program.run(now, folder, cx).map(|()| is_stopping)?;
+                    program.run(now, folder, cx)?;
+                    break is_stopping;
                 }
                 Running::Traced(system) => {
                     let result = system.run(now, folder);
+                    // A turn that has failed is reported too.
                     report_turn(system, folder, cx)?;
                     result?;
                     let is_allowed = |code| code == 0 || self.program.exit_codes.contains(&code);
                     let has_more = system.sockets.perform(cx);
-                    match system
-                        .status
-                        .filter(|status| !is_stopping && !status.code().is_some_and(is_allowed))
+                    if let Some(status) = system.status
+                        && !is_stopping
+                        && !status.code().is_some_and(is_allowed)
                     {
-                        Some(status) => return Err(Failure::exited(status)),
-                        None if has_more => {}
-                        None => break !system.is_running(),
+                        return Err(Failure::exited(status));
+                    }
+                    if !has_more {
+                        break !system.is_running();
                     }
                 }
             }
@@ -391,7 +408,7 @@ impl ProgramService {
                 Ok(lines) => (lines.unwrap_or_default(), result),
                 Err(failure) => (Vec::new(), Err(failure)),
             };
-        let earlier = cx.shared::<Logs>().0.entry(host).or_default().len();
+        let first_line = cx.shared::<Logs>().0.entry(host).or_default().len();
         for line in lines {
             // The output of a failed turn can depend on the real time at which the turn was cut off.
             if result.is_ok() {
@@ -400,14 +417,22 @@ impl ProgramService {
             cx.shared::<Logs>().0.entry(host).or_default().push((at, line.clone()));
             cx.emit_event(ProgramEvent::Logged(line));
         }
-        let Err(failure) = result else { return };
+        if let Err(failure) = result {
+            self.fail(failure, first_line, cx);
+        }
+    }
+
+    /// Kills the program and ends the run. The output of the failed turn begins at the index
+    /// `first_line` of the host's log.
+    fn fail(&mut self, failure: Failure, first_line: usize, cx: &mut HostContext<'_>) {
+        let host = cx.host();
         let executable = match self.running.take() {
             Some(Running::Traced(system)) => system.culprit,
             _ => None,
         };
         match failure {
             Failure::Program(cause) => {
-                let quoted = likely_complaint(&cx.shared::<Logs>().0[&host][earlier..])
+                let quoted = likely_complaint(&cx.shared::<Logs>().0[&host][first_line..])
                     .map(|(_, line)| format!(" after printing `{line}`"));
                 let text = cause + &quoted.unwrap_or_default();
                 cx.emit_event(ProgramEvent::Failed(Incident { executable, text }));
@@ -439,6 +464,7 @@ impl ProgramService {
         Ok(())
     }
 
+    /// Subscribes to the broadcasts for exactly the UDP ports that the program has bound now.
     fn update_ports(&mut self, cx: &mut HostContext<'_>) {
         let bound = match &self.running {
             Some(Running::Traced(system)) => system.sockets.udp_ports(),
@@ -478,19 +504,32 @@ fn report_turn(system: &mut System, folder: &Folder, cx: &mut HostContext<'_>) -
     Ok(())
 }
 
-/// Counts an occurrence in `period`, and returns the number of occurrences since the period changed.
-fn count_in(counter: &mut (u64, u32), period: u64) -> u32 {
-    *counter = (period, if counter.0 == period { counter.1 + 1 } else { 1 });
-    counter.1
+/// Counts occurrences within one period of time, to detect a program that spins.
+#[derive(Default)]
+struct PeriodCounter {
+    period: u64,
+    count: u32,
 }
 
+impl PeriodCounter {
+    /// Counts an occurrence in `period`, and returns the count since the period last changed.
+    fn count_in(&mut self, period: u64) -> u32 {
+        if self.period != period {
+            *self = PeriodCounter { period, count: 0 };
+        }
+        self.count += 1;
+        self.count
+    }
+}
+
+/// Returns the loopback interface, followed by the host's adapters, which are numbered from 2.
 fn interfaces(cx: &HostContext<'_>) -> Vec<Interface> {
     let hardware = Station::Host(ActorId(cx.host().0)).hardware_address();
-    let own = (2..).zip(cx.adapters()).map(|(index, (_, subnet, address))| Interface {
+    let adapters = (2..).zip(cx.adapters()).map(|(index, (_, subnet, address))| Interface {
         index,
         address,
         netmask: cx.netmask_of(subnet),
         hardware,
     });
-    std::iter::once(Interface::LOOPBACK).chain(own).collect()
+    std::iter::once(Interface::LOOPBACK).chain(adapters).collect()
 }

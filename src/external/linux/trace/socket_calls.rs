@@ -1,6 +1,17 @@
 //! The system calls on sockets.
 //!
 //! IPv4, packet and netlink sockets are simulated. Calls on Unix sockets go to `unix_calls`.
+//!
+//! In the process, a Unix socket stands for each simulated socket (see `sockets`), and is
+//! recognized by its inode. `open_descriptor` creates it, and `attach` connects it to winstorm. A
+//! change must keep these rules:
+//!
+//! - `update_readable` follows every removal of a datagram or connection from a socket's queue.
+//! - winstorm learns of `write` and `close` only in `exchange`. A call whose effect must come after
+//!   theirs calls `exchange` first.
+//! - The order of the checks in a call decides which error the program sees.
+//! - An argument of type `int` or `socklen_t` is cut to 32 bits, as the kernel does.
+//! - Helpers without a descriptor parameter act on the first argument of the current call.
 
 use super::call::{Answer, Buffer, Call, Outcome, SUCCESS, to_bytes, total_length, unsupported};
 use super::interfaces::{
@@ -28,6 +39,8 @@ const CLEANUP_EVERY: u64 = 64;
 const DATAGRAM_BYTES_MAX: u64 = 65_507;
 /// The header of an `IP_PKTINFO` control message: its length, and then its level and type.
 const PACKET_INFO_HEADER: [u64; 2] = [28, SOL_IP as u64 | (IP_PKTINFO as u64) << 32];
+/// The default size of a socket's buffers on Linux (`net.core.rmem_default` and `wmem_default`).
+const BUFFER_BYTES_DEFAULT: i32 = 212_992;
 
 /// The details of a received datagram, in the formats of `recvmsg`.
 pub(super) struct Envelope {
@@ -67,7 +80,7 @@ impl Call<'_> {
     }
 
     pub(super) fn bind(&mut self) -> Answer {
-        let address = self.read(self.arguments[1], (self.arguments[2] as u32).into())?;
+        let address = self.address_argument()?;
         let Some(id) = self.simulated()? else {
             self.check_unix_address(&address)?;
             return self.modify_file();
@@ -104,18 +117,19 @@ impl Call<'_> {
         let Some(&id) = self.get(listener).backlog.front() else {
             return self.await_input(0);
         };
+        // The connection stays in the backlog if no descriptor can be opened.
         let descriptor = self.open_descriptor(id, flags as i32)?;
         self.get(listener).backlog.pop_front();
         self.update_readable(listener)?;
         self.attach(id, descriptor)?;
         self.get(id).write_received();
         let peer = encode_address(self.get(id).peer.expect("an incoming connection has a peer"));
-        self.write_sized(self.arguments[1], self.arguments[2], &peer)?;
+        self.return_address(&peer)?;
         Ok(Outcome::Return(descriptor as i64))
     }
 
     pub(super) fn connect(&mut self) -> Answer {
-        let address = self.read(self.arguments[1], (self.arguments[2] as u32).into())?;
+        let address = self.address_argument()?;
         let Some(id) = self.simulated()? else { return self.connect_unix(&address) };
         if let Protocol::Packet(_) = self.get(id).protocol {
             return Err(Errno::EOPNOTSUPP.into());
@@ -134,6 +148,7 @@ impl Call<'_> {
                 }
                 let source = self.system.sockets.route(id, *peer.ip()).address;
                 self.get(id).local = SocketAddrV4::new(source, self.ensure_bound(id)?);
+                // Connecting to `AF_UNSPEC` removes the peer; see connect(2).
                 self.get(id).peer = (i32::from(address[0]) == AF_INET).then_some(peer);
                 if !is_tcp {
                     return SUCCESS;
@@ -172,6 +187,7 @@ impl Call<'_> {
         Ok(descriptor)
     }
 
+    /// Removes the sockets that were closed without being attached, which `exchange` cannot see.
     fn remove_closed_sockets(&mut self) {
         let processes = self.system.processes.values().chain([&*self.process]);
         let entries = processes
@@ -223,6 +239,8 @@ impl Call<'_> {
     fn make_unwritable(&mut self) -> Answer<()> {
         const PAGES: usize = 64;
         let scratch = self.process.tracee.scratch();
+        // A `msghdr` with only `msg_iov` and `msg_iovlen`. The list of buffers follows it, and
+        // names the same page each time.
         let header = [0, 0, scratch + size_of::<msghdr>() as u64, PAGES as u64, 0, 0, 0];
         let pages: [Buffer; PAGES] = [[scratch & !4095, 4096]; PAGES];
         let message = self.stage(&to_bytes(&[&header, pages.as_flattened()].concat()))?;
@@ -234,9 +252,12 @@ impl Call<'_> {
 
 /// Sending and receiving.
 impl Call<'_> {
+    /// Sends `buffers` on any socket. `address` is the destination, or null for the connected peer,
+    /// and `control` holds the control messages.
     pub(super) fn send(&mut self, buffers: &[Buffer], address: Buffer, control: Buffer) -> Answer {
-        let address =
-            self.read(address[0], if address[0] == 0 { 0 } else { (address[1] as u32).into() })?;
+        let [name, name_length] = address;
+        let name_length = if name == 0 { 0 } else { name_length as u32 };
+        let address = self.read(name, name_length.into())?;
         let Some(id) = self.simulated()?.filter(|&id| self.get(id).protocol != Protocol::Tcp)
         else {
             self.check_unix_address(&address)?;
@@ -255,6 +276,7 @@ impl Call<'_> {
             .collect::<Answer<Vec<_>>>()?
             .concat();
         let Socket { protocol, peer, .. } = *self.get(id);
+        // An error here counts only for the protocols that need an IP address.
         let to = if address.is_empty() {
             peer.ok_or(Errno::EDESTADDRREQ)
         } else {
@@ -325,6 +347,7 @@ impl Call<'_> {
                 header + offset_of!(msghdr, msg_namelen) as u64,
                 &received.sender,
             )?;
+            // `msg_flags` follows `msg_controllen`, so one write sets both.
             let used = call.scatter(&[[control, room]], &received.control)? as u64;
             call.write(
                 header + offset_of!(msghdr, msg_controllen) as u64,
@@ -362,23 +385,11 @@ impl Call<'_> {
         };
         let mut control = auxiliary_data(&payload, socket).unwrap_or_default();
         if socket.is_on(SOL_IP, IP_PKTINFO) {
-            let info = [
-                interface.index.to_le_bytes(),
-                interface.address.octets(),
-                to.ip().octets(),
-                [0; 4],
-            ];
-            control = [to_bytes(&PACKET_INFO_HEADER), info.concat()].concat();
+            control = encode_packet_info(interface, *to.ip());
         }
         let copied = self.scatter(buffers, &payload)?;
-        describe(
-            self,
-            &Envelope {
-                sender,
-                control,
-                flags: if copied < payload.len() { libc::MSG_TRUNC } else { 0 },
-            },
-        )?;
+        let result_flags = if copied < payload.len() { libc::MSG_TRUNC } else { 0 };
+        describe(self, &Envelope { sender, control, flags: result_flags })?;
         if !has(libc::MSG_PEEK) {
             self.get(id).datagrams.pop_front();
             self.update_readable(id)?;
@@ -404,16 +415,12 @@ impl Call<'_> {
             self.system.sockets.exchange()?;
         }
         let sockets = &mut self.system.sockets;
-        let info = control.strip_prefix(&*to_bytes(&PACKET_INFO_HEADER)).unwrap_or_default();
-        let is_chosen = |interface: &&Interface| {
-            info.starts_with(&interface.index.to_le_bytes())
-                || info.get(4..8) == Some(&interface.address.octets())
-        };
-        let chosen = sockets.interfaces.iter().find(is_chosen).copied();
+        let chosen = requested_interface(control, &sockets.interfaces);
         sockets.send(id, to, chosen.unwrap_or_else(|| sockets.route(id, *to.ip())), payload);
         Ok(())
     }
 
+    /// Handles an ICMP echo request, for which it prepares the reply that `target` would send.
     fn ping(&mut self, id: SocketId, target: Ipv4Addr, message: &[u8]) -> Answer<()> {
         let Ok((Icmpv4Header { icmp_type: Icmpv4Type::EchoRequest(echo), .. }, data)) =
             Icmpv4Header::from_slice(message)
@@ -460,7 +467,7 @@ impl Call<'_> {
             (_, Protocol::Packet(packet)) => packet.name(&self.system.sockets),
             _ => encode_address(local),
         };
-        self.write_sized(self.arguments[1], self.arguments[2], &name)
+        self.return_address(&name)
     }
 
     pub(super) fn set_option(&mut self, id: SocketId) -> Answer {
@@ -481,6 +488,7 @@ impl Call<'_> {
         SUCCESS
     }
 
+    /// Returns the value that the program has set for an option, or else the default.
     pub(super) fn get_option(&mut self, id: SocketId) -> Answer {
         let [_, level, name, value, length, _] = self.arguments;
         let socket = self.get(id);
@@ -489,7 +497,7 @@ impl Call<'_> {
         let default = match option {
             (SOL_SOCKET, libc::SO_DOMAIN) if is_packet => libc::AF_PACKET,
             (SOL_SOCKET, libc::SO_TYPE) if is_packet => SOCK_RAW,
-            (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => 212_992,
+            (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => BUFFER_BYTES_DEFAULT,
             (SOL_SOCKET, libc::SO_ERROR) => socket.error.take().map_or(0, |errno| errno as i32),
             (SOL_SOCKET, libc::SO_DOMAIN) if socket.protocol == Protocol::Netlink => {
                 libc::AF_NETLINK
@@ -510,7 +518,6 @@ impl Call<'_> {
     pub(super) fn ioctl(&mut self) -> Answer {
         let request = u64::from(self.arguments[1] as u32);
         let argument = self.arguments[2];
-        let interfaces = &self.system.sockets.interfaces;
         match request {
             libc::FIONREAD => self.on_socket(|call, id| {
                 let Some(next) = call.get(id).datagrams.front() else { return Ok(Outcome::PassOn) };
@@ -522,34 +529,36 @@ impl Call<'_> {
                     Some(*decode_address(&self.read(argument, 8)?)?.ip());
                 SUCCESS
             }
-            libc::SIOCGIFCONF => {
-                let [room, address] = self.read_words(argument)?;
-                let mut list = Vec::new();
-                for interface in interfaces {
-                    list.extend(interface.describe(libc::SIOCGIFADDR)?);
-                    list.resize(list.len().next_multiple_of(size_of::<libc::ifreq>()), 0);
-                }
-                let room = if address == 0 { u32::MAX } else { room as u32 };
-                self.write(
-                    argument,
-                    &(self.scatter(&[[address, room.into()]], &list)? as u32).to_le_bytes(),
-                )
-            }
+            libc::SIOCGIFCONF => self.list_interfaces(argument),
             // These requests reach the real interfaces through a socket of any family.
-            0x8900..=0x8BFF => {
-                let asked = self.read(argument, libc::IFNAMSIZ as u64 + 4)?;
-                let is_meant = |interface: &&Interface| match request {
-                    libc::SIOCGIFNAME => asked.ends_with(&interface.index.to_le_bytes()),
-                    _ => interface.has_name(&asked),
-                };
-                self.write(
-                    argument,
-                    &interfaces.iter().find(is_meant).ok_or(Errno::ENODEV)?.describe(request)?,
-                )
-            }
+            0x8900..=0x8BFF => self.describe_interface(request, argument),
             libc::TUNSETIFF => unsupported("opened a tunnel device"),
             _ => Ok(Outcome::PassOn),
         }
+    }
+
+    /// Fills in the `ifconf` structure at the address `ifconf`; see netdevice(7).
+    fn list_interfaces(&self, ifconf: u64) -> Answer {
+        let [room, address] = self.read_words(ifconf)?;
+        let mut list = Vec::new();
+        for interface in &self.system.sockets.interfaces {
+            list.extend(interface.describe(libc::SIOCGIFADDR)?);
+            list.resize(list.len().next_multiple_of(size_of::<libc::ifreq>()), 0);
+        }
+        // A null buffer asks for the length of the list.
+        let room = if address == 0 { u32::MAX } else { room as u32 };
+        let length = self.scatter(&[[address, room.into()]], &list)? as u32;
+        self.write(ifconf, &length.to_le_bytes())
+    }
+
+    /// Answers `request` in the `ifreq` structure at the address `ifreq`.
+    fn describe_interface(&self, request: u64, ifreq: u64) -> Answer {
+        let name_and_index = self.read(ifreq, libc::IFNAMSIZ as u64 + 4)?;
+        let interface = self.system.sockets.interfaces.iter().find(|interface| match request {
+            libc::SIOCGIFNAME => name_and_index.ends_with(&interface.index.to_le_bytes()),
+            _ => interface.has_name(&name_and_index),
+        });
+        self.write(ifreq, &interface.ok_or(Errno::ENODEV)?.describe(request)?)
     }
 
     /// Returns the simulated socket that the first argument refers to, if it refers to one.
@@ -558,8 +567,20 @@ impl Call<'_> {
         if !file.file_type().is_socket() {
             return Ok(None);
         }
-        let mut all = self.system.sockets.all.iter();
-        Ok(all.find(|(_, socket)| socket.inode == Some(file.ino())).map(|(&id, _)| id))
+        let mut sockets = self.system.sockets.all.iter();
+        Ok(sockets.find(|(_, socket)| socket.inode == Some(file.ino())).map(|(&id, _)| id))
+    }
+
+    /// Reads the socket address that is passed to `bind` or `connect`.
+    fn address_argument(&self) -> Answer<Vec<u8>> {
+        let [_, address, length, ..] = self.arguments;
+        self.read(address, (length as u32).into())
+    }
+
+    /// Stores the socket address that `accept`, `getsockname` or `getpeername` returns.
+    fn return_address(&self, encoded: &[u8]) -> Answer {
+        let [_, address, length, ..] = self.arguments;
+        self.write_sized(address, length, encoded)
     }
 
     fn get(&mut self, id: SocketId) -> &mut Socket {
@@ -584,4 +605,22 @@ fn unix_type(protocol: Protocol) -> i32 {
         // A netlink socket is never connected, because its answers are read without waiting.
         Protocol::Netlink => SOCK_DGRAM,
     }
+}
+
+/// Encodes the `IP_PKTINFO` control message of a datagram that has arrived on `interface`.
+fn encode_packet_info(interface: Interface, destination: Ipv4Addr) -> Vec<u8> {
+    let padding = [0; 4];
+    let info =
+        [interface.index.to_le_bytes(), interface.address.octets(), destination.octets(), padding];
+    [to_bytes(&PACKET_INFO_HEADER), info.concat()].concat()
+}
+
+/// Returns the interface that an `IP_PKTINFO` message at the start of `control` selects, by its
+/// index (`ipi_ifindex`) or by its address (`ipi_spec_dst`).
+fn requested_interface(control: &[u8], interfaces: &[Interface]) -> Option<Interface> {
+    let info = control.strip_prefix(&*to_bytes(&PACKET_INFO_HEADER))?;
+    interfaces.iter().copied().find(|interface| {
+        info.starts_with(&interface.index.to_le_bytes())
+            || info.get(4..8) == Some(&interface.address.octets())
+    })
 }
