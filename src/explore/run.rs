@@ -1,4 +1,13 @@
 //! Runs a plan with one seed and returns the result.
+//!
+//! The time at which a trigger fires is not known in advance. A plan with triggers is therefore
+//! first *rehearsed*, as often as it takes to learn all those times, and then executed with the
+//! times fixed. A rehearsal must get every option that changes the course of the run (`seed`,
+//! `without`, `skipped` and `fork`), or its times belong to another run.
+//!
+//! An execution builds the world, dispatches the events in slices of simulated time, and evaluates
+//! what the observers have recorded. Tracers and monitors must not change the course of the run,
+//! because a diagnosis replays a failure with them attached.
 
 use crate::execution::driver::Driver;
 use crate::execution::faults::{Moments, occurrences};
@@ -13,13 +22,14 @@ use crate::recording::tracer::{TraceLine, Tracer};
 use crate::results::investigation::Investigation;
 use crate::verdicts::caveats::{assumptions, mark_assumed_metrics};
 use crate::verdicts::evaluator::Evaluator;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use winstorm_base::{
     ActorId, CoverageRecorder, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime,
 };
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
 use winstorm_scenario::metrics::{Coverage, Readings, RunResult, faults};
-use winstorm_scenario::{Detail, DrawnActions, EntryRef, Plan, StepRef};
+use winstorm_scenario::{Detail, DrawnActions, EntryRef, Occurrence, Plan, StepRef};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
@@ -81,6 +91,8 @@ struct RunState {
 
 impl kernel::Actors for RunState {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
+        // Observers first catch up with the time that has passed, while the world is still as it
+        // was during that time.
         if event.time > self.observers.histories.next_deadline() {
             self.observers.meet_deadlines(event.time, &mut self.driver, &self.world);
         }
@@ -96,6 +108,7 @@ impl kernel::Actors for RunState {
         let worked = (event.payload == kind::CPU).then_some(HostId(event.target.0));
         let now = event.time;
         let is_step = event.payload & !kind::INDEX == kind::STEP;
+        // The world hands back the events that are not its own.
         if let Some(event) = self.world.on_event(event, kernel) {
             if self.driver.suppresses(event) {
                 return;
@@ -108,14 +121,14 @@ impl kernel::Actors for RunState {
             self.observers.lanes.refresh(now, event.target, &self.world);
         }
 
-        let happened = !self.world.events.is_empty();
-        if happened || worked.is_some() {
+        let has_host_events = !self.world.events.is_empty();
+        if has_host_events || worked.is_some() {
             self.deliver_events(now, worked, kernel);
         }
         if event.payload & !kind::INDEX == kind::END && self.is_observed {
             self.observers.fault_ended(now, &mut self.driver, &self.world);
         }
-        if happened || is_step {
+        if has_host_events || is_step {
             self.observers.evaluator.start_goal_clocks(now, &self.world);
         }
     }
@@ -233,7 +246,7 @@ fn rehearse_and_execute(
         let mut rehearsal = Rehearsal::new(plan.clone(), &waiting);
         let skipped = options.skipped.clone();
         let progress = options.progress.as_mut().map(|progress| &mut **progress as _);
-        let same = RunOptions {
+        let same_course = RunOptions {
             seed,
             without,
             skipped,
@@ -242,7 +255,7 @@ fn rehearse_and_execute(
             skips_evaluation: true,
             ..RunOptions::default()
         };
-        execute(name, plan, same, &fired, Some(&mut rehearsal))?;
+        execute(name, plan, same_course, &fired, Some(&mut rehearsal))?;
         fired.extend(rehearsal.finish());
     }
     execute(name, plan, options, &fired, monitor)
@@ -284,7 +297,7 @@ fn execute(
     let seed = options.seed.unwrap_or(plan.seed);
     let fork = options.fork;
     let streams = &RngFactory::with_fork(seed, fork);
-    // While this guard exists, random numbers come from the fork.
+    // While this guard exists, random numbers come from the fork. It is `None` before the fork.
     let mut fork_guard = streams.activate_fork(SimTime::ZERO);
     let BuiltWorld { mut kernel, mut world, actors, actor_names } = build(plan, streams)?;
     let (occurrences, _) = occurrences(plan, streams, fork, fired);
@@ -295,19 +308,7 @@ fn execute(
     }
 
     let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
-    let detail = match (options.tracers.is_empty(), &options.investigation) {
-        (true, None) => Detail::Metrics,
-        (false, None) => Detail::Trace,
-        (true, Some(_)) => Detail::Answers,
-        (false, Some(_)) => Detail::TracedAnswers,
-    };
-    let mut observers = RunObservers::new(plan.clone(), &occurrences, evaluator, detail);
-    observers.draws_charts = options.charts || options.lanes;
-    if options.lanes {
-        observers.lanes = LaneRecorder::new(plan, &occurrences, options.details);
-    }
-    observers.investigation =
-        options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);
+    let mut observers = observers_for(plan, &occurrences, evaluator, &mut options);
     observers.timeline.operator = actors.operator;
 
     let mut driver = Driver::new(plan.clone(), streams, actors, occurrences);
@@ -329,7 +330,8 @@ fn execute(
         monitor.is_some() || options.name_history.is_some() || !options.tracers.is_empty();
     let is_observed = is_monitored || !options.skips_evaluation || options.investigation.is_some();
     let mut state = RunState { world, driver, observers, is_observed };
-    let faults: Vec<_> = state.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
+    let faults: Vec<_> =
+        state.driver.occurrences.iter().map(|fault| (fault.from, fault.until)).collect();
     for tracer in &mut options.tracers {
         tracer.begin(&actor_names, &faults);
     }
@@ -337,65 +339,37 @@ fn execute(
     // Run slice by slice, and each slice in batches of events.
     let planned = SimTime::ZERO + plan.duration;
     let end = options.until.unwrap_or(planned).min(planned);
-    let step = SimDuration((end.0 / SLICES).max(1));
+    let mut runner = SliceRunner {
+        plan,
+        run: MonitoredRun {
+            state: &mut state,
+            tracers: &mut options.tracers,
+            name_history: options.name_history.as_deref_mut(),
+            monitor: monitor.as_mut().map(|monitor| &mut **monitor as _),
+            actor_names: &actor_names,
+            is_stopped: false,
+        },
+        is_monitored,
+        progress: options.progress.as_mut().map(|progress| &mut **progress as _),
+        stalls: StallDetector::default(),
+        end,
+        // An external program can end the run at any event.
+        batch: if plan.has_programs() { 1 } else { BATCH },
+    };
+    let slice_length = SimDuration((end.0 / SLICES).max(1));
     let mut at = SimTime::ZERO;
     let mut events_by_time = Vec::new();
-    let mut stalls = StallDetector::default();
-    let mut proceeds = true;
-    let mut progress = |at| options.progress.as_mut().is_none_or(|progress| progress(at));
-    // An external program can end the run at any event.
-    let batch = if plan.has_programs() { 1 } else { BATCH };
-    while proceeds && at < end {
+    while at < end {
+        // The fork is activated only between slices, so a slice must end at the time of the fork.
         fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
-        at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
-        while proceeds {
-            let events = if is_monitored {
-                let mut run = MonitoredRun {
-                    state: &mut state,
-                    tracers: &mut options.tracers,
-                    name_history: options.name_history.as_deref_mut(),
-                    monitor: monitor.as_mut().map(|monitor| &mut **monitor as _),
-                    actor_names: &actor_names,
-                    is_stopped: false,
-                };
-                let events = run.run_some(at, batch, &mut kernel);
-                if run.is_stopped {
-                    at = kernel.now();
-                    proceeds = false;
-                    break;
-                }
-                events
-            } else {
-                kernel.run_some(at, batch, &mut state)
-            };
-
-            match &state.world.halt {
-                Some(Halt::Error(why)) => return Err(RunError::Program(why.clone())),
-                Some(Halt::Failed) => {
-                    at = kernel.now();
-                    proceeds = false;
-                    break;
-                }
-                None => {}
-            }
-            if events < batch {
-                proceeds = progress(at);
-                break;
-            }
-
-            let packets = state.world.net.packets_live();
-            if (batch == BATCH || kernel.events_dispatched().is_multiple_of(BATCH))
-                && let Some(stall) = stalls.check(&kernel, &actor_names, plan.hosts.len(), packets)
-            {
-                return Err(RunError::Stalled(stall));
-            }
-            // A run that stopped among its last events would appear to be complete.
-            if kernel.now() < end && !progress(kernel.now()) {
-                at = kernel.now();
-                proceeds = false;
-            }
-        }
+        let limit = if fork_guard.is_some() { end } else { end.min(fork.at) };
+        let slice_end = (at + slice_length).min(limit);
+        let flow = runner.run_slice(slice_end, &mut kernel)?;
+        at = flow.break_value().unwrap_or(slice_end);
         events_by_time.push((at, kernel.events_dispatched()));
+        if flow.is_break() {
+            break;
+        }
     }
 
     // End the run, and hand over what the caller has asked for.
@@ -426,6 +400,8 @@ fn execute(
         let unfired = firing::warnings(plan, fired, streams, planned);
         evaluate(plan, at, &world, driver, observers, unfired)
     };
+    // A run that a failed program has halted does not count as interrupted.
+    let covered_until = if world.halt.is_some() { end } else { at };
     let mut result = RunResult {
         scenario: name.to_string(),
         seed,
@@ -433,8 +409,8 @@ fn execute(
         events: kernel.events_dispatched(),
         events_by_time,
         step_times,
-        missing: if world.halt.is_some() { SimDuration::ZERO } else { end.since(at) },
-        ends_early: if world.halt.is_some() { end } else { at } < planned,
+        missing: end.since(covered_until),
+        ends_early: covered_until < planned,
         coverage: world.shared().map(Coverage::take_from).unwrap_or_default(),
         host_digests: actor_names.into_iter().zip(digests).collect(),
         ..evaluated
@@ -442,6 +418,31 @@ fn execute(
     result.rank_headlines();
     result.decode_names(plan.code_page);
     Ok((result, world))
+}
+
+/// Creates the observers that `options` asks for. They take over the contents of the caller's
+/// investigation, which must be handed back at the end of the run.
+fn observers_for(
+    plan: &Arc<Plan>,
+    occurrences: &[Occurrence],
+    evaluator: Evaluator,
+    options: &mut RunOptions<'_>,
+) -> RunObservers {
+    let is_traced = !options.tracers.is_empty();
+    let detail = match options.investigation {
+        Some(_) if is_traced => Detail::TracedAnswers,
+        Some(_) => Detail::Answers,
+        None if is_traced => Detail::Trace,
+        None => Detail::Metrics,
+    };
+    let mut observers = RunObservers::new(plan.clone(), occurrences, evaluator, detail);
+    observers.draws_charts = options.charts || options.lanes;
+    if options.lanes {
+        observers.lanes = LaneRecorder::new(plan, occurrences, options.details);
+    }
+    observers.investigation =
+        options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);
+    observers
 }
 
 /// Ends the observation of a run at `end`, and returns its metrics, verdicts and timeline. `unfired`
@@ -486,12 +487,14 @@ fn evaluate(
     mark_assumed_metrics(&mut metric_caveats, &metrics, &assumptions, plan);
     observers.probes.charts(&mut series);
 
+    // The verdicts read the metrics and their caveats, which must be complete by now. The results
+    // of the plan's expectations come first, so that they have the indices of `plan.expects`.
     let mut expectations = observers.with_evaluator(world, |evaluator, view| {
         evaluator.verdicts(end, &metrics, &metric_caveats, &assumptions, view)
     });
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
-    for violation in expectations.iter_mut().filter_map(|one| one.violation.as_mut()) {
+    for violation in expectations.iter_mut().filter_map(|result| result.violation.as_mut()) {
         violation.host_names =
             violation.hosts.iter().map(|&host| plan.name_of(host).into()).collect();
     }
@@ -529,6 +532,74 @@ fn evaluate(
         activity,
         swarm: driver.budgets.result(plan),
         ..RunResult::default()
+    }
+}
+
+/// Dispatches events in batches, and decides after each batch whether the run goes on.
+struct SliceRunner<'a, 't> {
+    plan: &'a Plan,
+    run: MonitoredRun<'a, 't>,
+    /// Whether anything inspects the events. If not, they go straight to the state of `run`.
+    is_monitored: bool,
+    progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
+    stalls: StallDetector,
+    /// The end of the last slice.
+    end: SimTime,
+    /// The number of events in a batch.
+    batch: u64,
+}
+
+impl SliceRunner<'_, '_> {
+    /// Dispatches the events up to `slice_end`. If the monitor, a program or the caller stops the
+    /// run, breaks with the time that the run has reached.
+    fn run_slice(
+        &mut self,
+        slice_end: SimTime,
+        kernel: &mut Kernel,
+    ) -> Result<ControlFlow<SimTime>, RunError> {
+        loop {
+            let events = if self.is_monitored {
+                self.run.run_some(slice_end, self.batch, kernel)
+            } else {
+                kernel.run_some(slice_end, self.batch, &mut *self.run.state)
+            };
+            if self.run.is_stopped {
+                return Ok(ControlFlow::Break(kernel.now()));
+            }
+            match &self.run.state.world.halt {
+                Some(Halt::Error(why)) => return Err(RunError::Program(why.clone())),
+                Some(Halt::Failed) => return Ok(ControlFlow::Break(kernel.now())),
+                None => {}
+            }
+            if events < self.batch {
+                return Ok(self.report_progress(slice_end));
+            }
+
+            self.ensure_not_stalled(kernel)?;
+            // A run that stopped among its last events would appear to be complete.
+            if kernel.now() < self.end && self.report_progress(kernel.now()).is_break() {
+                return Ok(ControlFlow::Break(kernel.now()));
+            }
+        }
+    }
+
+    /// Tells the caller that the run has reached `at`, and breaks if the caller stops the run.
+    fn report_progress(&mut self, at: SimTime) -> ControlFlow<SimTime> {
+        let proceeds = self.progress.as_mut().is_none_or(|progress| progress(at));
+        if proceeds { ControlFlow::Continue(()) } else { ControlFlow::Break(at) }
+    }
+
+    /// Consults the stall detector once per [`BATCH`] events, even if the batches are smaller.
+    fn ensure_not_stalled(&mut self, kernel: &Kernel) -> Result<(), RunError> {
+        let is_due = self.batch == BATCH || kernel.events_dispatched().is_multiple_of(BATCH);
+        let hosts = self.plan.hosts.len();
+        let packets = self.run.state.world.net.packets_live();
+        if is_due
+            && let Some(stall) = self.stalls.check(kernel, self.run.actor_names, hosts, packets)
+        {
+            return Err(RunError::Stalled(stall));
+        }
+        Ok(())
     }
 }
 

@@ -1,5 +1,9 @@
 //! Runs a sweep: every combination of varied values with every seed, each run independent of the
 //! others.
+//!
+//! The runs are numbered as *jobs*. Worker threads execute them, but their results are added in the
+//! order of the jobs. A result must depend only on its combination and seed, because a sweep can be
+//! resumed, or divided into shards and blocks. Budgets therefore count seeds and events, not time.
 
 use super::diagnosis::{Diagnosis, DiagnosisError, explain_impact};
 use super::guesses::weigh_guesses;
@@ -67,6 +71,13 @@ pub enum SweepError {
     Build(String),
 }
 
+/// The outcome of a job that does not stop the sweep.
+enum JobOutcome {
+    Finished(FinishedRun),
+    /// The sweep already has the result.
+    Known,
+}
+
 /// Executes the runs that are missing from a sweep created by [`begin`]. The sweep may already
 /// contain the results of some runs.
 ///
@@ -86,43 +97,35 @@ pub fn sweep(
     let count = sweep.planned();
     let known: SortedSet<(u32, u64)> =
         sweep.rows.iter().map(|row| (row.combination, row.seed)).collect();
-    let seeds = (options.seeds.end() - options.seeds.start()).saturating_add(1);
-    let (first, step) = options.shard.map_or((0, 1), |(i, n)| (u64::from(i) - 1, u64::from(n)));
-    let combinations = plan.combinations.len() as u64;
-    let job_of = |job: u64| {
-        let job = first + job * step;
-        let (combination, nth) = match options.enough {
-            None => (job / seeds, job % seeds),
-            Some(_) => (job % combinations, job / combinations),
-        };
-        (combination as usize, options.seeds.start() + nth)
-    };
 
+    // Lowered once the sweep has enough runs. Workers may be past that seed by then.
     let last_seed = AtomicU64::new(u64::MAX);
     let plans = PlanCache { plan, keeps_all: options.enough.is_some(), kept: Mutex::default() };
-    let failed = Mutex::new(None);
-    // `None` stops the sweep, and `Some(None)` skips a run whose result is already known.
+    let first_error = Mutex::new(None);
+    // `None` stops the sweep.
     let work = |job: u64| {
-        let (combination, seed) = job_of(job);
+        let (combination, seed) = combination_and_seed(job, plan, options);
         if seed > last_seed.load(Ordering::Relaxed) {
             return None;
         }
         if known.contains(&(combination as u32, seed)) {
-            return Some(None);
+            return Some(JobOutcome::Known);
         }
         match run_one(&plans, options, combination, seed) {
-            Ok(finished) => finished.map(Some),
+            Ok(finished) => finished.map(JobOutcome::Finished),
             Err(error) => {
-                failed.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error);
+                first_error.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error);
                 None
             }
         }
     };
 
     in_order(options.threads, count, work, |job, outcome| {
-        let (combination, seed) = job_of(job);
-        let Some(finished) = outcome.unwrap_or_else(|why| Some(FinishedRun::Aborted(why))) else {
-            return;
+        let (combination, seed) = combination_and_seed(job, plan, options);
+        let finished = match outcome {
+            Ok(JobOutcome::Finished(finished)) => finished,
+            Ok(JobOutcome::Known) => return,
+            Err(panic) => FinishedRun::Aborted(panic),
         };
         if seed > last_seed.load(Ordering::Relaxed) {
             return;
@@ -134,7 +137,7 @@ pub fn sweep(
             last_seed.store(seed, Ordering::Relaxed);
         }
     });
-    if let Some(error) = failed.into_inner().unwrap_or_else(PoisonError::into_inner) {
+    if let Some(error) = first_error.into_inner().unwrap_or_else(PoisonError::into_inner) {
         return Err(error);
     }
 
@@ -172,6 +175,20 @@ pub fn sweep_block(
         done(&sweep, &faults);
     }
     Ok(())
+}
+
+/// Returns the run of `job`, which is counted within the shard. See [`SweepOptions::enough`] for
+/// the order of the runs.
+fn combination_and_seed(job: u64, plan: &SweepPlan, options: &SweepOptions<'_>) -> (usize, u64) {
+    let seeds = (options.seeds.end() - options.seeds.start()).saturating_add(1);
+    let combinations = plan.combinations.len() as u64;
+    let (shard, shards) = options.shard.unwrap_or((1, 1));
+    let run = u64::from(shard) - 1 + job * u64::from(shards);
+    let (combination, nth_seed) = match options.enough {
+        None => (run / seeds, run % seeds),
+        Some(_) => (run % combinations, run / combinations),
+    };
+    (combination as usize, options.seeds.start() + nth_seed)
 }
 
 fn faults_of(finished: &FinishedRun) -> Vec<FaultSpan> {
@@ -233,14 +250,22 @@ pub fn begin(
     let mut sweep = Sweep::new(catalogue, title, seeds, axes, combinations, expectations);
     sweep.shard = options.shard;
     sweep.expected_metrics = expected_metrics.into_iter().collect();
-    let given = |name: &str, values: &[String]| {
-        values.iter().flat_map(|value| [format!("--{name}"), value.clone()]).collect::<Vec<_>>()
-    };
-    sweep.options = [given("set", options.overrides), given("vary", options.varied)].concat();
-    if options.coverage {
-        sweep.options.push("--coverage".to_string());
-    }
+    sweep.options = command_line(options);
     Ok(sweep)
+}
+
+/// Returns the command-line arguments for the overrides and the coverage in `options`.
+fn command_line(options: &SweepOptions<'_>) -> Vec<String> {
+    let mut arguments = Vec::new();
+    for (flag, values) in [("--set", options.overrides), ("--vary", options.varied)] {
+        for value in values {
+            arguments.extend([flag.to_string(), value.clone()]);
+        }
+    }
+    if options.coverage {
+        arguments.push("--coverage".to_string());
+    }
+    arguments
 }
 
 /// Returns a digest of the plan's `Debug` text, which includes all of its fields.
@@ -375,17 +400,17 @@ fn causes_of(
     result: &RunResult,
     stopped: &(dyn Fn() -> bool + Sync),
 ) -> Result<Vec<FailureCause>, DiagnosisError> {
-    let mut all = Vec::new();
+    let mut causes = Vec::new();
     let failures = (0..).zip(&result.expectations).filter_map(|(expectation, failure)| {
         Some((expectation, Diagnosis::new(plan, result, failure, stopped)?))
     });
     let replays_max = 1 + (REPLAY_EVENTS / result.events.max(1)) as usize;
     for (expectation, diagnosis) in failures.take(replays_max) {
         if let Some((signature, summary)) = summarize(&diagnosis.causes()?.causes) {
-            all.push(FailureCause { expectation, signature, summary });
+            causes.push(FailureCause { expectation, signature, summary });
         }
     }
-    Ok(all)
+    Ok(causes)
 }
 
 /// Returns the signature and the description of `causes`, or `None` if there are none.

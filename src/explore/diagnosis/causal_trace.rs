@@ -1,7 +1,12 @@
 //! A causal trace of a run: every action as text, linked to the message that triggered it.
+//!
+//! A message is one action, recorded when it is sent; its receipt or loss is added to that action
+//! later. The actions must stay in order of time, because they are searched by bisection. Whoever
+//! removes actions must call [`CausalTrace::reindex`], because messages are found by their index.
 
 use crate::recording::formatting::describe_packet;
 use crate::recording::tracer::{TraceLine, Tracer};
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{
@@ -203,11 +208,7 @@ impl CausalTrace {
                         lost: Vec::new(),
                     });
                     self.message_indices.insert(number, self.actions.len());
-                    let address = *header.destination.ip();
-                    let mut subnets = self.plan.subnets.iter();
-                    let is_broadcast = address.is_broadcast()
-                        || to.is_none()
-                            && subnets.any(|subnet| subnet.prefix.broadcast() == address);
+                    let is_broadcast = self.is_broadcast(*header.destination.ip(), to);
                     self.actions.push(TracedAction {
                         incident,
                         message,
@@ -228,6 +229,13 @@ impl CausalTrace {
                 }
             }
         }
+    }
+
+    /// Returns whether a packet for `address` is a limited or directed broadcast.
+    fn is_broadcast(&self, address: Ipv4Addr, receiver: Option<ActorId>) -> bool {
+        let mut subnets = self.plan.subnets.iter();
+        address.is_broadcast()
+            || (receiver.is_none() && subnets.any(|subnet| subnet.prefix.broadcast() == address))
     }
 
     /// Counts a message of `sender`, and returns its [`MessageDelivery::position`].
@@ -266,8 +274,8 @@ impl CausalTrace {
 
 /// Returns the size of those of `actions` that may be discarded.
 fn size_of_actions(actions: &[TracedAction]) -> usize {
-    let own = actions.iter().filter(|action| action.suspect.is_none());
-    own.map(|action| 1 + action.incident.about.len() / NAMES_PER_ACTION).sum()
+    let discardable = actions.iter().filter(|action| action.suspect.is_none());
+    discardable.map(|action| 1 + action.incident.about.len() / NAMES_PER_ACTION).sum()
 }
 
 impl Tracer for CausalTrace {

@@ -3,6 +3,11 @@
 //! The candidates of the investigators come first, then the removal of each blamed setting. If a
 //! candidate uncovers another cause, that run is investigated in turn. As a last resort, the
 //! `--set` options are undone and the scenario's settings are removed, one at a time.
+//!
+//! All trials share one budget of runs, so their order decides what is found in a large scenario. A
+//! change counts as a fix only if [`Diagnosis::effect_of`] accepts it, because a run can also pass
+//! by testing less. A setting is named by a path such as `host.NAME.KEY`, whose first two keys
+//! select the host or object.
 
 use super::failure::{Diagnosis, DiagnosisError};
 use crate::run::RunOptions;
@@ -138,15 +143,8 @@ impl<'a> Trials<'a> {
         let causes = &mut findings.causes;
         let mut remarks = Vec::new();
         let Repair { uncovered, mut fix } = self.repair(causes, &[], 1)?;
-        // What changed in the period comes first, and then the setting that can be corrected.
-        let is_corrected = |cause: &Cause| {
-            let all = candidates(cause, diagnosis.plan);
-            cause.kind != CauseKind::Event
-                && fix.as_ref().is_some_and(|fix| all.contains(&fix.overrides))
-        };
-        if let Some(index) = causes.iter().position(is_corrected) {
-            causes[..=index].rotate_right(1);
-            sort_by_key(causes, |cause| !diagnosis.is_change_in_period(cause));
+        if let Some(fix) = &fix {
+            diagnosis.promote_corrected_cause(causes, fix);
         }
         causes.extend(uncovered);
         // An invariant must hold with any settings, so changing one only hides the violation.
@@ -224,30 +222,18 @@ impl<'a> Trials<'a> {
             if !self.spend() {
                 break;
             }
-            let mut next = next_diagnosis.causes()?.causes;
-            if next.iter().any(|other| is_same(other, cause)) {
+            let mut revealed = next_diagnosis.causes()?.causes;
+            if revealed.iter().any(|other| is_same(other, cause)) {
                 continue;
             }
-            // A cause that blames the change itself, or the failure of a host to which the change
-            // points, does not exist in the original run.
-            let is_changed = |setting: &BlamedSetting| {
-                let old = diagnosis.plan.source.get(&setting.path);
-                let new = plan.source.get(&setting.path);
-                old.map(write_value) != new.map(write_value)
-            };
-            let assignments = candidate.iter().filter_map(|change| change.split_once('='));
-            let is_pointed_to = |other: &Cause| {
-                other.kind == CauseKind::Event
-                    && assignments.clone().any(|(_, value)| lists(value, &other.host))
-            };
-            next.retain(|other| !other.settings.iter().any(is_changed) && !is_pointed_to(other));
-            let Repair { uncovered, fix } = self.repair(&next, &overrides, depth + 1)?;
+            revealed.retain(|other| !diagnosis.is_created_by(other, &candidate, &plan));
+            let Repair { uncovered, fix } = self.repair(&revealed, &overrides, depth + 1)?;
             let condition = format!("with {}", overrides.join(" and "));
-            for other in &mut next {
+            for other in &mut revealed {
                 mark_as_hypothetical(other, &condition, causes);
             }
-            next.extend(uncovered);
-            next.retain(|other| !causes.iter().any(|known| is_same(known, other)));
+            revealed.extend(uncovered);
+            revealed.retain(|other| !causes.iter().any(|known| is_same(known, other)));
             if let Some(fix) = fix {
                 // If the later changes suffice, the candidate has itself created the later causes.
                 let mut later = fix.overrides.clone();
@@ -258,11 +244,11 @@ impl<'a> Trials<'a> {
                     let fix = Fix { overrides: later, effect };
                     return Ok(Repair { uncovered: Vec::new(), fix: Some(fix) });
                 }
-                return Ok(Repair { uncovered: next, fix: Some(fix) });
+                return Ok(Repair { uncovered: revealed, fix: Some(fix) });
             }
-            next.retain(|other| causes.iter().all(|known| known.code != other.code));
+            revealed.retain(|other| causes.iter().all(|known| known.code != other.code));
             if unconfirmed.is_empty() {
-                unconfirmed.extend(next.into_iter().next());
+                unconfirmed.extend(revealed.into_iter().next());
             }
         }
         Ok(Repair { uncovered: unconfirmed, fix: None })
@@ -321,6 +307,7 @@ impl<'a> Trials<'a> {
         remarks: &mut Vec<String>,
     ) -> Result<Option<Fix>, DiagnosisError> {
         let diagnosis = self.diagnosis;
+        // A result takes one trial, and the other seeds both without and with the change.
         if changes.is_empty() || self.left <= 2 * OTHER_SEEDS as usize {
             self.untried += changes.len();
             return Ok(None);
@@ -438,6 +425,7 @@ fn evades(overrides: &[String], causes: &[Cause], plan: &Plan) -> bool {
     let (by_trial, diagnosed): (Vec<_>, Vec<_>) =
         causes.iter().partition(|cause| cause.is_found_by_trial());
     let changed = Vec::from_iter(changed_paths(overrides).map(keys_of));
+    // The same key counts as changed on whichever host or object the fix sets it.
     let is_changed = |cause: &&Cause| {
         let mut blamed = cause.settings.iter().map(|setting| keys_of(&setting.path));
         blamed.any(|keys| changed.iter().any(|changed| changed.get(2..) == keys.get(2..)))
@@ -448,10 +436,13 @@ fn evades(overrides: &[String], causes: &[Cause], plan: &Plan) -> bool {
         let mut origins = diagnosed.iter().filter_map(|cause| plan.host(&cause.host));
         top == ScenarioKeys::HOST && plan.host(name).is_none() && !origins.any(is_member)
     };
-    diagnosed.iter().any(|cause| cause.fault.is_none())
-        && !diagnosed.iter().any(is_changed)
-        && !plan.source.overrides().iter().any(|old| is_replaced(old, overrides))
-        && (by_trial.iter().any(is_changed) || changed.iter().all(is_bystander))
+    let are_all_faults = diagnosed.iter().all(|cause| cause.fault.is_some());
+    let corrects_cause = diagnosed.iter().any(is_changed);
+    let undoes_option = plan.source.overrides().iter().any(|old| is_replaced(old, overrides));
+    if are_all_faults || corrects_cause || undoes_option {
+        return false;
+    }
+    by_trial.iter().any(is_changed) || changed.iter().all(is_bystander)
 }
 
 /// Returns `true` if `value`, in scenario syntax, is the name `host` or a list that contains it.
@@ -487,10 +478,10 @@ fn candidates(cause: &Cause, plan: &Plan) -> Vec<Vec<String>> {
         let template = &plan.group_of(plan.host(name)?).template;
         Some(format!("{}.{rest}", path_of(&[ScenarioKeys::HOST.into(), template.clone()])))
     };
-    let mut all = Vec::new();
+    let mut distinct = Vec::new();
     let mut add = |candidate: Vec<String>| {
-        if !all.contains(&candidate) {
-            all.push(candidate);
+        if !distinct.contains(&candidate) {
+            distinct.push(candidate);
         }
     };
     for candidate in &cause.candidates {
@@ -509,7 +500,7 @@ fn candidates(cause: &Cause, plan: &Plan) -> Vec<Vec<String>> {
             add(vec![removal]);
         }
     }
-    all
+    distinct
 }
 
 /// Returns the change that undoes all of `options`.
@@ -532,26 +523,14 @@ impl Diagnosis<'_> {
     /// Describes what a run of the changed scenario `plan` achieves. Returns `None` unless the
     /// failed expectation passes, still tests as much as before, and no other verdict is worse.
     pub(super) fn effect_of(&self, plan: &Plan, result: &RunResult) -> Option<String> {
-        let subjects = |plan: &Plan| {
-            Vec::from_iter(plan.expects.iter().map(|expect| expect.condition.about.len()))
+        let is_no_worse = |after: &ExpectationResult| {
+            let earlier =
+                self.result.expectations.iter().filter(|before| before.name == after.name);
+            after.verdict <= earlier.map(|before| before.verdict).max().unwrap_or(Verdict::Pass)
         };
-        let (before, after) = (subjects(self.plan), subjects(plan));
-        let keeps_subjects = before.len() == after.len()
-            && before.iter().zip(&after).all(|(before, after)| before <= after)
-            && self.plan.hosts.len() <= plan.hosts.len();
-        // A change may shift the lookups of a workload, and with them their number.
-        // If the change restores the workload of the file, that workload sets the number.
-        let [old, new] = [&**self.plan, plan]
-            .map(|plan| plan.source.get(ScenarioKeys::WORKLOAD).map(write_value));
-        let least = self.result.evaluated_lookups;
-        let least = if old == new { least } else { least.min(1) };
-        let keeps_lookups = result.evaluated_lookups * 10 >= least * 9;
-        let is_no_worse = |now: &ExpectationResult| {
-            let earlier = self.result.expectations.iter().filter(|before| before.name == now.name);
-            now.verdict <= earlier.map(|before| before.verdict).max().unwrap_or(Verdict::Pass)
-        };
-        let is_sound =
-            keeps_subjects && keeps_lookups && result.expectations.iter().all(is_no_worse);
+        let is_sound = self.keeps_subjects(plan)
+            && self.keeps_lookups(plan, result)
+            && result.expectations.iter().all(is_no_worse);
         if !is_sound || !self.passes_in(result) {
             return None;
         }
@@ -568,6 +547,53 @@ impl Diagnosis<'_> {
         // A built-in invariant has a result only if it is violated.
         let is_absent_pass = self.violation.invariant.is_some();
         self.outcome_in(other).map_or(is_absent_pass, |outcome| outcome.verdict == Verdict::Pass)
+    }
+
+    /// Reorders `causes` if `fix` corrects one of them. What changed in the period then comes
+    /// first, followed by the corrected cause.
+    fn promote_corrected_cause(&self, causes: &mut [Cause], fix: &Fix) {
+        let is_corrected = |cause: &Cause| {
+            cause.kind != CauseKind::Event && candidates(cause, self.plan).contains(&fix.overrides)
+        };
+        if let Some(index) = causes.iter().position(is_corrected) {
+            causes[..=index].rotate_right(1);
+            sort_by_key(causes, |cause| !self.is_change_in_period(cause));
+        }
+    }
+
+    /// Returns whether `cause` exists only in the plan `changed`, to which `candidate` was applied:
+    /// if it blames a changed setting, or the failure of a host to which the candidate points.
+    fn is_created_by(&self, cause: &Cause, candidate: &[String], changed: &Plan) -> bool {
+        let blames_change =
+            cause.settings.iter().any(|setting| self.differs_in(changed, &setting.path));
+        let mut assignments = candidate.iter().filter_map(|change| change.split_once('='));
+        let is_pointed_to = cause.kind == CauseKind::Event
+            && assignments.any(|(_, value)| lists(value, &cause.host));
+        blames_change || is_pointed_to
+    }
+
+    /// Returns whether the setting at `path` has another value in the plan `changed`.
+    fn differs_in(&self, changed: &Plan, path: &str) -> bool {
+        self.plan.source.get(path).map(write_value) != changed.source.get(path).map(write_value)
+    }
+
+    /// Returns whether the plan `changed` has no fewer hosts, in all and in each expectation.
+    fn keeps_subjects(&self, changed: &Plan) -> bool {
+        let mut pairs = self.plan.expects.iter().zip(&changed.expects);
+        self.plan.expects.len() == changed.expects.len()
+            && pairs.all(|(old, new)| old.condition.about.len() <= new.condition.about.len())
+            && self.plan.hosts.len() <= changed.hosts.len()
+    }
+
+    /// Returns whether the `result` of the plan `changed` has at least nine tenths of the lookups.
+    /// A change may shift the lookups of a workload, and with them their number.
+    fn keeps_lookups(&self, changed: &Plan, result: &RunResult) -> bool {
+        let mut expected = self.result.evaluated_lookups;
+        // If the change restores the workload of the file, that workload sets the number.
+        if self.differs_in(changed, ScenarioKeys::WORKLOAD) {
+            expected = expected.min(1);
+        }
+        result.evaluated_lookups * 10 >= expected * 9
     }
 
     /// Returns `false` if a headline activity of the failed run is missing from `other`, or if

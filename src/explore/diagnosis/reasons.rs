@@ -1,5 +1,10 @@
 //! Turns traced actions into reasons: describes each with its trigger, merges repetitions, and
 //! weighs how informative each is.
+//!
+//! The base weight of an action is the sum of terms for its kind, its relevance and its topic. The
+//! weight then falls with the action's age, and with the number of later actions that weigh about
+//! as much or more. Actions must therefore be weighed latest first. The weights are heuristic, and
+//! share their scale with those of faults and steps in [`super::why`].
 
 use super::causal_trace::{ActionTrigger, CausalTrace, TracedAction};
 use super::focus::{Focus, Relevance};
@@ -24,6 +29,15 @@ const AWAITED_WITHIN: usize = 30;
 /// The bonus added to an action's ranking as a cause of a failure if the action has the topic
 /// of the failed expectation.
 const ON_TOPIC: usize = 6;
+
+/// The bonus for an action that begins the failed period, or is a decision that still stands.
+const STILL_IN_EFFECT: i32 = 2;
+
+/// The amount by which a later clue may weigh less than an earlier one and still compete with it.
+const SIMILAR_WITHIN: usize = 2;
+
+/// A bound that must exceed every sum of [`weight_of`], [`weight_at`] and [`ON_TOPIC`].
+const BASE_WEIGHT_END: usize = 32;
 
 /// A candidate reason for a failure, with the data used to rank it.
 pub(super) struct Clue {
@@ -80,26 +94,80 @@ struct Repeated {
     since: SimTime,
 }
 
+/// An action that is relevant to the failure.
+struct RelevantAction<'a> {
+    /// The index of the action in the causal trace.
+    index: usize,
+    action: &'a TracedAction,
+    relevance: Relevance,
+}
+
+/// Weighs the actions that are relevant to a failure, latest first.
+struct Weigher<'a> {
+    focus: &'a Focus,
+    /// The index of the latest decision about an object, such as a refusal. The decision stands
+    /// until something changes.
+    standing_decision: Option<usize>,
+    /// The number of actions weighed so far, by base weight.
+    later: [u32; BASE_WEIGHT_END],
+}
+
+impl<'a> Weigher<'a> {
+    fn new(focus: &'a Focus, relevant: &[RelevantAction<'_>]) -> Weigher<'a> {
+        let standing_decision =
+            relevant.iter().find_map(|&RelevantAction { index, action, .. }| {
+                let incident = &action.incident;
+                let is_decision =
+                    incident.kind == IncidentKind::Decision && !incident.is_lookup_result();
+                (focus.is_expectation && is_decision && focus.is_about_object(action))
+                    .then_some(index)
+            });
+        Weigher { focus, standing_decision, later: [0; BASE_WEIGHT_END] }
+    }
+
+    /// Returns the weight of an action of `who`, and counts the action against all earlier ones.
+    fn weigh(&mut self, relevant: &RelevantAction<'_>, who: &str) -> i32 {
+        let RelevantAction { index, action, relevance } = *relevant;
+        let focus = self.focus;
+        let at = action.incident.at;
+        let base = weight_of(action)
+            + weight_at(relevance)
+            + ON_TOPIC * usize::from(focus.is_on_topic(action));
+        let rivals: u32 = self.later[base.saturating_sub(SIMILAR_WITHIN)..].iter().sum();
+        self.later[base] += 1;
+        // One point after 12 seconds, and another each time the age has about quadrupled.
+        let age = (focus.at.since(at).secs() / 4 + 1).ilog(4);
+        let is_echo = at == focus.at
+            && action.incident.kind == IncidentKind::Notable
+            && focus.description == format!("{who} {}", action.incident.description);
+        let begins_period = at < focus.at && focus.since == Some(at);
+        if is_echo {
+            // A line of the timeline that states the failure is not a reason for it.
+            0
+        } else if begins_period || self.standing_decision == Some(index) {
+            base as i32 + STILL_IN_EFFECT
+        } else {
+            base as i32 - ((rivals + 1).ilog2() + age) as i32
+        }
+    }
+}
+
 /// Returns the clues from the host actions relevant to a failure, latest first.
 pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
-    let of_hosts =
-        trace.actions.iter().enumerate().rev().filter(|(_, action)| is_significant(action));
-    let of_hosts = of_hosts.filter(|(_, action)| !focus.is_of_other_client(action, trace));
-    let near: Vec<(usize, &TracedAction, Relevance)> = of_hosts
-        .filter_map(|(index, action)| Some((index, action, focus.relevance(action)?)))
-        .collect();
-    let mut clues: Vec<Repeated> = Vec::new();
-    // The number of later clues of each weight. A clue followed by many of similar weight is less
-    // informative.
-    let mut later = [0u32; 32];
-    // The latest decision about an object, such as a refusal, stands until something changes.
-    let standing_decision = near.iter().find_map(|&(index, action, _)| {
-        let incident = &action.incident;
-        let is_decision = incident.kind == IncidentKind::Decision && !incident.is_lookup_result();
-        (focus.is_expectation && is_decision && focus.is_about_object(action)).then_some(index)
-    });
+    let mut relevant = Vec::new();
+    for (index, action) in trace.actions.iter().enumerate().rev() {
+        if is_significant(action)
+            && !focus.is_of_other_client(action, trace)
+            && let Some(relevance) = focus.relevance(action)
+        {
+            relevant.push(RelevantAction { index, action, relevance });
+        }
+    }
 
-    for (i, &(index, action, relevance)) in near.iter().enumerate() {
+    let mut weigher = Weigher::new(focus, &relevant);
+    let mut clues: Vec<Repeated> = Vec::new();
+    for (position, current) in relevant.iter().enumerate() {
+        let RelevantAction { index, action, .. } = *current;
         let at = action.incident.at;
         let who = trace.actor_label(action).to_string();
         let mut description = describe_action(action, trace);
@@ -114,7 +182,8 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
             continue;
         }
 
-        let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|&(_, action, _)| action);
+        let earlier =
+            relevant[position + 1..].iter().take(AWAITED_WITHIN).map(|other| other.action);
         let trigger = describe_trigger(action, earlier, trace);
         // The failed lookup is the failure itself. Only what it was waiting for is informative.
         let is_denied = action.trigger != ActionTrigger::Deadline
@@ -124,24 +193,7 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
         }
         description.extend(trigger);
 
-        let own = weight_of(action)
-            + weight_at(relevance)
-            + ON_TOPIC * usize::from(focus.is_on_topic(action));
-        let behind: u32 = later[own.saturating_sub(2)..].iter().sum();
-        later[own] += 1;
-        let age = (focus.at.since(at).secs() / 4 + 1).ilog(4);
-        let is_echo = at == focus.at
-            && action.incident.kind == IncidentKind::Notable
-            && focus.description == format!("{who} {}", action.incident.description);
-        let begins_period = at < focus.at && focus.since == Some(at);
-        let weight = if is_echo {
-            // A line of the timeline that states the failure is not a reason for it.
-            0
-        } else if begins_period || standing_decision == Some(index) {
-            own as i32 + 2
-        } else {
-            own as i32 - ((behind + 1).ilog2() + age) as i32
-        };
+        let weight = weigher.weigh(current, &who);
         let clue = Clue { reason: Reason { at, who, description }, index, role_shape, weight };
         clues.push(Repeated { clue, shape, times: 1, since: at });
     }
@@ -262,7 +314,7 @@ fn because(cause: DropCause) -> &'static str {
 /// response.
 fn describe_trigger<'a>(
     action: &TracedAction,
-    mut earlier: impl Iterator<Item = &'a TracedAction>,
+    earlier: impl Iterator<Item = &'a TracedAction>,
     trace: &CausalTrace,
 ) -> Option<String> {
     if action.message.is_some() {
@@ -272,13 +324,23 @@ fn describe_trigger<'a>(
         let from = trace.name(message.incident.actor);
         return Some(format!("; triggered by `{}` from {from}", message.message.as_ref()?.label));
     }
-    if action.trigger != ActionTrigger::Deadline {
-        return None;
+    if action.trigger == ActionTrigger::Deadline {
+        describe_wait(action, earlier, trace)
+    } else {
+        None
     }
+}
 
+/// Describes the message that the host was waiting for when a deadline triggered `action`.
+/// `earlier` yields the preceding actions, latest first.
+fn describe_wait<'a>(
+    action: &TracedAction,
+    mut earlier: impl Iterator<Item = &'a TracedAction>,
+    trace: &CausalTrace,
+) -> Option<String> {
     let host = action.incident.actor;
     let has_taken = |delivery: &MessageDelivery| delivery.taken.iter().any(|&(by, _)| by == host);
-    let is_own = |other: &&TracedAction| {
+    let may_be_awaited = |other: &&TracedAction| {
         let is_party = |delivery: &MessageDelivery| {
             other.incident.actor == host || delivery.to == Some(host) || has_taken(delivery)
         };
@@ -286,7 +348,7 @@ fn describe_trigger<'a>(
             && action.incident.at.since(other.incident.at) < SimDuration::from_mins(1)
             && other.incident.about.iter().any(|object| action.incident.about.contains(object))
     };
-    let awaited = earlier.find(is_own)?;
+    let awaited = earlier.find(may_be_awaited)?;
     let delivery = awaited.message.as_ref()?;
     // Unless the message went astray, the host was waiting for its disk, or for objections.
     if has_taken(delivery) {

@@ -4,6 +4,11 @@
 //! objects are kept. They are ranked heuristically by kind, relevance and age. Whether a fault or
 //! step is to blame is tested rather than guessed: the run is replayed without it. The same replay
 //! serves the investigators, whose causes are shown above the ranked actions.
+//!
+//! A [`Clue`] refers to its action by the index in the trace, so a higher index is a later action.
+//! Clues are chosen by weight, and reported latest first. Among the faults and steps (the
+//! *suspects*), one that a trial has shown to be necessary weighs at least [`NEEDED`], and one that
+//! weighs at most [`UNRELATED`] is never the root cause.
 
 use super::causal_trace::{CausalTrace, Suspect, TracedAction};
 use super::failure::{Diagnosis, DiagnosisError, without};
@@ -43,7 +48,33 @@ const ROWS_AROUND: usize = 60;
 const NEEDED: i32 = 100;
 /// The weight of a fault or step that affects the failure's subject, but is not proven necessary.
 const TOUCHING: i32 = 9;
+/// The weight of a fault or step that nothing links to the failure.
 const UNRELATED: i32 = -100;
+
+/// The bonus on top of [`NEEDED`] for a fault that directly targets the subject of the failure.
+const DIRECT_FAULT_BONUS: i32 = 2;
+/// The bonus for a fault whose removal prevents the failure, rather than delays it.
+const DECISIVE_FAULT_BONUS: i32 = 3;
+/// The bonus for a step whose removal prevents the failure, rather than delays it.
+const DECISIVE_STEP_BONUS: i32 = 1;
+
+/// The faults and steps that preceded the failure, and what the trials without them have shown.
+struct Suspects {
+    clues: Vec<Clue>,
+    /// The index in the trace of each suspect without which the expectation passes.
+    sufficient: SortedSet<usize>,
+    warnings: Vec<String>,
+}
+
+/// What is known about a suspect before its trial.
+#[derive(Copy, Clone)]
+struct Suspicion {
+    /// The guessed weight.
+    guess: i32,
+    is_fault: bool,
+    /// Whether the suspect directly targets the subject of the failure.
+    is_direct: bool,
+}
 
 impl Diagnosis<'_> {
     /// Explains what led to the failure.
@@ -55,10 +86,9 @@ impl Diagnosis<'_> {
         let at = self.failure_time()?;
         let (trace, mut findings) = self.investigating(|options| self.causal_trace(at, options))?;
         let focus = Focus::of(self, at, &trace, &findings.subjects);
-        let mut warnings = Vec::new();
-        let mut sufficient = SortedSet::new();
         let mut clues = clues(&trace, &focus);
-        let suspects = self.suspects(&trace, &focus, &mut sufficient, &mut warnings)?;
+        let Suspects { clues: suspects, sufficient, mut warnings } =
+            self.suspects(&trace, &focus)?;
         if trace.from > SimTime::ZERO {
             let only = "only faults and steps were analyzed";
             warnings.push(format!(
@@ -67,28 +97,20 @@ impl Diagnosis<'_> {
             ));
         }
 
-        // The short explanation ends with the root cause. Prefer a fault to a step, and then the
-        // latest, which is the nearest to the period that failed.
-        let is_fault = |clue: &Clue| trace.actions[clue.index].incident.kind == IncidentKind::Fault;
-        let related = suspects.iter().filter(|clue| clue.weight > UNRELATED);
-        let root = related.max_by_key(|clue| (clue.weight, is_fault(clue), clue.index));
+        // The short explanation ends with the root cause.
+        let root = root_cause(&suspects, &trace);
         if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &trace)) {
             lost.weight = NEEDED;
         }
 
         let room = BRIEF - usize::from(root.is_some());
-        let reported = |mut chosen: Vec<&Clue>| {
-            sort_by_key(&mut chosen, |clue| Reverse(clue.index));
-            chosen.dedup_by_key(|clue| clue.index);
-            Vec::from_iter(chosen.iter().map(|clue| clue.reason.clone()))
-        };
         sort_by_key(&mut clues, |clue| {
             Reverse((clue.weight, clue.reason.at, clue.reason.description.len()))
         });
-        let brief = reported(top_clues(&clues, room).chain(root).collect());
+        let brief = latest_first(top_clues(&clues, room).chain(root).collect());
         let needed = suspects.iter().filter(|clue| clue.weight >= NEEDED).take(BRIEF).chain(root);
-        let chain = reported(top_clues(&clues, CHAIN - BRIEF).chain(needed).collect());
-        let all = reported(clues.iter().chain(&suspects).collect());
+        let chain = latest_first(top_clues(&clues, CHAIN - BRIEF).chain(needed).collect());
+        let all = latest_first(clues.iter().chain(&suspects).collect());
         let around = top_clues(&clues, CHAIN - BRIEF)
             .map(|clue| trace.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
         let excerpts =
@@ -148,14 +170,15 @@ impl Diagnosis<'_> {
         trace: &CausalTrace,
     ) -> SortedSet<String> {
         let hops = findings.causes.iter().flat_map(|cause| &cause.path).chain(&findings.ruled_out);
-        let found =
+        let investigated =
             hops.map(|hop| &*hop.host).chain(findings.causes.iter().map(|cause| &*cause.host));
-        let names =
-            SortedSet::from_iter(found.chain(focus.parties().map(|party| trace.name(party))));
+        let names = SortedSet::from_iter(
+            investigated.chain(focus.parties().map(|party| trace.name(party))),
+        );
         let hosts = self.plan.host_refs().filter(|&host| names.contains(self.plan.name_of(host)));
-        let both =
+        let name_and_template =
             |host| [self.plan.name_of(host).into(), self.plan.group_of(host).template.clone()];
-        hosts.flat_map(both).collect()
+        hosts.flat_map(name_and_template).collect()
     }
 
     /// Returns the loader's warnings that point at one of `hosts`, at a setting of those hosts, at
@@ -169,8 +192,9 @@ impl Diagnosis<'_> {
             _ => false,
         };
         let settings = if self.plan.notes.is_empty() { Vec::new() } else { source.settings() };
-        let own = settings.iter().filter(|(keys, _)| is_related(keys));
-        let places = Vec::from_iter(own.filter_map(|(keys, _)| source.origin_of(&path_of(keys))));
+        let related = settings.iter().filter(|(keys, _)| is_related(keys));
+        let places =
+            Vec::from_iter(related.filter_map(|(keys, _)| source.origin_of(&path_of(keys))));
 
         let concerns = |note: &&Note| {
             let written = note.underlined.trim_matches(['"', '\'']);
@@ -245,64 +269,42 @@ impl Diagnosis<'_> {
 
     /// Returns a clue for each fault and step that preceded the failure. As far as the budget
     /// allows, the run is replayed without each of them, and the clue states whether the failure
-    /// still occurred. `sufficient` receives the index of each action without which the
-    /// expectation passes.
-    fn suspects(
-        &self,
-        trace: &CausalTrace,
-        focus: &Focus,
-        sufficient: &mut SortedSet<usize>,
-        warnings: &mut Vec<String>,
-    ) -> Result<Vec<Clue>, DiagnosisError> {
+    /// still occurred.
+    fn suspects(&self, trace: &CausalTrace, focus: &Focus) -> Result<Suspects, DiagnosisError> {
+        // The trials go first to the suspects that touch the subject, and among them to the latest.
         let actions = trace.actions.iter().enumerate().rev();
-        let mut all: Vec<_> =
+        let mut ranked: Vec<_> =
             actions.filter_map(|(index, action)| Some((index, action, action.suspect?))).collect();
-        sort_by_key(&mut all, |(_, action, _)| !focus.is_touched_by(action, trace));
+        sort_by_key(&mut ranked, |(_, action, _)| !focus.is_touched_by(action, trace));
         let trials = self.trial_runs().min(TRIALS_MAX);
-
-        let has_faults =
-            all.iter().any(|(_, action, _)| action.incident.kind == IncidentKind::Fault);
-        let skipped = (0..self.result.faults.len()).collect();
-        let faultless = RunOptions { skipped, ..RunOptions::default() };
-        let is_same = |other: &Violation| self.is_as_soon(other) && self.is_alike(other);
-        let fails_without_faults = has_faults
-            && trials > 0
-            && self.violation_in(&self.rerun(faultless)?).is_some_and(is_same);
+        let has_faults = ranked.iter().any(|(_, action, _)| is_fault(action));
+        let fails_without_faults = has_faults && trials > 0 && self.recurs_without_faults()?;
 
         let mut clues = Vec::new();
-        for (rank, &(index, action, suspect)) in all.iter().enumerate() {
-            let is_fault = action.incident.kind == IncidentKind::Fault;
-            let hits = focus.is_hit_by(action, trace);
+        let mut sufficient = SortedSet::new();
+        for (rank, &(index, action, suspect)) in ranked.iter().enumerate() {
+            let is_fault = is_fault(action);
+            let is_direct = focus.is_hit_by(action, trace);
             let may_be_cause = if is_fault {
                 focus.is_touched_by(action, trace) && !fails_without_faults
             } else {
-                hits
+                is_direct
             };
             let guess =
                 if may_be_cause && !self.is_ineffective(suspect) { TOUCHING } else { UNRELATED };
 
-            let trial = if rank < trials { Some(self.rerun(without(suspect))?) } else { None };
-            let (mut weight, outcome) = match &trial {
-                Some(trial) => self.weigh_trial(trial, guess, is_fault, hits),
-                None => (guess, String::new()),
+            let (mut weight, outcome) = if rank < trials {
+                let trial = self.rerun(without(suspect))?;
+                if self.is_cured_in(&trial, action, suspect) {
+                    sufficient.insert(index);
+                }
+                self.weigh_trial(&trial, Suspicion { guess, is_fault, is_direct })
+            } else {
+                (guess, String::new())
             };
             // A step that performs a lookup reveals a failure, but does not cause it.
-            let is_lookup = matches!(suspect, Suspect::Step(step)
-                if self.plan.steps[step.index()].action.facts.has::<PerformsLookups>());
-            if is_lookup && self.violation.lookup.is_some() {
+            if self.is_lookup_step(suspect) && self.violation.lookup.is_some() {
                 weight = UNRELATED;
-            }
-
-            // Other expectations may rely on a fault. That makes it no less the cause of this one.
-            let passes = |trial| {
-                if is_fault {
-                    self.passes_in(trial)
-                } else {
-                    !is_lookup && self.effect_of(self.plan, trial).is_some()
-                }
-            };
-            if trial.as_ref().is_some_and(passes) {
-                sufficient.insert(index);
             }
 
             let description = self.describe_suspect(action, suspect) + &outcome;
@@ -311,6 +313,7 @@ impl Diagnosis<'_> {
             clues.push(Clue { reason, index, role_shape: Default::default(), weight });
         }
 
+        let mut warnings = Vec::new();
         if self.violation.at == SimTime::ZERO {
             warnings
                 .push("the failure is present from the start, before any host has acted".into());
@@ -322,34 +325,51 @@ impl Diagnosis<'_> {
                     .into(),
             );
         }
-        if all.len() > trials && self.failure_index().is_some() {
-            let n = all.len();
+        if ranked.len() > trials && self.failure_index().is_some() {
+            let n = ranked.len();
             warnings.push(format!(
                 "tested the removal of {trials} of the {n} faults and steps before the failure"
             ));
         }
-        Ok(clues)
+        Ok(Suspects { clues, sufficient, warnings })
     }
 
-    /// Returns the weight of a suspect, and a clause that describes the `trial` without it.
-    ///
-    /// `guess` is the weight before the trial. `hits` tells whether the suspect directly targets
-    /// the subject of the failure.
-    fn weigh_trial(
-        &self,
-        trial: &RunResult,
-        guess: i32,
-        is_fault: bool,
-        hits: bool,
-    ) -> (i32, String) {
+    /// Replays the run without any faults, and returns whether the same failure occurs as soon.
+    fn recurs_without_faults(&self) -> Result<bool, DiagnosisError> {
+        let skipped = (0..self.result.faults.len()).collect();
+        let trial = self.rerun(RunOptions { skipped, ..RunOptions::default() })?;
+        Ok(self
+            .violation_in(&trial)
+            .is_some_and(|other| self.is_as_soon(other) && self.is_alike(other)))
+    }
+
+    /// Returns whether the `trial` without `suspect` shows that its removal is a sufficient cure.
+    fn is_cured_in(&self, trial: &RunResult, action: &TracedAction, suspect: Suspect) -> bool {
+        if is_fault(action) {
+            // Other expectations may rely on a fault. That makes it no less the cause of this one.
+            self.passes_in(trial)
+        } else {
+            !self.is_lookup_step(suspect) && self.effect_of(self.plan, trial).is_some()
+        }
+    }
+
+    fn is_lookup_step(&self, suspect: Suspect) -> bool {
+        let Suspect::Step(step) = suspect else { return false };
+        self.plan.steps[step.index()].action.facts.has::<PerformsLookups>()
+    }
+
+    /// Returns the weight of a suspect, and a clause that describes the `trial` without it. A trial
+    /// that does not incriminate the suspect ranks it just below an untested one.
+    fn weigh_trial(&self, trial: &RunResult, suspicion: Suspicion) -> (i32, String) {
+        let Suspicion { guess, is_fault, is_direct } = suspicion;
         let is_open =
             self.outcome_in(trial).is_some_and(|outcome| outcome.verdict == Verdict::Inconclusive);
-        let needed = NEEDED + 2 * i32::from(is_fault && hits);
+        let needed = if is_fault && is_direct { NEEDED + DIRECT_FAULT_BONUS } else { NEEDED };
         let this = if is_fault { "this fault" } else { "this step" };
         match self.violation_in(trial) {
             None if is_open => (guess - 1, format!("; without {this}, the check is inconclusive")),
             None => {
-                let bonus = if is_fault { 3 } else { 1 };
+                let bonus = if is_fault { DECISIVE_FAULT_BONUS } else { DECISIVE_STEP_BONUS };
                 (needed + bonus, format!("; without {this}, the failure does not occur"))
             }
             Some(other) if !self.is_as_soon(other) => {
@@ -390,6 +410,24 @@ impl Diagnosis<'_> {
         };
         format!("{}{length}", span.description)
     }
+}
+
+/// Returns the suspect with the highest weight. Among equals, a fault is preferred to a step, and
+/// then the latest, which is the nearest to the period that failed.
+fn root_cause<'a>(suspects: &'a [Clue], trace: &CausalTrace) -> Option<&'a Clue> {
+    let related = suspects.iter().filter(|clue| clue.weight > UNRELATED);
+    related.max_by_key(|clue| (clue.weight, is_fault(&trace.actions[clue.index]), clue.index))
+}
+
+fn is_fault(action: &TracedAction) -> bool {
+    action.incident.kind == IncidentKind::Fault
+}
+
+/// Returns the reasons of `clues`, one per action, with the latest action first.
+fn latest_first(mut clues: Vec<&Clue>) -> Vec<Reason> {
+    sort_by_key(&mut clues, |clue| Reverse(clue.index));
+    clues.dedup_by_key(|clue| clue.index);
+    clues.iter().map(|clue| clue.reason.clone()).collect()
 }
 
 /// Returns a name without its suffix, which a file spells `files#1c` and a trace `FILES<1C>`.

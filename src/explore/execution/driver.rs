@@ -4,6 +4,13 @@
 //! Each fault, each workload and the operator is an actor with its own lane and random number
 //! stream. A host's own activity (its next lookup or outage) is an event of that host, drawn from
 //! the host's stream.
+//!
+//! The payload of an event is its [`kind`] combined with the index of the occurrence, step,
+//! workload or probe. The ID of an event comes from the lane that schedules it, so scheduling in
+//! another order or on another lane changes the digest of the run.
+//!
+//! A disabled entry is still scheduled, and [`Driver::suppresses`] drops its events when they are
+//! due. The run is thus unchanged up to the entry's first effect.
 
 use super::swarm::Budgets;
 use crate::recording::formatting::describe_packet;
@@ -44,6 +51,21 @@ pub(crate) struct Driver {
     pub(crate) name_servers: Vec<HostId>,
 }
 
+/// The way in which a fault occurrence keeps its hosts from running.
+#[derive(Copy, Clone, PartialEq)]
+enum Stop {
+    /// The hosts are off and cannot boot.
+    Outage,
+    Pause,
+}
+
+impl Stop {
+    /// Classifies an occurrence that stops hosts.
+    fn of(occurrence: &Occurrence) -> Stop {
+        if occurrence.prevents_boot { Stop::Outage } else { Stop::Pause }
+    }
+}
+
 impl Driver {
     pub(crate) fn new(
         plan: Arc<Plan>,
@@ -59,14 +81,15 @@ impl Driver {
         let serves_names = |&host: &HostId| {
             plan.hosts[host.index()].has_server && plan.has_role(host, ServiceRole::NameServer)
         };
+        // The lists of peers and name servers stay empty in a run without faults.
         let hosts = || plan.host_refs().take_while(|_| !occurrences.is_empty());
         let described = plan.clone();
-        let kind =
+        let packet_label =
             move |header: &_, payload: &[u8]| describe_packet(&described, header, payload).label;
         Driver {
             peers: hosts().filter(is_peer).collect(),
             name_servers: hosts().filter(serves_names).collect(),
-            action_state: ActionState::new(actors, streams.clone(), Arc::new(kind)),
+            action_state: ActionState::new(actors, streams.clone(), Arc::new(packet_label)),
             occurrences,
             stopping: Vec::new(),
             workload_rngs: workload_rngs.collect(),
@@ -82,7 +105,7 @@ impl Driver {
     /// host's first lookup. Each event is scheduled on behalf of the actor that causes it.
     pub(crate) fn schedule(&mut self, step_times: &[Option<SimTime>], sched: &mut Kernel) {
         let plan = &self.plan;
-        let ActionState { actors, rng_factory, .. } = &self.action_state;
+        let actors = &self.action_state.actors;
 
         // A message that is sent at time zero can be intercepted only by the very first event.
         let is_first = |occurrence: &Occurrence| {
@@ -98,18 +121,7 @@ impl Driver {
             );
         }
 
-        for (index, host) in plan.hosts.iter().enumerate() {
-            let actor = ActorId(index as u32);
-            let at = match host.boot {
-                Boot::Unspecified => SimTime::ZERO,
-                Boot::Between { low, high } => rng_factory
-                    .stream(&format!("host/{}/first-boot", host.name))
-                    .draw_future_time(|stream| SimTime(stream.between(low.0, high.0))),
-                Boot::ByWorkload(_) | Boot::Off => continue,
-            };
-            sched.set_lane(actor);
-            sched.schedule(at, actor, kind::BOOT);
-        }
+        self.schedule_boots(sched);
 
         for (index, occurrence) in self.occurrences.iter().enumerate() {
             if is_first(occurrence) {
@@ -134,12 +146,35 @@ impl Driver {
             }
         }
 
-        for (index, workload) in plan.workloads.iter().enumerate() {
+        self.schedule_workloads(sched);
+    }
+
+    /// Schedules the first boot of each host that powers on by itself.
+    fn schedule_boots(&self, sched: &mut Kernel) {
+        let rng_factory = &self.action_state.rng_factory;
+        for (index, host) in self.plan.hosts.iter().enumerate() {
+            let actor = ActorId(index as u32);
+            let at = match host.boot {
+                Boot::Unspecified => SimTime::ZERO,
+                Boot::Between { low, high } => rng_factory
+                    .stream(&format!("host/{}/first-boot", host.name))
+                    .draw_future_time(|stream| SimTime(stream.between(low.0, high.0))),
+                Boot::ByWorkload(_) | Boot::Off => continue,
+            };
+            sched.set_lane(actor);
+            sched.schedule(at, actor, kind::BOOT);
+        }
+    }
+
+    /// Schedules each host's first action in each workload, or its boot if there is no work.
+    fn schedule_workloads(&mut self, sched: &mut Kernel) {
+        let actors = &self.action_state.actors;
+        for (index, WorkloadPlan { workload, .. }) in self.plan.workloads.iter().enumerate() {
             sched.set_lane(actors.workload_actors[index]);
-            for (place, host) in workload.workload.hosts.iter().enumerate() {
+            for (place, host) in workload.hosts.iter().enumerate() {
                 let at = self.workload_rngs[index]
-                    .draw(place, |stream| stream.draw_future_time(&workload.workload.first));
-                let works = workload.workload.work.is_some();
+                    .draw(place, |stream| stream.draw_future_time(&workload.first));
+                let works = workload.work.is_some();
                 let payload = if works { kind::WORK | index as u32 } else { kind::BOOT };
                 sched.schedule(at, ActorId(host.0), payload);
             }
@@ -207,22 +242,7 @@ impl Driver {
                 let step = StepRef(index as u32);
                 timeline.record_step(now, step, self.plan.steps[index].execute(step, &mut context));
             }
-            kind::WORK => {
-                let workload = &self.plan.workloads[index].workload;
-                let place = host.index_in(&workload.hosts).expect("a workload's hosts are sorted");
-                let work = workload.work.as_ref().expect("only workloads with work are scheduled");
-                if let Some(drawn) = &mut context.state.drawn {
-                    drawn.set_current_workload(WorkloadRef(index as u32));
-                }
-                let next = self.workload_rngs[index]
-                    .draw(place, |stream| work(host, &mut context, stream));
-                if let Some(back) = next.returns_at {
-                    context.sched.schedule(back, actor, kind::BACK | index as u32);
-                }
-                if let Some(after) = next.after {
-                    context.sched.schedule(now + after, actor, event.payload);
-                }
-            }
+            kind::WORK => self.work(index, event, world, sched),
             kind::PROBE => {
                 let probe = &self.plan.probes[index];
                 if let ProbeSource::Lookup(.., ask) = &probe.probe.source {
@@ -234,12 +254,14 @@ impl Driver {
             other => unreachable!("no handler for events of kind {other:#x}"),
         }
 
+        // A fault or step can change the reachability of any host. After a boot, the update is
+        // skipped unless the new host improves the reachability.
         if matches!(event_kind, kind::BEGIN | kind::END | kind::STEP) {
             let cut_off = self.update_reachability(now, world);
             if event_kind == kind::BEGIN {
                 self.occurrences[index].cut_off = cut_off;
             }
-            self.note_repairs(now, event_kind == kind::STEP, world);
+            self.note_repairs(now, event_kind, world);
         } else if event.payload == kind::BOOT
             && self.reachability.add_booted(host)
             && self.reachability.is_improved_by(host, &self.plan, world, now)
@@ -248,7 +270,29 @@ impl Driver {
         }
 
         while let Some(host) = self.action_state.delayed_boots.pop() {
-            self.attribute_delayed_effect(host, true, now, world);
+            self.attribute_delayed_effect(host, Stop::Outage, now, world);
+        }
+    }
+
+    /// Performs one host's action in the workload at `index`, and schedules what follows it.
+    #[inline]
+    fn work(&mut self, index: usize, event: Event, world: &mut World, sched: &mut Kernel) {
+        let Event { time: now, target: actor, .. } = event;
+        let host = HostId(actor.0);
+        let mut context =
+            ActionContext { plan: &self.plan, world, sched, state: &mut self.action_state };
+        let workload = &self.plan.workloads[index].workload;
+        let place = host.index_in(&workload.hosts).expect("a workload's hosts are sorted");
+        let work = workload.work.as_ref().expect("only workloads with work are scheduled");
+        if let Some(drawn) = &mut context.state.drawn {
+            drawn.set_current_workload(WorkloadRef(index as u32));
+        }
+        let next = self.workload_rngs[index].draw(place, |stream| work(host, &mut context, stream));
+        if let Some(back) = next.returns_at {
+            context.sched.schedule(back, actor, kind::BACK | index as u32);
+        }
+        if let Some(after) = next.after {
+            context.sched.schedule(now + after, actor, event.payload);
         }
     }
 
@@ -268,6 +312,7 @@ impl Driver {
         let occurrence = &mut self.occurrences[index];
         let fault = &self.plan.faults[occurrence.fault.index()];
         let victims = fault.victims(occurrence, &context);
+        // The states are read before the fault begins, to tell afterward which boots it aborted.
         let mut booting = victims.clone();
         booting.retain(|&host| context.world.host(host).state() == HostState::Booting);
         if !self.budgets.admits(occurrence, &self.plan, victims) {
@@ -319,24 +364,21 @@ impl Driver {
     pub(crate) fn apply_delayed_pauses(&mut self, world: &mut World, sched: &mut Kernel) {
         while let Some(host) = self.action_state.delayed_pauses.pop() {
             world.pause(host, sched);
-            self.attribute_delayed_effect(host, false, sched.now(), world);
+            self.attribute_delayed_effect(host, Stop::Pause, sched.now(), world);
         }
     }
 
     /// Records the end of each outage without `lasts` whose hosts a step has powered on again, and
     /// of each pause whose hosts have been stopped or restarted.
-    fn note_repairs(&mut self, now: SimTime, is_step: bool, world: &World) {
+    fn note_repairs(&mut self, now: SimTime, event_kind: u32, world: &World) {
         self.forget_ended_stops(now);
         for &index in &self.stopping {
             let occurrence = &mut self.occurrences[index];
-            let is_held = |&host: &HostId| {
-                if occurrence.prevents_boot {
-                    occurrence.until.is_some()
-                        || !is_step
-                        || self.action_state.is_down_indefinitely(host)
-                } else {
-                    self.action_state.is_paused_or_will_be(host, world)
-                }
+            let step_may_end_outage = event_kind == kind::STEP && occurrence.until.is_none();
+            let is_held = |&host: &HostId| match Stop::of(occurrence) {
+                Stop::Outage if step_may_end_outage => self.action_state.is_down_indefinitely(host),
+                Stop::Outage => true,
+                Stop::Pause => self.action_state.is_paused_or_will_be(host, world),
             };
             if !occurrence.hosts.iter().any(is_held) {
                 occurrence.repaired_at = Some(now);
@@ -351,28 +393,26 @@ impl Driver {
         });
     }
 
-    /// Ensures that one of the faults that keep `host` from booting (if `is_boot`) or pause it counts
-    /// as having had an effect, even if the host was already off when that fault began.
-    fn attribute_delayed_effect(
-        &mut self,
-        host: HostId,
-        is_boot: bool,
-        now: SimTime,
-        world: &World,
-    ) {
+    /// Ensures that one of the faults that impose `stop` on `host` counts as having had an effect,
+    /// even if the host was already off when that fault began.
+    fn attribute_delayed_effect(&mut self, host: HostId, stop: Stop, now: SimTime, world: &World) {
         self.forget_ended_stops(now);
         let stopping = self.stopping.iter().map(|&index| &self.occurrences[index]);
-        let active = stopping.filter(|stop| stop.prevents_boot == is_boot);
-        let holds = |stop: &&Occurrence| stop.hosts.contains(&host);
-        // The first test avoids searching the hosts of a large fault for each of them.
-        if active.clone().any(|stop| !stop.took_effect())
-            && !active.clone().any(|stop| stop.took_effect() && holds(&stop))
-            && let Some(index) = active.clone().find(holds).map(|stop| stop.index)
+        let mut active = stopping.filter(|fault| Stop::of(fault) == stop);
+        // This test avoids searching the hosts of a large fault for each of them.
+        if active.clone().all(Occurrence::took_effect) {
+            return;
+        }
+        let is_attributed =
+            active.clone().any(|fault| fault.took_effect() && fault.hosts.contains(&host));
+        if !is_attributed
+            && let Some(&Occurrence { index, .. }) =
+                active.find(|fault| fault.hosts.contains(&host))
         {
             let first = &mut self.occurrences[index];
             first.no_effect_reason = None;
             first.effective_from = Some(now);
-            if is_boot {
+            if stop == Stop::Outage {
                 first.silences_hosts(world);
             }
         }

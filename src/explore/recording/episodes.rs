@@ -4,6 +4,10 @@
 //! An episode is charged to the [suspects](super::suspects) of its first lookup until the client
 //! recovers, or until other faults that are directly involved take it over. An episode that began
 //! without a suspect, such as a misconfiguration, is never charged to a fault.
+//!
+//! Counts are charged with each lookup, but the recovery from failures only when their episode
+//! ends. The damage is therefore complete only after [`Episodes::end`]. A slow lookup is an episode
+//! by itself, and is never stored as a current one.
 
 use super::suspects::{FaultView, Involvement, Suspects};
 use std::collections::BTreeSet;
@@ -94,6 +98,34 @@ enum Repair {
 }
 
 impl Episode {
+    /// Begins an episode that is not yet charged to any fault.
+    fn new(lookup: &Lookup, harm: Harm) -> Episode {
+        Episode {
+            harm,
+            causes: Vec::new(),
+            first_cause: None,
+            first: lookup.started,
+            last: lookup.ended,
+            other_name_resolved: None,
+            fails_independently: false,
+            repair: Repair::Unknown,
+        }
+    }
+
+    fn is_continued_by(&self, harm: Harm) -> bool {
+        self.harm == harm || (self.harm.is_failure() && harm.is_failure())
+    }
+
+    /// Adds a further harmed lookup, which refutes any sign that the episode had ended.
+    fn continue_with(&mut self, lookup: &Lookup, harm: Harm) {
+        self.harm = harm;
+        self.last = lookup.ended;
+        self.fails_independently |= self.other_name_resolved.take().is_some();
+        if let Repair::Presumed(_) = self.repair {
+            self.repair = Repair::Disproved;
+        }
+    }
+
     /// Returns the period in which `client` lacked `name`, unless the episode has no failures. `ended`
     /// is the time at which the episode ended, if it has.
     fn into_loss(self, client: u32, name: NetbiosName, ended: Option<SimTime>) -> Option<LostName> {
@@ -165,7 +197,7 @@ impl Episodes {
         // An answer that the client already had says nothing about the network.
         let is_local = matches!(completed.method, LookupOutcome::Cache | LookupOutcome::Own);
         let has_episodes =
-            self.current.get(lookup.client as usize).is_some_and(|own| !own.is_empty());
+            self.current.get(lookup.client as usize).is_some_and(|episodes| !episodes.is_empty());
         if lookup.answer == LookupResult::Right && has_episodes {
             self.note_success(lookup, is_local, faults.occurrences);
         }
@@ -272,27 +304,25 @@ impl Episodes {
         } else if self.always_slow.contains(&client_name) {
             return None;
         }
-        let mut continued = None;
+
+        let mut episode = Episode::new(lookup, harm);
+        let mut previous_causes = None;
         let mut ended = None;
-        if let Some(episode) = self.of_client(lookup).remove(name) {
-            if episode.harm == harm || episode.harm.is_failure() && harm.is_failure() {
-                continued = Some(episode);
-            } else {
-                self.charge_recovery(&episode, lookup);
-                ended = Some(episode);
+        match self.of_client(lookup).remove(name) {
+            Some(previous) if previous.is_continued_by(harm) => {
+                episode = previous;
+                episode.continue_with(lookup, harm);
+                previous_causes = Some(std::mem::take(&mut episode.causes));
             }
+            Some(previous) => {
+                self.charge_recovery(&previous, lookup);
+                ended = Some(previous);
+            }
+            None => {}
         }
-        let ends_failures = ended.as_ref().is_some_and(|episode| episode.harm.is_failure());
-        let first = continued.as_ref().map_or(lookup.started, |episode| episode.first);
-        let first_cause = continued.as_ref().and_then(|episode| episode.first_cause);
-        let repair = match continued.as_ref().map(|episode| episode.repair) {
-            None | Some(Repair::Unknown) => Repair::Unknown,
-            Some(Repair::Presumed(_) | Repair::Disproved) => Repair::Disproved,
-        };
-        let fails_independently = continued.as_ref().is_some_and(|episode| {
-            episode.fails_independently || episode.other_name_resolved.is_some()
-        });
-        let causes = self.causes_of(lookup, harm, continued.map(|episode| episode.causes), faults);
+
+        let ends_failures = ended.as_ref().is_some_and(|ended| ended.harm.is_failure());
+        let causes = self.causes_of(lookup, harm, previous_causes, faults);
         for &index in &causes {
             let damage = &mut self.damage[index];
             damage.harmed += u64::from(harm != Harm::OwnerDown);
@@ -308,16 +338,8 @@ impl Episodes {
         }
         // A slow lookup is a complete episode.
         if harm != Harm::Slow {
-            let episode = Episode {
-                harm,
-                first_cause: first_cause.or(causes.first().copied()),
-                causes,
-                first,
-                last: lookup.ended,
-                other_name_resolved: None,
-                fails_independently,
-                repair,
-            };
+            episode.first_cause = episode.first_cause.or(causes.first().copied());
+            episode.causes = causes;
             self.of_client(lookup).insert(*name, episode);
         } else if causes.is_empty() {
             self.always_slow.insert(client_name);
@@ -334,7 +356,8 @@ impl Episodes {
         previous: Option<Vec<usize>>,
         faults: FaultView<'_>,
     ) -> Vec<usize> {
-        if self.damage.is_empty() || previous.as_ref().is_some_and(Vec::is_empty) {
+        let began_without_suspect = previous.as_ref().is_some_and(Vec::is_empty);
+        if self.damage.is_empty() || began_without_suspect {
             return Vec::new();
         }
         let (suspects, rank) = self.suspects.of(lookup, harm, faults);

@@ -1,4 +1,12 @@
 //! Compares lookups before and after a change, to compute an [`Impact`].
+//!
+//! Lookups are tracked at three levels: by group of hosts and name ([`TrackedName`]), then by kind
+//! of program ([`TrackedNeed`]), then by host ([`TrackedHost`]). A lookup that starts before the
+//! change extends the baseline. A later one is compared with that baseline, and updates the harm
+//! to its host. At the end, each name and each host is reported with its worst program.
+//!
+//! [`ImpactKind`] is ordered from the worst effect to the mildest, so `min` and ascending sorts
+//! yield the worst.
 
 use std::net::Ipv4Addr;
 use winstorm_base::{HashIndex, SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
@@ -43,7 +51,7 @@ struct TrackedName {
     /// The strongest evidence among the workloads that look up the name.
     evidence: Option<Evidence>,
     /// The lookups of each kind of program. The kinds consult different sources, so the success of
-    /// one says nothing about another.
+    /// one says nothing about another. The key is the [`CallerKind`].
     programs: SortedMap<u8, TrackedNeed>,
 }
 
@@ -52,6 +60,8 @@ struct TrackedName {
 struct TrackedNeed {
     before: LookupPeriod,
     after: LookupPeriod,
+    /// Whether an uncached lookup has begun after the change had settled. A later lookup whose
+    /// result cannot be evaluated resets the flag.
     is_evaluated: bool,
     /// Whether a lookup began so late that even a cached answer dates from after the change.
     has_late_lookup: bool,
@@ -112,8 +122,10 @@ struct HostBaseline {
 /// The effect of the change on one host's lookups of one name.
 #[derive(Copy, Clone)]
 struct HostHarm {
-    harm: ImpactKind,
+    kind: ImpactKind,
+    /// The start of the first harmed lookup.
     first: SimTime,
+    /// The start of the latest harmed lookup.
     last: SimTime,
     method: LookupOutcome,
 }
@@ -134,30 +146,7 @@ struct HostOutcome {
 impl ImpactHistory {
     pub(crate) fn new(plan: &Plan) -> Option<ImpactHistory> {
         let since = plan.impact_since?;
-        let mut needs = SortedMap::<_, TrackedName>::new();
-        // Register every wanted name up front, so that a name that is never looked up is not
-        // reported as healthy.
-        for WorkloadPlan { workload, is_estimated, observed_in, .. } in &plan.workloads {
-            let evidence = match observed_in {
-                Some(source) => Evidence::Observed(source.clone()),
-                None if *is_estimated => Evidence::Guessed,
-                None => Evidence::Configuration,
-            };
-            let host = |host: &HostId| &plan.hosts[host.index()];
-            for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
-                let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
-                let others = names.filter(|name| {
-                    hosts.iter().any(|id| host(id).computer != name.text_in(plan.code_page))
-                });
-                let group = host(&hosts[0]).group;
-                for &name in others {
-                    let known = &mut needs.entry((group, name)).or_default().evidence;
-                    if known.as_ref().is_none_or(|known| evidence < *known) {
-                        *known = Some(evidence.clone());
-                    }
-                }
-            }
-        }
+        let needs = wanted_names(plan);
         let steps = plan.steps.iter();
         let changes = steps.filter(|step| !step.action.facts.has::<PerformsLookups>());
         let slow = plan.facts().map(|(at, PropagationDelay(time))| at + *time);
@@ -183,6 +172,7 @@ impl ImpactHistory {
     }
 
     pub(crate) fn looked_up(&mut self, plan: &Plan, ended: &CompletedLookup<'_>) {
+        // If the name counts as lost while its owner is down, such a lookup counts as failed.
         if plan.impact_includes_owners
             && ended.lookup.started >= self.since
             && matches!(ended.lookup.answer, LookupResult::Ghost | LookupResult::RightlyAbsent)
@@ -192,14 +182,18 @@ impl ImpactHistory {
         }
         let lookup = &ended.lookup;
         let name = ended.name;
-        let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
+        let tracked =
+            self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
         if !EVALUATED_RESULTS.contains(&lookup.answer) {
-            for program in need.programs.values_mut() {
+            for program in tracked.programs.values_mut() {
                 program.is_evaluated = false;
             }
             return;
         }
-        let need = need.of_program(ended.program, lookup.started >= self.since);
+        if lookup.started >= self.since {
+            tracked.inherit_baseline(ended.program);
+        }
+        let need = tracked.programs.entry(ended.program as u8).or_default();
         need.has_late_lookup |= lookup.started >= self.settled + CACHE_MASKING_TIME;
         need.is_evaluated |= lookup.started >= self.settled && ended.method != LookupOutcome::Cache;
         // A host's address may change, and any member of a domain is a correct answer. For other
@@ -236,12 +230,7 @@ impl ImpactHistory {
         let mut cut_off = SortedSet::new();
         let mut touched = SortedSet::new();
         for ((group, name), TrackedName { evidence, programs }) in self.needs {
-            let mut programs = Vec::from_iter(programs.into_values());
-            for tracked in &mut programs {
-                sort_by_key(&mut tracked.hosts.all, |own| own.host);
-                tracked.assume_recoveries();
-            }
-            sort_by_key(&mut programs, |program| program.harm().unwrap_or(Unaffected));
+            let programs = worst_first(programs);
             // Programs share caches, so one may always find the answer that another has fetched.
             let is_judged = programs.iter().any(|program| program.is_evaluated)
                 && programs.iter().all(|program| program.is_evaluated || program.has_late_lookup);
@@ -272,7 +261,7 @@ impl ImpactHistory {
                 if harm.is_some_and(|harm| harm <= Slower) {
                     touched.insert(host);
                 }
-                if harm.is_some_and(|harm| harm <= Elsewhere) {
+                if harm.is_some_and(is_loss) {
                     cut_off.insert(host);
                 }
                 let uncertain = Vec::new();
@@ -289,28 +278,77 @@ impl ImpactHistory {
     }
 }
 
+/// Returns whether `kind` leaves a host without the address that it needs.
+fn is_loss(kind: ImpactKind) -> bool {
+    matches!(kind, NotFound | Elsewhere)
+}
+
+/// Returns an entry for every name that a workload wants, so that a name that is never looked up is
+/// not reported as healthy. A host does not need its own name.
+fn wanted_names(plan: &Plan) -> SortedMap<(GroupRef, NetbiosName), TrackedName> {
+    let mut needs = SortedMap::<_, TrackedName>::new();
+    for WorkloadPlan { workload, is_estimated, observed_in, .. } in &plan.workloads {
+        let evidence = match observed_in {
+            Some(source) => Evidence::Observed(source.clone()),
+            None if *is_estimated => Evidence::Guessed,
+            None => Evidence::Configuration,
+        };
+        let host = |host: &HostId| &plan.hosts[host.index()];
+        for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
+            let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
+            let others = names.filter(|name| {
+                hosts.iter().any(|id| host(id).computer != name.text_in(plan.code_page))
+            });
+            let group = host(&hosts[0]).group;
+            for &name in others {
+                let known = &mut needs.entry((group, name)).or_default().evidence;
+                if known.as_ref().is_none_or(|known| evidence < *known) {
+                    *known = Some(evidence.clone());
+                }
+            }
+        }
+    }
+    needs
+}
+
+/// Completes the records of the `programs` that look up one name, and returns them worst first.
+fn worst_first(programs: SortedMap<u8, TrackedNeed>) -> Vec<TrackedNeed> {
+    let mut programs = Vec::from_iter(programs.into_values());
+    for tracked in &mut programs {
+        sort_by_key(&mut tracked.hosts.all, |client| client.host);
+        tracked.assume_recoveries();
+    }
+    sort_by_key(&mut programs, |program| program.harm().unwrap_or(Unaffected));
+    programs
+}
+
 /// Regroups the lookups of one name by host, in a run that ends at `end`. `need` is the index of
 /// the name's row in [`Impact::needs`].
 fn outcomes_by_host(programs: Vec<TrackedNeed>, need: usize, end: SimTime) -> Vec<HostOutcome> {
-    let mut all = Vec::new();
+    let mut clients = Vec::new();
     for tracked in programs {
-        for own in tracked.hosts.all {
-            all.push((own.effect(need, tracked.is_resolving, end), own));
+        for client in tracked.hosts.all {
+            clients.push((client.effect(need, tracked.is_resolving, end), client));
         }
     }
-    sort_by_key(&mut all, |(_, own)| {
-        (own.host, own.harm.map_or(Unaffected, |harmed| harmed.harm), own.outcome.after.is_none())
+    // Among equally harmed programs of a host, those that have asked since the change come first.
+    sort_by_key(&mut clients, |(_, client)| {
+        (
+            client.host,
+            client.harm.map_or(Unaffected, |harmed| harmed.kind),
+            client.outcome.after.is_none(),
+        )
     });
-    let mut all = all.into_iter().peekable();
+    let mut clients = clients.into_iter().peekable();
     let mut outcomes = Vec::new();
-    while let Some(&(effect, TrackedHost { host, .. })) = all.peek() {
+    while let Some(&(effect, TrackedHost { host, .. })) = clients.peek() {
         let mut outcome =
             HostOutcome { host, effect, programs: Vec::new(), has_asked: false, is_failing: false };
-        while let Some((_, own)) = all.next_if(|(_, own)| own.host == host) {
-            outcome.has_asked |= own.baseline.asked > 0;
-            outcome.is_failing |= own.baseline.is_failing;
-            let harm = own.harm.map(|harmed| harmed.harm);
-            outcome.programs.push(ProgramOutcome { harm, ..own.outcome });
+        while let Some((_, client)) = clients.next_if(|(_, client)| client.host == host) {
+            outcome.has_asked |= client.baseline.asked > 0;
+            outcome.is_failing |= client.baseline.is_failing;
+            let harm = client.harm.map(|harmed| harmed.kind);
+            outcome.programs.push(ProgramOutcome { harm, ..client.outcome });
         }
         outcomes.push(outcome);
     }
@@ -322,11 +360,11 @@ fn uncached_latency_ns(ended: &CompletedLookup<'_>) -> Option<u64> {
 }
 
 impl TrackedName {
-    /// Returns the lookups of `program`. A program that first asks after the change is compared
-    /// with another one that resolved the name before the change.
-    fn of_program(&mut self, program: CallerKind, is_after: bool) -> &mut TrackedNeed {
+    /// Gives a `program` that first asks after the change the baseline of another program, one that
+    /// resolved the name before the change.
+    fn inherit_baseline(&mut self, program: CallerKind) {
         let key = program as u8;
-        if is_after && !self.programs.contains_key(&key) {
+        if !self.programs.contains_key(&key) {
             let other = self.programs.values().find(|need| need.before.missed < need.before.asked);
             let mut need = TrackedNeed::default();
             if let Some(other) = other {
@@ -335,7 +373,6 @@ impl TrackedName {
             }
             self.programs.insert(key, need);
         }
-        self.programs.entry(key).or_default()
     }
 }
 
@@ -370,9 +407,8 @@ impl TrackedNeed {
         }
     }
 
-    fn record_after(&mut self, ended: &CompletedLookup<'_>) {
-        let at = ended.lookup.started;
-        let took = uncached_latency_ns(ended);
+    /// Returns how a lookup after the change has missed the target, or `None` if it has not.
+    fn compare_with_known_addresses(&mut self, ended: &CompletedLookup<'_>) -> Option<ImpactKind> {
         // A correct answer with a new address, obtained by the same method as before, means that
         // the target has moved.
         if ended.lookup.answer == LookupResult::Right
@@ -383,79 +419,83 @@ impl TrackedNeed {
         }
         let is_same = self.known_addresses.is_empty()
             || ended.found.iter().any(|address| self.known_addresses.contains(address));
-        let missed = match ended.lookup.answer {
+        match ended.lookup.answer {
             LookupResult::Right if is_same => None,
             LookupResult::Failed => Some(NotFound),
             _ => Some(Elsewhere),
-        };
+        }
+    }
+
+    fn record_after(&mut self, ended: &CompletedLookup<'_>) {
+        let took = uncached_latency_ns(ended);
+        let missed = self.compare_with_known_addresses(ended);
         self.after.asked += 1;
         self.after.missed += u64::from(missed.is_some());
         if took > self.after.took_ns {
             self.after.took_ns = took;
             self.after.way = ended.method.description().into();
         }
+
         let host = self.hosts.client_of(ended);
         ended.found.clone_into(host.outcome.after.get_or_insert_default());
         let past = &mut host.baseline;
         let usual_ns = past.took_ns.or(self.before.took_ns).unwrap_or(0);
         let is_slower = took.is_some_and(|took| took >= usual_ns + NOTICEABLE.nanos());
         let slower = is_slower.then_some(Slower);
+        let never_resolved = self.before.always_failed() || (past.asked > 1 && !past.has_found);
+        // `lost` tells whether the host lacks the address that it needs, and `harm` how the lookup
+        // is reported. A miss is not blamed on the change if the host missed before it too.
         let (lost, harm) = if !past.other_addresses.is_empty() {
             let lost = past.compare_with_other_addresses(ended);
             (lost, lost.or(slower).or(missed.and(Some(FailedBefore))))
-        } else if self.before.always_failed() || past.asked > 1 && !past.has_found {
+        } else if never_resolved {
             (missed, slower.or(missed.and(Some(FailedBefore))))
         } else {
             (missed, missed.or(slower))
         };
-        let has_failed = harm.is_some_and(|harm| harm <= Elsewhere);
-        self.is_resolving =
-            !has_failed && (self.is_resolving || missed.is_none() && took.is_some());
+
+        let has_failed = harm.is_some_and(is_loss);
+        if has_failed {
+            self.is_resolving = false;
+        } else if missed.is_none() && took.is_some() {
+            self.is_resolving = true;
+        }
         if has_failed || is_slower || host.times.is_some() {
             host.times.get_or_insert_default().record(ended, has_failed);
         }
-        // `ImpactKind` is ordered from the worst effect to the mildest.
-        match (&mut host.harm, harm) {
-            (Some(own), _) if lost.is_none() && own.harm <= Elsewhere => {
-                own.harm = Interrupted;
-                self.healed = at;
-            }
-            (Some(own), None) if own.harm == FailedBefore => host.harm = None,
-            (Some(own), Some(harm))
-                if harm == own.harm || harm < Interrupted && own.harm <= Interrupted =>
-            {
-                let is_repeated =
-                    ended.method == LookupOutcome::Cache && [harm, Interrupted].contains(&own.harm);
-                let method = if is_repeated { own.method } else { ended.method };
-                *own = HostHarm { harm, last: at, method, ..*own };
-            }
-            (Some(own), Some(harm)) if harm > own.harm => {}
-            (_, Some(harm)) => {
-                host.harm = Some(HostHarm { harm, first: at, last: at, method: ended.method });
-            }
-            (_, None) => {}
+        if let Some(earlier) = &mut host.harm
+            && is_loss(earlier.kind)
+            && lost.is_none()
+        {
+            earlier.kind = Interrupted;
+            self.healed = ended.lookup.started;
+        } else if let Some(kind) = harm {
+            host.add_harm(kind, ended);
+        } else {
+            // A name that used to fail now resolves.
+            host.harm.take_if(|earlier| earlier.kind == FailedBefore);
         }
     }
 
     /// Assumes that a host that has not retried has recovered like most of its peers, if no lookup
     /// has failed since they recovered.
     fn assume_recoveries(&mut self) {
-        let healed = self.harmed().filter(|(_, own)| own.harm == Interrupted).count();
+        let healed = self.harmed().filter(|(_, harm)| harm.kind == Interrupted).count();
         let harms = self.hosts.all.iter_mut().filter_map(|host| host.harm.as_mut());
-        let missing = Vec::from_iter(harms.filter(|own| own.harm <= Elsewhere));
-        if missing.len() < healed && missing.iter().all(|own| own.last < self.healed) {
-            for own in missing {
-                own.harm = Interrupted;
+        let missing = Vec::from_iter(harms.filter(|harm| is_loss(harm.kind)));
+        if missing.len() < healed && missing.iter().all(|harm| harm.last < self.healed) {
+            for harm in missing {
+                harm.kind = Interrupted;
             }
         }
     }
 
     fn harm(&self) -> Option<ImpactKind> {
-        self.harmed().map(|(_, own)| own.harm).min()
+        self.harmed().map(|(_, harm)| harm.kind).min()
     }
 
     fn harmed(&self) -> impl Iterator<Item = (HostId, HostHarm)> {
-        self.hosts.all.iter().filter_map(|own| Some((own.host, own.harm?)))
+        self.hosts.all.iter().filter_map(|client| Some((client.host, client.harm?)))
     }
 }
 
@@ -484,9 +524,28 @@ impl TrackedHosts {
 }
 
 impl TrackedHost {
+    /// Records a lookup with the effect `kind`. The same effect, or a loss after a loss or
+    /// interruption, continues the earlier harm. Otherwise, the worse of the two is kept.
+    fn add_harm(&mut self, kind: ImpactKind, ended: &CompletedLookup<'_>) {
+        let at = ended.lookup.started;
+        match &mut self.harm {
+            Some(earlier)
+                if kind == earlier.kind || (is_loss(kind) && earlier.kind <= Interrupted) =>
+            {
+                // A cache only repeats an answer, so the original source stays on record.
+                let is_repeated = ended.method == LookupOutcome::Cache
+                    && [kind, Interrupted].contains(&earlier.kind);
+                let method = if is_repeated { earlier.method } else { ended.method };
+                *earlier = HostHarm { kind, first: earlier.first, last: at, method };
+            }
+            Some(earlier) if earlier.kind < kind => {}
+            _ => self.harm = Some(HostHarm { kind, first: at, last: at, method: ended.method }),
+        }
+    }
+
     /// Returns the effect on this host in a run that ends at `end`; see [`PairEffect`].
     fn effect(&self, need: usize, is_resolving: bool, end: SimTime) -> Option<PairEffect> {
-        let harm = self.harm?.harm;
+        let harm = self.harm?.kind;
         let times = self.times.as_ref()?;
         let silent_ns = times.failing_until.map(|last| end.0.saturating_sub(last.0));
         let (harm, duration_ns) = match (harm, silent_ns) {
@@ -531,10 +590,10 @@ impl HostBaseline {
 
 /// Returns the worst effect on any of `programs`.
 fn worst_effect(plan: &Plan, programs: &[TrackedNeed]) -> Option<AdverseEffect> {
-    let harm = programs.iter().filter_map(TrackedNeed::harm).min()?;
+    let worst = programs.iter().filter_map(TrackedNeed::harm).min()?;
     let harmed =
-        || programs.iter().flat_map(TrackedNeed::harmed).filter(|(_, own)| own.harm == harm);
-    let (_, latest) = harmed().max_by_key(|(_, own)| own.last)?;
+        || programs.iter().flat_map(TrackedNeed::harmed).filter(|(_, harm)| harm.kind == worst);
+    let (_, latest) = harmed().max_by_key(|(_, harm)| harm.last)?;
     let hosts = SortedSet::from_iter(harmed().map(|(host, _)| host));
     let named = if hosts.len() <= NAMED_MAX {
         hosts.iter().map(|host| plan.name_of(*host).into()).collect()
@@ -542,10 +601,10 @@ fn worst_effect(plan: &Plan, programs: &[TrackedNeed]) -> Option<AdverseEffect> 
         Vec::new()
     };
     Some(AdverseEffect {
-        harm,
+        harm: worst,
         hosts: hosts.len() as u64,
         named,
-        first_ns: harmed().map(|(_, own)| own.first.0).fold(u64::MAX, u64::min),
+        first_ns: harmed().map(|(_, harm)| harm.first.0).fold(u64::MAX, u64::min),
         last_ns: latest.last.0,
         way: latest.method.description().into(),
         cause: None,

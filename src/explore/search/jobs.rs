@@ -1,4 +1,13 @@
 //! Derives the jobs of a search from its baselines, and runs them.
+//!
+//! [`Search::prepare`] runs the baselines, chooses points of each class, and numbers them. With `n`
+//! points, job `i < n` tries point `i` alone, and job `n + i` tries the same point with second
+//! faults. Each such run is a *trial*, and only the failures that its baseline lacks count.
+//!
+//! Jobs run on any thread and in any order, so the result of a job must depend on nothing but its
+//! number. Classes and findings refer to baselines by index, which `Search::baselines` and
+//! [`SearchOutline::baselines`] must therefore share. The digest of a search includes the `Debug`
+//! form of [`SearchOptions`].
 
 use super::baseline::{Baselines, Document, SearchError, guarded, polling};
 use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
@@ -80,6 +89,33 @@ struct Job {
     point: Point,
 }
 
+/// A class of points, with the index of the baseline in which they occur.
+struct BaselineClass {
+    baseline: usize,
+    class: ChosenClass,
+}
+
+/// The times that tell when a baseline has finished starting up.
+#[derive(Copy, Clone)]
+struct Startup {
+    /// The time by which a quarter of the lookups have been performed, if there are any.
+    quarter_of_lookups: Option<SimTime>,
+    /// The time at which the last host is powered on.
+    last_boot: SimTime,
+}
+
+impl Startup {
+    /// Returns the time at which the single points fail in a run of the given `duration`.
+    fn failure_time(self, duration: SimDuration) -> SimTime {
+        let nanos = match self.quarter_of_lookups {
+            Some(time) => time.0.saturating_sub(1),
+            // An eighth of the run after the last boot, but within the second quarter of the run.
+            None => (self.last_boot.0 + duration.0 / 8).clamp(duration.0 / 4, duration.0 / 2),
+        };
+        SimTime(round_down(nanos))
+    }
+}
+
 /// The run with which the single points of failure are compared.
 struct ReferenceRun {
     /// The index of the baseline of the single points of failure.
@@ -143,20 +179,20 @@ impl Search {
             documents.truncate(1);
         }
         let mut classes = Vec::new();
-        let mut first_baseline_times = None;
+        let mut first_startup = None;
         for document in documents {
-            let Recorder { classes: mut own, lookups, last_boot, .. } =
+            let Recorder { classes: mut recorded, lookups, last_boot, .. } =
                 search.add_baseline(document, Scope::All, stopped)?;
             let index = search.baselines.len() - 1;
             search.ensure_passes(index, stopped)?;
             search.note_unchecked(index);
-            let first_quarter = lookups.items.get(lookups.items.len() / 4).copied();
-            first_baseline_times.get_or_insert((first_quarter, last_boot));
+            let quarter_of_lookups = lookups.items.get(lookups.items.len() / 4).copied();
+            first_startup.get_or_insert(Startup { quarter_of_lookups, last_boot });
             let BaselineRun { plan, instants, .. } = &search.baselines[index];
-            add_long_outages(plan, instants, search.options.outage, &mut own);
-            add_repeated_steps(plan, &mut own);
+            add_long_outages(plan, instants, search.options.outage, &mut recorded);
+            add_repeated_steps(plan, &mut recorded);
             if !options.only_single_points {
-                classes.extend(own.choose().into_iter().map(|class| (index, class)));
+                classes.extend(in_baseline(index, recorded.choose()));
             }
         }
         if loaded.plan.swarm.is_some() && !options.only_single_points {
@@ -172,8 +208,8 @@ impl Search {
                 "The scenario's guesses are taken as written; their alternatives are not tried.";
             search.outline.notes.push(note.into());
         }
-        let (first_quarter, last_boot) = first_baseline_times.expect("there is a baseline");
-        classes.extend(search.single_points(first_quarter, last_boot, stopped)?);
+        let startup = first_startup.expect("there is a baseline");
+        classes.extend(search.single_points(startup, stopped)?);
         if classes.is_empty() {
             let more =
                 if options.only_single_points { "" } else { ", and its hosts send no messages" };
@@ -292,7 +328,7 @@ impl Search {
                 options.outage
             ));
         }
-        let expect_titles = titles(expects.iter().map(|expect| expect.title()));
+        let expect_titles = distinct_titles(expects.iter().map(|expect| expect.title()));
         let mut unreached = Vec::new();
         for (expect, title) in expects.iter().zip(expect_titles) {
             if expect.is_for_some_run() {
@@ -399,7 +435,7 @@ impl Search {
         &mut self,
         original: &Document,
         stopped: Stopped<'_>,
-    ) -> Result<Vec<(usize, ChosenClass)>, SearchError> {
+    ) -> Result<Vec<BaselineClass>, SearchError> {
         // The scenario as written yields no points, but must pass too.
         self.add_baseline(original.clone(), Scope::WritesDuringFaults, stopped)?;
         self.ensure_passes(self.baselines.len() - 1, stopped)?;
@@ -416,66 +452,33 @@ impl Search {
             let recorder = self.add_baseline(document, Scope::WritesDuringFaults, stopped)?;
             let index = self.baselines.len() - 1;
             self.ensure_passes(index, stopped)?;
-            classes.extend(recorder.classes.choose().into_iter().map(|class| (index, class)));
+            classes.extend(in_baseline(index, recorder.classes.choose()));
         }
         let further = SWARM_SEEDS - 1;
         self.outline.notes.push(format!(
-            "Of {further} further seeds of the swarm, only the disk writes during its faults are searched."
+            "Of {further} further seeds of the swarm, only the disk writes during its faults are \
+             searched."
         ));
         Ok(classes)
     }
 
-    /// Prepares the single points of failure, and returns their classes. `first_quarter` is the
-    /// time by which the scenario has performed a quarter of its lookups, if it has any, and
-    /// `last_boot` is the time at which its last host is powered on.
+    /// Prepares the single points of failure of the first baseline, and returns their classes.
     fn single_points(
         &mut self,
-        first_quarter: Option<SimTime>,
-        last_boot: SimTime,
+        startup: Startup,
         stopped: Stopped<'_>,
-    ) -> Result<Vec<(usize, ChosenClass)>, SearchError> {
-        let BaselineRun { document, plan, .. } = &self.baselines[0];
-        let settled =
-            (last_boot.0 + plan.duration.0 / 8).clamp(plan.duration.0 / 4, plan.duration.0 / 2);
-        let at =
-            SimTime(round_down(first_quarter.map_or(settled, |time| time.0.saturating_sub(1))));
+    ) -> Result<Vec<BaselineClass>, SearchError> {
+        let plan = &self.baselines[0].plan;
+        let at = startup.failure_time(plan.duration);
         let mut classes =
             Classes::new(self.options.is_exhaustive || self.options.only_single_points);
         add_single_points(plan, at, &mut classes);
         let classes = classes.choose();
-        if classes.iter().all(|class| !matches!(class.key, ClassKey::SinglePoint(Part::Server(_))))
-        {
-            self.outline
-                .notes
-                .push("The scenario has no servers, so only its network can fail.".into());
-        }
+        note_single_points(plan, at, &classes, &mut self.outline.notes);
         if classes.is_empty() {
             return Ok(Vec::new());
         }
-        if plan
-            .steps
-            .iter()
-            .any(|step| step.at >= at && !step.action.facts.has::<PerformsLookups>())
-        {
-            let note = "The scenario's steps also occur after a permanent failure; `--set step=` removes them.";
-            self.outline.notes.push(note.into());
-        }
-        if classes.iter().any(|class| class.count > class.points.len() as u64) {
-            let note = "Only a few of the potential browsers fail permanently; `--single-points` tries each.";
-            self.outline.notes.push(note.into());
-        }
-        let mut changed = document.without_faults(plan);
-        let assumed = plan.plugins.setups().find_map(|setup| setup.assumed_lookups(plan));
-        if first_quarter.is_none()
-            && let Some(workload) = assumed
-        {
-            changed = Some(changed.as_ref().unwrap_or(document).with_assumed_lookups(&workload));
-            self.outline.assumes_lookups = true;
-        }
-        let index = if changed.is_some() { self.baselines.len() } else { 0 };
-        if let Some(document) = changed {
-            self.add_baseline(document, Scope::WritesDuringFaults, stopped)?;
-        }
+        let index = self.baseline_of_single_points(startup, stopped)?;
         let plan = Arc::new(self.with_impact(self.baselines[index].document.load(&[])?, at));
         let reference = guarded(stopped, |progress| {
             run_watched(&plan, polling(progress), Firings::new(), None)
@@ -484,7 +487,28 @@ impl Search {
         self.reference = Some(ReferenceRun { baseline: index, result });
         self.outline.preparation_runs += 1;
         self.outline.single_points_from_ns = at.0;
-        Ok(classes.into_iter().map(|class| (index, class)).collect())
+        Ok(in_baseline(index, classes).collect())
+    }
+
+    /// Returns the index of the baseline in which the single points fail. If the first baseline
+    /// has faults or needs assumed lookups, a changed copy of it is added for this purpose.
+    fn baseline_of_single_points(
+        &mut self,
+        startup: Startup,
+        stopped: Stopped<'_>,
+    ) -> Result<usize, SearchError> {
+        let BaselineRun { document, plan, .. } = &self.baselines[0];
+        let mut changed = document.without_faults(plan);
+        let assumed = plan.plugins.setups().find_map(|setup| setup.assumed_lookups(plan));
+        if startup.quarter_of_lookups.is_none()
+            && let Some(workload) = assumed
+        {
+            changed = Some(changed.as_ref().unwrap_or(document).with_assumed_lookups(&workload));
+            self.outline.assumes_lookups = true;
+        }
+        let Some(document) = changed else { return Ok(0) };
+        self.add_baseline(document, Scope::WritesDuringFaults, stopped)?;
+        Ok(self.baselines.len() - 1)
     }
 
     /// Returns `plan` with the impact analysis of a permanent failure at the time `at`. Assumed
@@ -500,13 +524,14 @@ impl Search {
 
     /// Orders the jobs in rounds: one point of every class, then a second point of every class, and
     /// so on. The jobs of a swarm's further seeds alternate with the others.
-    fn plan_jobs(&mut self, mut classes: Vec<(usize, ChosenClass)>) {
-        sort_by_key(&mut classes, |(baseline, class)| (class.key.rank(), *baseline));
+    fn plan_jobs(&mut self, mut classes: Vec<BaselineClass>) {
+        sort_by_key(&mut classes, |BaselineClass { baseline, class }| {
+            (class.key.rank(), *baseline)
+        });
         let mut own_seed = Vec::new();
         let mut further_seeds = Vec::new();
-        for (index, (baseline, ChosenClass { key, count, points })) in
-            classes.into_iter().enumerate()
-        {
+        for (index, BaselineClass { baseline, class }) in classes.into_iter().enumerate() {
+            let ChosenClass { key, count, points } = class;
             let plan = &self.baselines[baseline].plan;
             let planned = points.len() as u64;
             let (kind, description) = key.describe(plan);
@@ -574,6 +599,8 @@ impl Search {
         let outage = self.options.outage;
         let faults =
             Vec::from_iter(points.iter().map(|point| point.added_fault(document, plan, outage)));
+        // The added faults follow the scenario's own, and a repeated step is not a fault. The times
+        // of their triggers are known from the points, which saves the rehearsals.
         let entries = (plan.faults.len() as u32..).map(FaultRef).map(EntryRef::Fault);
         let fault_points =
             points.iter().filter(|point| !matches!(point.fault, PointFault::RepeatedStep(_)));
@@ -616,22 +643,7 @@ impl Search {
         let mut seconds = Vec::from_iter(recorder.in_lineage());
         results.pairs = seconds.len() as u64;
         if !self.options.is_exhaustive {
-            // The activity that the baseline lacks is the system's response to the first fault.
-            let known = &self.baselines[baseline].instants;
-            let mut classes = SortedSet::new();
-            // Each event is a different moment for an interruption, so those of the recovery all
-            // stay.
-            let recovery_ends = first.begins() + self.options.outage;
-            seconds.retain(|(key, point)| match key {
-                ClassKey::Interruption(_) => point.at < recovery_ends,
-                _ => known.binary_search(&point.at).is_err() && classes.insert(*key),
-            });
-            // Different jobs start with different classes, so that together they cover them all.
-            let count = seconds.len();
-            let chosen = bisecting(count)
-                .take(SECOND_FAULTS)
-                .map(|index| (index + job as usize % count) % count);
-            seconds = chosen.map(|index| seconds[index]).collect();
+            seconds = self.choose_second_faults(job, baseline, first, seconds);
         }
         for (_, second) in seconds {
             let trial = self.run_trial(baseline, &[first, second], None, stopped)?;
@@ -641,19 +653,51 @@ impl Search {
         Ok(())
     }
 
-    /// Returns the failures of `result` that the baseline does not have.
-    fn new_failures(&self, baseline: usize, trial: &Trial, result: &RunResult) -> Vec<NewFailure> {
+    /// Chooses at most [`SECOND_FAULTS`] of the candidates `seconds` to follow the fault `first`.
+    fn choose_second_faults(
+        &self,
+        job: u64,
+        baseline: usize,
+        first: Point,
+        mut seconds: Vec<(ClassKey, Point)>,
+    ) -> Vec<(ClassKey, Point)> {
+        // The activity that the baseline lacks is the system's response to the first fault.
+        let baseline_instants = &self.baselines[baseline].instants;
+        let mut seen_classes = SortedSet::new();
+        // Each event is a different moment for an interruption, so those of the recovery all stay.
+        let recovery_ends = first.begins() + self.options.outage;
+        seconds.retain(|(key, point)| match key {
+            ClassKey::Interruption(_) => point.at < recovery_ends,
+            _ => baseline_instants.binary_search(&point.at).is_err() && seen_classes.insert(*key),
+        });
+        // Different jobs start with different classes, so that together they cover them all.
+        let count = seconds.len();
+        let chosen = bisecting(count)
+            .take(SECOND_FAULTS)
+            .map(|index| (index + job as usize % count) % count);
+        chosen.map(|index| seconds[index]).collect()
+    }
+
+    /// Returns the run with which `trial` is compared. A single point of failure has its own impact
+    /// analysis, which only the reference run shares.
+    fn counterpart_of(&self, baseline: usize, trial: &Trial) -> &RunResult {
         let baseline_run = &self.baselines[baseline];
-        let before = if let Some(reference) = &self.reference
+        if let Some(reference) = &self.reference
             && reference.baseline == baseline
             && trial.plan.impact_since != baseline_run.plan.impact_since
         {
             &reference.result
         } else {
             &baseline_run.result
-        };
+        }
+    }
+
+    /// Returns the failures of `result` that the baseline does not have. Failures are matched by
+    /// title, because the index of a violated invariant differs from run to run.
+    fn new_failures(&self, baseline: usize, trial: &Trial, result: &RunResult) -> Vec<NewFailure> {
+        let before = self.counterpart_of(baseline, trial);
         let titles_before = titles_of(before);
-        let titles_now = titles_of(result);
+        let trial_titles = titles_of(result);
         let known = SortedSet::from_iter(failures(before).map(|index| &titles_before[index]));
         let healed = if has_changed_course(before, result, &trial.plan) {
             SimTime::MAX
@@ -662,7 +706,7 @@ impl Search {
         };
         let mut new = Vec::new();
         for index in failures(result) {
-            if !known.contains(&&titles_now[index]) {
+            if !known.contains(&&trial_titles[index]) {
                 let expect = trial.plan.expects.get(index).map(|expect| &**expect);
                 let is_bug = is_bug(&result.expectations[index], expect, healed, &trial.plan);
                 new.push(NewFailure { index, is_bug });
@@ -677,7 +721,9 @@ impl Search {
         !self.new_failures(baseline, trial, result).iter().any(|failure| failure.is_bug)
     }
 
-    /// Returns the results of the single run `trial`.
+    /// Returns the results of the single run `trial`. The first of these that the run has
+    /// decides how it counts: an internal error or undocumented bug, a documented failure, or a
+    /// failure that is only the impact of the added faults.
     fn judge(
         &self,
         job: u64,
@@ -728,10 +774,35 @@ impl Search {
                 trial.reproduction(job, baseline, failure.title(), &failure.describe());
             results.impact.insert(
                 titles_of(result).swap_remove(index),
-                Reproduction { excused: trial.others(index), ..reproduction },
+                Reproduction { excused: trial.other_failures(index), ..reproduction },
             );
         }
         Ok(results)
+    }
+}
+
+fn in_baseline(baseline: usize, classes: Vec<ChosenClass>) -> impl Iterator<Item = BaselineClass> {
+    classes.into_iter().map(move |class| BaselineClass { baseline, class })
+}
+
+/// Adds notes on the limits of the single points of failure in `classes`, which fail at `at`.
+fn note_single_points(plan: &Plan, at: SimTime, classes: &[ChosenClass], notes: &mut Vec<String>) {
+    let has_servers =
+        classes.iter().any(|class| matches!(class.key, ClassKey::SinglePoint(Part::Server(_))));
+    if !has_servers {
+        notes.push("The scenario has no servers, so only its network can fail.".into());
+    }
+    let has_later_changes =
+        plan.steps.iter().any(|step| step.at >= at && !step.action.facts.has::<PerformsLookups>());
+    if has_later_changes && !classes.is_empty() {
+        let note = "The scenario's steps also occur after a permanent failure; \
+                    `--set step=` removes them.";
+        notes.push(note.into());
+    }
+    if classes.iter().any(|class| class.count > class.points.len() as u64) {
+        let note = "Only a few of the potential browsers fail permanently; \
+                    `--single-points` tries each.";
+        notes.push(note.into());
     }
 }
 
@@ -757,9 +828,9 @@ impl Trial {
     }
 
     /// Returns the indices of the scenario's expectations that failed, except `index`.
-    fn others(&self, index: usize) -> Vec<usize> {
-        let all = self.outcome.iter().flat_map(failures);
-        all.filter(|&other| other != index && other < self.plan.expects.len()).collect()
+    fn other_failures(&self, index: usize) -> Vec<usize> {
+        let failed = self.outcome.iter().flat_map(failures);
+        failed.filter(|&other| other != index && other < self.plan.expects.len()).collect()
     }
 
     /// Investigates the failure at `index`.
@@ -787,7 +858,8 @@ impl Trial {
         let (signature, cause) = summarize(&causes).unzip();
         let key = invariant.or(signature).unwrap_or_else(|| failure.title());
         let reproduction = self.reproduction(job, baseline, violated, &failure.describe());
-        let reproduction = Reproduction { cause, excused: self.others(index), ..reproduction };
+        let reproduction =
+            Reproduction { cause, excused: self.other_failures(index), ..reproduction };
         Ok(Finding { signature: key, reproduction, is_documented })
     }
 }
@@ -809,19 +881,20 @@ fn first_of(failures: impl Iterator<Item = usize>, result: &RunResult) -> Option
 /// Returns the titles of the expectations that only some run has to reach, and that `result` has
 /// reached.
 fn reached(plan: &Plan, result: &RunResult) -> impl Iterator<Item = String> {
-    let all = plan.expects.iter().zip(&result.expectations).zip(titles_of(result));
-    all.filter(|((expect, outcome), _)| {
-        expect.is_for_some_run() && outcome.verdict == Verdict::Pass
-    })
-    .map(|(_, title)| title)
+    let titled = plan.expects.iter().zip(&result.expectations).zip(titles_of(result));
+    titled
+        .filter(|((expect, outcome), _)| {
+            expect.is_for_some_run() && outcome.verdict == Verdict::Pass
+        })
+        .map(|(_, title)| title)
 }
 
 /// Returns a distinct title for each expectation of `result`.
 fn titles_of(result: &RunResult) -> Vec<String> {
-    titles(result.expectations.iter().map(|outcome| outcome.title()))
+    distinct_titles(result.expectations.iter().map(|outcome| outcome.title()))
 }
 
-/// Returns `all`, with a number added to each title that repeats an earlier one.
-fn titles(all: impl Iterator<Item = String>) -> Vec<String> {
-    distinct(Vec::from_iter(all).iter().map(String::as_str))
+/// Returns `titles`, with a number added to each title that repeats an earlier one.
+fn distinct_titles(titles: impl Iterator<Item = String>) -> Vec<String> {
+    distinct(Vec::from_iter(titles).iter().map(String::as_str))
 }

@@ -1,4 +1,9 @@
 //! Derives points from the messages and disk writes of a run.
+//!
+//! After each event, the [`Deriver`] lists the points of that event, and the [`Recorder`] keeps
+//! those in its [`Scope`]. A point selects its message or write by position, as in "the third query
+//! of this host". The deriver must therefore count exactly as a trigger does, including the
+//! messages and writes that yield no point.
 
 use super::classes::{Actor, Circumstance, ClassKey, Classes, Sample};
 use super::lineage::Lineage;
@@ -233,9 +238,9 @@ impl EventMonitor for Recorder {
     ) -> bool {
         let now = dispatched.event.time;
         let deriver = &mut self.deriver;
-        let event = dispatched.event.payload & !kind::INDEX;
-        deriver.phase += u32::from([kind::BEGIN, kind::END, kind::STEP].contains(&event));
-        match event {
+        let event_kind = dispatched.event.payload & !kind::INDEX;
+        deriver.phase += u32::from([kind::BEGIN, kind::END, kind::STEP].contains(&event_kind));
+        match event_kind {
             kind::BOOT => self.last_boot = now,
             kind::BEGIN => self.active_faults += 1,
             kind::END => self.active_faults -= 1,
@@ -251,7 +256,7 @@ impl EventMonitor for Recorder {
                 deriver.written(host, kind, &write, now);
             }
         });
-        deriver.timeline_has(
+        deriver.timeline_changed(
             observers.timeline.notable.len(),
             HostId(dispatched.event.target.0),
             now,
@@ -282,9 +287,9 @@ fn count_outcomes(observers: &RunObservers) -> u64 {
 }
 
 impl Deriver {
-    /// Adds the interruptions that follow an event on `host`, if it has added to the timeline. Most entries
-    /// mark the start of something, such as a takeover.
-    fn timeline_has(&mut self, entries: usize, host: HostId, now: SimTime) {
+    /// Adds the interruptions that follow an event on `host`, if it has added to the timeline.
+    /// Most entries mark the start of something, such as a takeover.
+    fn timeline_changed(&mut self, entries: usize, host: HostId, now: SimTime) {
         if entries == self.timeline_entries {
             return;
         }

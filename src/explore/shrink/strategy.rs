@@ -2,6 +2,9 @@
 //!
 //! First the scenario is minimized, using any seed that shows the failure. Then it is made to fail
 //! with every seed. Finally it is tidied, as far as it keeps failing.
+//!
+//! Each phase sets [`Trial::stop_at`] to the share of the whole budget by which it must end, so
+//! time that one phase leaves unused goes to the next. The setting lasts until it is changed again.
 
 use super::candidate::{Counterexample, PropertyKind};
 use super::causes::{hidden_causes, is_same_reason};
@@ -14,7 +17,7 @@ use super::derandomize::{
     workloads_as_drawn,
 };
 use super::layout::COLUMNS_MAX;
-use super::node::NodeForm;
+use super::node::{NodeForm, ScenarioNode};
 use super::original::{controls_of, original};
 use super::outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};
 use super::search::{PANEL, Reduction, Shrinker};
@@ -37,6 +40,7 @@ const SMALL_UNTIL: u32 = 60;
 const REPRODUCIBLE_UNTIL: u32 = 80;
 /// The percentage of the budget by which the search ends. The rest is for the final test.
 const TIDY_UNTIL: u32 = 95;
+/// The percentage of the budget by which the final test ends.
 const ALL: u32 = 100;
 /// The number of times a candidate is tried in later passes, when a single try did not reproduce
 /// the failure.
@@ -52,9 +56,12 @@ const VARIANTS: u64 = 1000;
 /// The seeds for the final test of the result. The search uses none of them.
 const FRESH_SEEDS: std::ops::Range<u64> = 10_001..10_051;
 
+/// The reductions that shorten the run.
 const TIME: &[Reduction] = &[fewer_observers, earlier_ends, shorter_pauses];
+/// The reductions that remove workloads, hosts and parts of the network.
 const WORLD: &[Reduction] =
     &[fewer_workloads, fewer_hosts, fewer_subnets, fewer_tables, merged_hosts];
+/// The reductions that simplify single settings and names.
 const DETAILS: &[Reduction] = &[fewer_keys, shorter_texts, plainer_names];
 
 /// The options of the shrinker.
@@ -88,6 +95,7 @@ pub fn shrink(
 
     let is_over = || trial.is_over();
     let diagnosis = Diagnosis::new(plan, result, failure, &is_over);
+    // `why` takes many runs, so it is asked only if its findings are needed.
     let explained = LazyCell::new(|| Some(diagnosis?.why().ok()?.findings));
     let fix = || explained.as_ref().map_or(Vec::new(), |findings| findings.fix.clone());
     let controls = controls_of(&trial, &mut first, &result.overrides, fix)?;
@@ -114,6 +122,7 @@ pub fn shrink(
     search.reduce(&[fewer_observers, earlier_ends], 1);
     let (world, details) = if search.trial.controls.contains(&ControlRun::OtherSeed) {
         make_world_small(&mut search);
+        // The control that checks these reductions is gone, so the later phases must omit them.
         (&[][..], &[][..])
     } else {
         (WORLD, DETAILS)
@@ -193,6 +202,7 @@ fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
     }
 }
 
+/// Tries to make the scenario fail with every seed. `first` is the original counterexample.
 fn make_reproducible(search: &mut Shrinker<'_>, first: &Counterexample, details: &[Reduction]) {
     search.trial.stop_at = TIDY_UNTIL;
     search.require_reproducibility();
@@ -207,34 +217,26 @@ fn make_reproducible(search: &mut Shrinker<'_>, first: &Counterexample, details:
     search.make_longer(first.plan.duration.0);
 }
 
-fn make_tidy(search: &mut Shrinker<'_>, all: &[Reduction]) {
+/// Rounds the times, replaces random values with fixed ones, and applies `reductions` once more.
+fn make_tidy(search: &mut Shrinker<'_>, reductions: &[Reduction]) {
     search.reduce_speculatively(&[rounder_times], search.best.failing_seeds);
     for tries in [1, SOME_TRIES] {
-        search.reduce(all, tries);
+        search.reduce(reductions, tries);
         search.reduce(&[fixed_ranges, boots_as_drawn], tries);
         search.reduce(&[rounder_times, earlier_ends], 1);
     }
 }
 
-/// Builds the final result and tests it with seeds that the search did not use. A `seed` key is
-/// written into the scenario only if the default seed does not reproduce the failure.
+/// Builds the final result and tests it with seeds that the search did not use.
 /// `hidden` lists the causes of the original that the search did not have to preserve.
 fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) -> ShrunkScenario {
     let Shrinker { mut trial, best, threads, is_cut_short, .. } = search;
     trial.stop_at = ALL;
+    // The default seed is preferred, because the scenario then needs no `seed` key.
     let unseeded = trial.reproduce(&best.scenario, &best.plan, best.plan.seed, &best).ok();
     let best =
         unseeded.filter(|example| trial.check_controls(example, &best).is_ok()).unwrap_or(best);
-    let mut scenario = best.scenario.clone();
-    if best.seed != best.plan.seed {
-        scenario.set(ScenarioKeys::SEED, NodeForm::Bare(best.seed.to_string()));
-    }
-
-    // The original title no longer describes the scenario.
-    let is_descriptive = best.property == PropertyKind::Invariant
-        && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
-    let title = if is_descriptive { &best.found } else { &best.fingerprint.violated };
-    scenario.set(ScenarioKeys::TITLE, NodeForm::Text(title.clone()));
+    let scenario = with_seed_and_title(&best);
 
     // The original's description is the fallback, in case the budget has run out.
     let mut causes = trial.investigate(&best).unwrap_or_else(|_| trial.findings.clone()).causes;
@@ -272,23 +274,38 @@ fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) 
     }
 }
 
+/// Returns the scenario of `best` as it is written to the file.
+fn with_seed_and_title(best: &Counterexample) -> ScenarioNode {
+    let mut scenario = best.scenario.clone();
+    if best.seed != best.plan.seed {
+        scenario.set(ScenarioKeys::SEED, NodeForm::Bare(best.seed.to_string()));
+    }
+
+    // The original title no longer describes the scenario.
+    let is_descriptive = best.property == PropertyKind::Invariant
+        && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
+    let title = if is_descriptive { &best.found } else { &best.fingerprint.violated };
+    scenario.set(ScenarioKeys::TITLE, NodeForm::Text(title.clone()));
+    scenario
+}
+
 fn warnings(
     trial: &Trial<'_>,
     first: &Counterexample,
     best: &Counterexample,
     is_cut_short: bool,
 ) -> Vec<String> {
-    let mut all = Vec::new();
+    let mut warnings = Vec::new();
     if is_cut_short {
-        all.push("the budget ran out; a larger --budget may give a smaller scenario".into());
+        warnings.push("the budget ran out; a larger --budget may give a smaller scenario".into());
     }
     if best.fingerprint != first.fingerprint {
         let original = &first.fingerprint;
         let why = "the fault phase differs because unnecessary faults were removed";
-        all.push(format!("the original violates {original}; {why}"));
+        warnings.push(format!("the original violates {original}; {why}"));
     }
     if trial.passes(first, &ControlRun::OtherSeed) == Ok(false) {
-        all.push(format!(
+        warnings.push(format!(
             "the original fails with every seed from 1 to {OTHER_SEEDS}, so the failure does not \
              depend on the seed"
         ));
@@ -305,13 +322,13 @@ fn warnings(
         }
     }
     if !drawn.is_empty() {
-        all.push(format!("still random: {}", drawn.join(", ")));
+        warnings.push(format!("still random: {}", drawn.join(", ")));
     } else if depends_on_seed {
-        all.push(
+        warnings.push(
             "the failure still depends on the seed: protocols and disks make random choices that \
              a scenario cannot specify"
                 .into(),
         );
     }
-    all
+    warnings
 }

@@ -3,6 +3,10 @@
 //! Most expectations can be violated simply by removing the server. A smaller scenario must
 //! therefore have the cause that `why` finds in the original. In addition, any change that made the
 //! original pass is kept as a control, and must make the smaller scenario pass too.
+//!
+//! A candidate must pass [`Trial::reproduce`] and then [`Trial::check_controls`], whose checks that
+//! need no run come first. [`Rejection::Stopped`] says nothing about a candidate, so it must be
+//! passed on and never be taken for a run that passes or fails.
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Counterexample, PropertyKind};
 use super::causes::{has_same_configuration, is_same_cause};
@@ -261,10 +265,6 @@ impl Trial<'_> {
 
     /// Checks that `example` fails for the same reason as `before`.
     ///
-    /// An expectation on lookups can fail in several ways, so the lookups must have the same
-    /// outcome. If a known cause or a control run verifies the reason, any outcome will do, but the
-    /// failure must not turn into a lack of lookups.
-    ///
     /// # Errors
     ///
     /// Returns a rejection if the outcomes or causes differ, or if a control run also fails.
@@ -273,25 +273,7 @@ impl Trial<'_> {
         example: &Counterexample,
         before: &Counterexample,
     ) -> Result<(), Rejection> {
-        let is_setting = self.findings.causes.iter().any(|cause| cause.kind != CauseKind::Event);
-        if is_setting && fails_while_settling(example) && !fails_while_settling(before) {
-            return Err(Rejection::Unsettled);
-        }
-        // A failure that occurs with any seed is probably a misconfiguration.
-        if !self.witnesses.is_empty() && self.correction().is_none() {
-            // At an earlier time, the network may also not have settled yet.
-            let is_earlier = is_setting && example.violated_at < before.violated_at;
-            if is_earlier
-                || !has_same_configuration(&example.scenario, &before.scenario, is_setting)
-            {
-                return Err(Rejection::Reconfigured);
-            }
-        }
-        let (now, then) = (example.lookup_result, before.lookup_result);
-        let is_alike = now == then || self.can_verify() && now.is_some() == then.is_some();
-        if example.property != PropertyKind::Invariant && !is_alike {
-            return Err(Rejection::Another(example.found.clone()));
-        }
+        self.check_circumstances(example, before)?;
         for control in &self.controls {
             if !self.passes(example, control)? {
                 return Err(Rejection::Trivial(control.describe()));
@@ -302,6 +284,41 @@ impl Trial<'_> {
             if !self.is_witness(example, seed)? {
                 return Err(Rejection::TooFewSeeds);
             }
+        }
+        Ok(())
+    }
+
+    /// Compares the time, configuration and lookup of the two failures, which takes no run.
+    ///
+    /// An expectation on lookups can fail in several ways, so the lookups must have the same
+    /// outcome. If a known cause or a control run verifies the reason, any outcome will do, but the
+    /// failure must not turn into a lack of lookups.
+    fn check_circumstances(
+        &self,
+        example: &Counterexample,
+        before: &Counterexample,
+    ) -> Result<(), Rejection> {
+        let blames_setting =
+            self.findings.causes.iter().any(|cause| cause.kind != CauseKind::Event);
+        if blames_setting && fails_while_settling(example) && !fails_while_settling(before) {
+            return Err(Rejection::Unsettled);
+        }
+        // A failure that occurs with any seed is probably a misconfiguration.
+        if !self.witnesses.is_empty() && self.correction().is_none() {
+            // At an earlier time, the network may also not have settled yet.
+            let is_earlier = blames_setting && example.violated_at < before.violated_at;
+            if is_earlier
+                || !has_same_configuration(&example.scenario, &before.scenario, blames_setting)
+            {
+                return Err(Rejection::Reconfigured);
+            }
+        }
+        let agree_on_having_lookup =
+            example.lookup_result.is_some() == before.lookup_result.is_some();
+        let is_alike = example.lookup_result == before.lookup_result
+            || (self.can_verify() && agree_on_having_lookup);
+        if example.property != PropertyKind::Invariant && !is_alike {
+            return Err(Rejection::Another(example.found.clone()));
         }
         Ok(())
     }
@@ -385,18 +402,23 @@ impl Trial<'_> {
         };
         let plan = Arc::new(plan);
         for seed in seeds {
-            let result = self.run(&plan, seed, None)?;
-            let mut own = result.expectations.iter().filter(|one| is_about(one, example));
-            // After a bug is fixed, its scenario should pass rather than violate the next
-            // invariant.
-            let mut violations = result.expectations.iter().flat_map(|one| &one.violation);
-            let is_clean = !example.is_first || violations.all(|one| one.invariant.is_none());
-            if is_clean && own.all(|one| one.verdict == Verdict::Pass) {
+            if is_cured(&self.run(&plan, seed, None)?, example) {
                 return Ok(true);
             }
         }
         Ok(false)
     }
+}
+
+/// Returns whether the property that `example` violates holds in the control run `result`.
+fn is_cured(result: &RunResult, example: &Counterexample) -> bool {
+    // After a bug is fixed, its scenario should pass rather than violate the next invariant.
+    let mut violations = result.expectations.iter().flat_map(|outcome| &outcome.violation);
+    if example.is_first && violations.any(|violation| violation.invariant.is_some()) {
+        return false;
+    }
+    let mut of_property = result.expectations.iter().filter(|outcome| is_about(outcome, example));
+    of_property.all(|outcome| outcome.verdict == Verdict::Pass)
 }
 
 /// Applies [`ControlRun::NoFaults`]. The faults keep their times, to which expectations refer.
@@ -431,9 +453,11 @@ fn fails_while_settling(example: &Counterexample) -> bool {
     })
 }
 
-fn is_about(one: &ExpectationResult, counterexample: &Counterexample) -> bool {
-    let rule = one.violation.as_ref().and_then(|violation| violation.invariant).map(String::from);
-    rule.unwrap_or_else(|| one.title()) == counterexample.fingerprint.violated
+/// Returns whether `outcome` is that of the property that `counterexample` violates.
+fn is_about(outcome: &ExpectationResult, counterexample: &Counterexample) -> bool {
+    let rule =
+        outcome.violation.as_ref().and_then(|violation| violation.invariant).map(String::from);
+    rule.unwrap_or_else(|| outcome.title()) == counterexample.fingerprint.violated
 }
 
 fn with_more_time(mut scenario: ScenarioNode, more: u64) -> ScenarioNode {

@@ -1,13 +1,25 @@
 //! Evaluates expectations. Each condition is tracked during the run and gets its verdict at the
 //! end.
+//!
+//! The [`Evaluator`] routes host events and lookups to the expectations that they concern. A run
+//! must call it in this order:
+//!
+//! 1. [`Evaluator::begin`], before the first event.
+//! 2. For each event: [`Evaluator::observe`] and [`Evaluator::before_step`] while the world is
+//!    still unchanged, then [`Evaluator::on_event`] and [`Evaluator::looked_up`], and last
+//!    [`Evaluator::start_goal_clocks`].
+//! 3. At the end: [`Evaluator::observe`] and [`Evaluator::lookup_overdue`], and then
+//!    [`Evaluator::verdicts`].
+//!
+//! Expectations are identified by their index, and keep the order of the plan.
 
 use super::caveats::add_caveats;
 use super::signal::{FailedPeriod, Mode, Observation, Signal, Truth, VerdictWithDetail};
 use super::tallies::{
-    account_for_empty_windows, count, evaluate_intervals, evaluate_metric, evaluate_tallies,
-    failed_interval, metric_is_final,
+    account_for_empty_windows, evaluate_intervals, evaluate_metric, evaluate_tallies,
+    failed_interval,
 };
-use super::tracking::{Members, Tracking};
+use super::tracking::{Aggregate, Evidence, Members, Tracking};
 use crate::execution::faults::Moments;
 use crate::recording::formatting::describe_lookup;
 use crate::recording::subscribers::Subscribers;
@@ -19,8 +31,9 @@ use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::observation::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
-    Assumption, CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan,
-    FailedLookup, Level, MetricCondition, Moment, Offenders, Plan, StepRef, View, hosts_by_name,
+    Assumption, CompletedLookup, ConditionEvaluation, Confirmation, EffectCheck, ExpectKind,
+    ExpectPlan, FailedLookup, Level, MetricCondition, Moment, Offenders, Plan, StepRef, View,
+    hosts_by_name,
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
@@ -28,6 +41,7 @@ use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
+    /// The state that [`Tracking::new`] has chosen for the condition of `plan`.
     tracking: Tracking,
     /// The condition's current value on each host, if the condition is evaluated per host.
     members: Members,
@@ -47,9 +61,23 @@ struct SuspectLookup {
     /// The lookup without its addresses, which it can only borrow.
     ended: CompletedLookup<'static>,
     found: Vec<Ipv4Addr>,
-    /// Whether the lookup counts toward a tally, or satisfies the condition. `None` if the condition
-    /// is not about this lookup.
-    result: Option<bool>,
+    bearing: Bearing,
+}
+
+/// The bearing of a lookup on a condition.
+#[derive(Copy, Clone, PartialEq)]
+enum Bearing {
+    /// The lookup satisfies the condition, or has the outcome that a tally counts.
+    Match,
+    Mismatch,
+    /// The condition is not about this lookup.
+    Unrelated,
+}
+
+impl Bearing {
+    fn of(is_match: bool) -> Bearing {
+        if is_match { Bearing::Match } else { Bearing::Mismatch }
+    }
 }
 
 /// Tracks and evaluates the expectations of a run.
@@ -79,14 +107,8 @@ const OBSERVATIONS_MAX: usize = 1000;
 
 impl Evaluator {
     pub(crate) fn new(plan: Arc<Plan>, moments: &Moments<'_>) -> Evaluator {
-        let mut expectations = Vec::new();
-        for expect in &plan.expects {
-            let mut expectation = track(expect, intervals_of(expect, moments));
-            if let Tracking::Signal(signal) = &mut expectation.tracking {
-                signal.must_last = expect.condition.must_last;
-            }
-            expectations.push(expectation);
-        }
+        let expectations =
+            plan.expects.iter().map(|expect| Expectation::new(expect, moments)).collect();
         Evaluator::of(plan, expectations)
     }
 
@@ -96,8 +118,8 @@ impl Evaluator {
         conditions: impl Iterator<Item = (&'a Arc<ExpectPlan>, SimTime)>,
     ) -> Evaluator {
         let end = SimTime::ZERO + plan.duration;
-        let tracked =
-            conditions.map(|(expect, since)| track(expect, (Mode::Reach, vec![(since, end)])));
+        let tracked = conditions
+            .map(|(expect, since)| Expectation::over(expect, Mode::Reach, vec![(since, end)]));
         Evaluator::of(plan, tracked.collect())
     }
 
@@ -128,18 +150,18 @@ impl Evaluator {
 
         let mut on_events = Subscribers::default();
         let mut on_lookups = Subscribers::default();
-        for (index, expect) in expectations.iter().map(|expectation| &expectation.plan).enumerate()
-        {
+        for (index, expectation) in expectations.iter().enumerate() {
             use ConditionEvaluation::{Each, Event, Interval, Level, Lookup, Metric, Tally};
-            match &expect.condition.evaluation {
+            match &expectation.plan.condition.evaluation {
                 Level(level) => match level.name {
                     Some(name) => on_events.add_for_name(index, name),
                     None => on_events.add(index, None),
                 },
-                Each(each) => match each.confirmation.as_ref().map(|by| &by.names) {
+                Each(each) => match &each.confirmation {
                     None => on_events.add(index, Some(&each.hosts)),
-                    Some(None) => on_events.add(index, None),
-                    Some(Some((names, filter))) => {
+                    // A confirmation also depends on the events of other hosts, the servers.
+                    Some(Confirmation { names: None, .. }) => on_events.add(index, None),
+                    Some(Confirmation { names: Some((names, filter)), .. }) => {
                         on_events.add(index, Some(&each.hosts));
                         for &name in names {
                             on_events.add_for_name(index, (name, *filter));
@@ -180,56 +202,14 @@ impl Evaluator {
     pub(crate) fn observe(&mut self, now: SimTime, view: &View<'_>) {
         while let Some(&(at, index)) = self.observations.first().filter(|(at, _)| *at < now) {
             self.observations.pop_first();
-            let Expectation { plan, tracking, .. } = &mut self.expectations[index];
-            if let Tracking::Signal(signal) = tracking {
-                signal.note(at, || observed_state(plan, None, view));
-            }
+            self.expectations[index].observe(at, view);
         }
     }
 
     /// Records a completed lookup.
     pub(crate) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
-        let at = ended.lookup.ended;
-        let host = HostId(ended.lookup.client);
-        self.on_lookups.for_each(host, |index| {
-            let Expectation { plan, mode, tracking, suspect_lookups, .. } =
-                &mut self.expectations[index];
-            let (result, may_violate, is_decisive);
-            match (tracking, &plan.condition.evaluation) {
-                (Tracking::Tally(_, counted, intervals), ConditionEvaluation::Tally(tally)) => {
-                    let answer = ended.lookup.answer;
-                    let is_goal = matches!(mode, Mode::Goal { .. });
-                    result = Some((tally.counts)(answer));
-                    may_violate = count(tally, (host, at), (answer, is_goal), intervals, counted);
-                    is_decisive = may_violate;
-                }
-                (Tracking::Signal(signal), ConditionEvaluation::Lookup(_, test))
-                    if ended.lookup.answer != LookupResult::ClientDown =>
-                {
-                    result = test(ended);
-                    if let Some(holds) = result {
-                        signal.pulse(at, holds);
-                    }
-                    may_violate = signal.may_cite(at);
-                    is_decisive = result == Some(matches!(mode, Mode::Never));
-                }
-                _ => return,
-            }
-            if !may_violate {
-                return;
-            }
-
-            // Of the lookups that end at the same time, the first with the deciding result is kept.
-            suspect_lookups.pop_if(|last| {
-                last.ended.lookup.ended == at && is_decisive && last.result != result
-            });
-            if suspect_lookups.last().is_none_or(|last| last.ended.lookup.ended < at) {
-                suspect_lookups.truncate(OBSERVATIONS_MAX);
-                let found = ended.found.to_vec();
-                let ended = CompletedLookup { found: &[], ..*ended };
-                suspect_lookups.push(SuspectLookup { ended, found, result });
-            }
-        });
+        let client = HostId(ended.lookup.client);
+        self.on_lookups.for_each(client, |index| self.expectations[index].looked_up(ended));
     }
 
     /// Records a lookup that is overdue at the end of the run, described as if it had just failed.
@@ -278,11 +258,11 @@ impl Evaluator {
     /// the step removes something, the goal cannot be reached until the removal is complete.
     pub(crate) fn before_step(&mut self, index: usize, now: SimTime, world: &World) {
         let step = &self.plan.steps[index];
-        let same = [Moment::Step(StepRef(index as u32)), Moment::At(now)];
+        let step_moments = [Moment::Step(StepRef(index as u32)), Moment::At(now)];
         let Some(is_complete) = step.action.completion_check(world) else { return };
         for (index, expectation) in self.expectations.iter_mut().enumerate() {
             if let ExpectKind::Goal { after, .. } = expectation.plan.kind
-                && same.contains(&after)
+                && step_moments.contains(&after)
                 && expectation.tracking.can_hold_before()
             {
                 if expectation.awaits.is_empty() {
@@ -310,8 +290,7 @@ impl Evaluator {
                 // The deadline was within the run when the step was executed; keep it there.
                 let last = SimTime(end.0.saturating_sub(stays.map_or(0, |stays| stays.0)));
                 let until = (now + within).min(last).max(now);
-                let how = &expectation.plan.condition.evaluation;
-                expectation.tracking.restart(how, (now, until));
+                expectation.tracking.restart((now, until));
                 self.observations.insert((until, index));
             }
             !expectation.awaits.is_empty()
@@ -320,16 +299,8 @@ impl Evaluator {
 
     /// Records the initial value of every condition that is true or false at each instant.
     pub(crate) fn begin(&mut self, view: &View<'_>) {
-        for Expectation { plan, tracking, members, .. } in &mut self.expectations {
-            let Tracking::Signal(signal) = tracking else { continue };
-            signal.set_first(match &plan.condition.evaluation {
-                ConditionEvaluation::Level(level) => value_of(level, plan, view),
-                ConditionEvaluation::Each(each) => {
-                    *members = Members::new(each, view);
-                    Some(members.are_enough(each))
-                }
-                _ => None,
-            });
+        for expectation in &mut self.expectations {
+            expectation.begin(view);
         }
     }
 
@@ -342,36 +313,11 @@ impl Evaluator {
         assumptions: &[Assumption],
         view: &View<'_>,
     ) -> Vec<ExpectationResult> {
+        let run = FinishedRun { end, metrics, view };
         let mut results = Vec::new();
         for expectation in &self.expectations {
-            let expect = &expectation.plan;
-            let (mut verdict, mut detail) = expectation.verdict(&self.plan, end, metrics, view);
-            if verdict == Verdict::Fail
-                && let Some(final_state) = &expect.condition.final_state
-            {
-                detail += &format!("; {}", final_state(view));
-            }
-            if verdict == Verdict::Fail && expect.is_for_some_run() {
-                verdict = Verdict::Inconclusive;
-                detail += "; another seed may reach it, so only `winstorm sweep` can decide";
-            }
-
-            let violation =
-                (verdict == Verdict::Fail).then(|| expectation.violation(end, view, &detail));
-            // The verdict on an invariant quotes the violation, including its excuse.
-            if let Some(Violation { invariant: None, excuse: Some(excuse), .. }) = &violation {
-                detail += &format!(" ({excuse})");
-            }
-
-            let mut result = ExpectationResult {
-                name: expect.name.clone(),
-                kind: expect.kind.keyword(),
-                verdict,
-                detail,
-                caveats: Vec::new(),
-                violation,
-            };
-            add_caveats(&mut result, expect, &self.plan, metric_caveats, assumptions);
+            let mut result = expectation.result(run);
+            add_caveats(&mut result, &expectation.plan, &self.plan, metric_caveats, assumptions);
             results.push(result);
         }
         results
@@ -460,10 +406,8 @@ fn subjects_of(metric: &MetricCondition, plan: &Plan) -> Offenders {
     subjects
 }
 
-/// The times at which a condition must hold, and the intervals to which that applies.
-type Demand = (Mode, Vec<(SimTime, SimTime)>);
-
-fn intervals_of(expect: &ExpectPlan, moments: &Moments<'_>) -> Demand {
+/// Returns the mode of `expect`, and the intervals in which its condition is checked.
+fn intervals_of(expect: &ExpectPlan, moments: &Moments<'_>) -> (Mode, Vec<(SimTime, SimTime)>) {
     match &expect.kind {
         ExpectKind::Never(period) => (Mode::Never, moments.intervals_of(period)),
         ExpectKind::Always(period) => (Mode::Always, moments.intervals_of(period)),
@@ -479,30 +423,103 @@ fn intervals_of(expect: &ExpectPlan, moments: &Moments<'_>) -> Demand {
     }
 }
 
-fn track(expect: &Arc<ExpectPlan>, (mode, intervals): Demand) -> Expectation {
-    let how = &expect.condition.evaluation;
-    let tracking = match how {
-        ConditionEvaluation::Metric(_) => Tracking::Metric,
-        ConditionEvaluation::Interval(_) => Tracking::Intervals(intervals),
-        ConditionEvaluation::Tally(tally) => Tracking::tally(tally, &intervals),
-        ConditionEvaluation::Lookup(..) => Tracking::Signal(Signal::pulses(mode, intervals)),
-        ConditionEvaluation::Event(..) => Tracking::Signal(Signal::events(mode, intervals)),
-        ConditionEvaluation::Level(_) | ConditionEvaluation::Each(_) => {
-            Tracking::Signal(Signal::level(mode, intervals))
-        }
-    };
-    Expectation {
-        plan: expect.clone(),
-        mode,
-        tracking,
-        members: Members::default(),
-        awaits: Vec::new(),
-        suspect_lookups: Vec::new(),
-        overdue: 0,
-    }
-}
-
 impl Expectation {
+    /// Starts to track an expectation of the scenario.
+    fn new(expect: &Arc<ExpectPlan>, moments: &Moments<'_>) -> Expectation {
+        let (mode, intervals) = intervals_of(expect, moments);
+        let mut expectation = Expectation::over(expect, mode, intervals);
+        if let Tracking::Signal(signal) = &mut expectation.tracking {
+            signal.must_last = expect.condition.must_last;
+        }
+        expectation
+    }
+
+    /// Starts to track the condition of `expect` over `intervals`, however briefly it is true.
+    fn over(
+        expect: &Arc<ExpectPlan>,
+        mode: Mode,
+        intervals: Vec<(SimTime, SimTime)>,
+    ) -> Expectation {
+        Expectation {
+            plan: expect.clone(),
+            mode,
+            tracking: Tracking::new(&expect.condition.evaluation, mode, intervals),
+            members: Members::default(),
+            awaits: Vec::new(),
+            suspect_lookups: Vec::new(),
+            overdue: 0,
+        }
+    }
+
+    /// Records the initial value of the condition, if it has a value at each instant.
+    fn begin(&mut self, view: &View<'_>) {
+        let Tracking::Signal(signal) = &mut self.tracking else { return };
+        signal.set_first(match &self.plan.condition.evaluation {
+            ConditionEvaluation::Level(level) => value_of(level, &self.plan, view),
+            ConditionEvaluation::Each(each) => {
+                self.members = Members::new(each, view);
+                Some(self.members.are_enough(each))
+            }
+            _ => None,
+        });
+    }
+
+    /// Records the current state as that at the time `at`, if the condition has the wrong value.
+    fn observe(&mut self, at: SimTime, view: &View<'_>) {
+        if let Tracking::Signal(signal) = &mut self.tracking {
+            signal.note(at, || observed_state(&self.plan, None, view));
+        }
+    }
+
+    /// Counts a completed lookup, and keeps it if a failure report may have to cite it.
+    #[inline]
+    fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
+        let lookup = &ended.lookup;
+        match (&self.plan.condition.evaluation, &mut self.tracking) {
+            (ConditionEvaluation::Tally(tally), Tracking::Tally(windows)) => {
+                let bearing = Bearing::of((tally.counts)(lookup.answer));
+                if windows.count(tally, self.mode, lookup) {
+                    self.drop_overruled_suspect(lookup.ended, bearing);
+                    self.keep_suspect(ended, bearing);
+                }
+            }
+            (ConditionEvaluation::Lookup(_, test), Tracking::Signal(signal))
+                if lookup.answer != LookupResult::ClientDown =>
+            {
+                let bearing = test(ended).map_or(Bearing::Unrelated, Bearing::of);
+                if bearing != Bearing::Unrelated {
+                    signal.pulse(lookup.ended, bearing == Bearing::Match);
+                }
+                if signal.may_cite(lookup.ended) {
+                    if bearing == Bearing::of(!self.mode.wanted_value()) {
+                        self.drop_overruled_suspect(lookup.ended, bearing);
+                    }
+                    self.keep_suspect(ended, bearing);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Drops the suspect that ended at `at`, unless it has the bearing `deciding`. Of the lookups
+    /// that end at the same time, a report cites the first with the deciding result.
+    fn drop_overruled_suspect(&mut self, at: SimTime, deciding: Bearing) {
+        self.suspect_lookups
+            .pop_if(|last| last.ended.lookup.ended == at && last.bearing != deciding);
+    }
+
+    /// Keeps a lookup for the failure report, unless a suspect has ended at the same time. The
+    /// report finds its suspect by that time alone.
+    fn keep_suspect(&mut self, ended: &CompletedLookup<'_>, bearing: Bearing) {
+        let at = ended.lookup.ended;
+        if self.suspect_lookups.last().is_none_or(|last| last.ended.lookup.ended < at) {
+            self.suspect_lookups.truncate(OBSERVATIONS_MAX);
+            let found = ended.found.to_vec();
+            let ended = CompletedLookup { found: &[], ..*ended };
+            self.suspect_lookups.push(SuspectLookup { ended, found, bearing });
+        }
+    }
+
     /// Returns `true` if an event of this kind may change the value of the condition.
     #[inline]
     fn is_concerned_by(&self, what: &HostEventKind<'_>) -> bool {
@@ -510,7 +527,10 @@ impl Expectation {
             ConditionEvaluation::Each(each) => (each.concerns)(what) || is_silent_change(what),
             ConditionEvaluation::Level(level) => (level.concerns)(what) || is_silent_change(what),
             ConditionEvaluation::Event(..) => matches!(what, HostEventKind::Logged(_)),
-            _ => false,
+            ConditionEvaluation::Lookup(..)
+            | ConditionEvaluation::Tally(_)
+            | ConditionEvaluation::Metric(_)
+            | ConditionEvaluation::Interval(_) => false,
         }
     }
 
@@ -520,15 +540,16 @@ impl Expectation {
             unreachable!("only signals subscribe to host events")
         };
         let HostEvent { at, host, .. } = *host_event;
-        let how = &self.plan.condition.evaluation;
-        let value = match (how, &host_event.kind) {
+        let value = match (&self.plan.condition.evaluation, &host_event.kind) {
             (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
                 if u32::from(entry.id) == *wanted && hosts.binary_search(&host).is_ok() =>
             {
                 signal.pulse(at, true);
-                let offenders = || Some(Offenders::hosts([host]));
-                return signal
-                    .note(at, || Observation { offenders: offenders(), ..Default::default() });
+                signal.note(at, || Observation {
+                    offenders: Some(Offenders::hosts([host])),
+                    ..Observation::default()
+                });
+                return;
             }
             (ConditionEvaluation::Each(each), _) => {
                 if !self.members.on_event(host_event, each, view) {
@@ -543,68 +564,96 @@ impl Expectation {
         signal.set_by(at, value, || cause(host_event, view));
         signal.note_change(at, || observed_state(&self.plan, Some(host), view));
     }
+}
 
-    /// Returns the verdict for a run that stopped at `end`, allowing for missing evidence.
-    fn verdict(
-        &self,
-        plan: &Plan,
-        end: SimTime,
-        metrics: &[Metric],
-        view: &View<'_>,
-    ) -> VerdictWithDetail {
-        let mut evaluated = self.evaluate(end, metrics, view, |_, _| true);
-        if let Tracking::Tally(_, counted, _) = &self.tracking
-            && let ConditionEvaluation::Tally(tally) = &self.plan.condition.evaluation
-            && tally.window.is_some()
+/// The run on which verdicts are given.
+#[derive(Copy, Clone)]
+struct FinishedRun<'a> {
+    /// The time at which the run stopped, which may precede its planned end.
+    end: SimTime,
+    metrics: &'a [Metric],
+    view: &'a View<'a>,
+}
+
+/// The intervals of an [`Aggregate`] that count toward a verdict.
+#[derive(Copy, Clone, PartialEq)]
+enum Counted {
+    All,
+    /// The intervals that have ended, or whose value can no longer change.
+    Settled,
+}
+
+impl Expectation {
+    /// Returns the result of the expectation, without caveats.
+    fn result(&self, run: FinishedRun<'_>) -> ExpectationResult {
+        let expect = &self.plan;
+        let (mut verdict, mut detail) = self.verdict(run);
+        if verdict == Verdict::Fail
+            && let Some(final_state) = &expect.condition.final_state
         {
-            evaluated = account_for_empty_windows(evaluated, self.mode, counted);
+            detail += &format!("; {}", final_state(run.view));
+        }
+        if verdict == Verdict::Fail && expect.is_for_some_run() {
+            verdict = Verdict::Inconclusive;
+            detail += "; another seed may reach it, so only `winstorm sweep` can decide";
         }
 
-        let until = self.until(plan);
-        let is_cut_short = until > end;
-        if is_cut_short {
-            evaluated = self.cut_short(evaluated, (end, until), metrics, view);
+        let violation = (verdict == Verdict::Fail).then(|| self.violation(run, &detail));
+        // The verdict on an invariant quotes the violation, including its excuse.
+        if let Some(Violation { invariant: None, excuse: Some(excuse), .. }) = &violation {
+            detail += &format!(" ({excuse})");
         }
-        let (verdict, detail) = self.account_for_missing_evidence(evaluated, plan, end, view);
 
-        let Some(shortfall) = self.lookup_shortfall() else { return (verdict, detail) };
-        if !is_cut_short {
-            (Verdict::Fail, shortfall)
-        } else if verdict == Verdict::Fail {
-            (verdict, detail)
-        } else {
-            (Verdict::Inconclusive, format!("{shortfall} before the run ended at {end:#}"))
+        ExpectationResult {
+            name: expect.name.clone(),
+            kind: expect.kind.keyword(),
+            verdict,
+            detail,
+            caveats: Vec::new(),
+            violation,
         }
     }
 
-    /// Makes a verdict inconclusive if it rests on a step, host or lookup that is still awaited.
-    /// A failure stands.
-    fn account_for_missing_evidence(
-        &self,
-        (verdict, detail): VerdictWithDetail,
-        plan: &Plan,
-        end: SimTime,
-        view: &View<'_>,
-    ) -> VerdictWithDetail {
-        if verdict == Verdict::Pass && !self.awaits.is_empty() {
-            // The state before the step says nothing about the time after it.
-            return (Verdict::Inconclusive, "the step never took effect".into());
-        }
+    fn evidence(&self) -> Evidence<'_> {
+        self.tracking.evidence(&self.plan.condition.evaluation)
+    }
 
+    /// Returns the verdict on the condition, unless evidence is missing. The rules are in order of
+    /// precedence: the first that applies decides.
+    fn verdict(&self, run: FinishedRun<'_>) -> VerdictWithDetail {
+        let FinishedRun { end, view, .. } = run;
+        let (verdict, detail) = match self.evidence() {
+            // A signal allows for `never` and for incomplete intervals itself.
+            Evidence::Signal(signal) => signal.evaluate(end),
+            Evidence::Aggregate(aggregate) => self.aggregate_verdict(aggregate, run),
+        };
+        let is_complete = self.until(view.plan) <= end;
         let about = &self.plan.condition.about;
-        let never_on =
+        let were_never_on =
             !about.is_empty() && about.iter().all(|&host| view.hosts.first_up(host).is_none());
-        if verdict != Verdict::Fail && never_on {
-            let hosts = hosts_by_name(plan, about);
-            return (Verdict::Inconclusive, format!("never powered on: {hosts}"));
-        }
 
-        if verdict == Verdict::Pass && self.depends_on_overdue_lookups(end) {
-            let open = pluralize(self.overdue, "slow lookup");
-            let detail = format!("{detail}, but {open} had not finished when the run ended");
-            return (Verdict::Inconclusive, detail);
+        match (verdict, self.lookup_shortfall()) {
+            (_, Some(shortfall)) if is_complete => (Verdict::Fail, shortfall),
+            // A failure stands, whatever evidence is missing.
+            (Verdict::Fail, _) => (Verdict::Fail, detail),
+            (_, Some(shortfall)) => {
+                (Verdict::Inconclusive, format!("{shortfall} before the run ended at {end:#}"))
+            }
+            // The state before the step says nothing about the time after it.
+            (Verdict::Pass, None) if !self.awaits.is_empty() => {
+                (Verdict::Inconclusive, "the step never took effect".into())
+            }
+            (_, None) if were_never_on => {
+                let hosts = hosts_by_name(view.plan, about);
+                (Verdict::Inconclusive, format!("never powered on: {hosts}"))
+            }
+            (Verdict::Pass, None) if self.depends_on_overdue_lookups(end) => {
+                let open = pluralize(self.overdue, "slow lookup");
+                let detail = format!("{detail}, but {open} had not finished when the run ended");
+                (Verdict::Inconclusive, detail)
+            }
+            (_, None) => (verdict, detail),
         }
-        (verdict, detail)
     }
 
     /// Describes the number of lookups, if it is less than `lookups_min` requires.
@@ -623,94 +672,114 @@ impl Expectation {
         if self.overdue == 0 || self.mode != Mode::Always {
             return false;
         }
-        let is_last = |&(from, until): &(SimTime, SimTime)| (from..=until).contains(&end);
-        match (&self.tracking, &self.plan.condition.evaluation) {
-            (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
-                let mut last = intervals.iter().zip(counted).filter(|(span, _)| is_last(span));
-                last.any(|(_, counted)| !counted.holds_with_misses(tally, self.overdue))
+        let is_open = |&(from, until): &(SimTime, SimTime)| (from..=until).contains(&end);
+        match self.evidence() {
+            Evidence::Signal(signal) => signal.intervals.iter().any(is_open),
+            Evidence::Aggregate(Aggregate::Tally(tally, windows)) => {
+                windows.iter().any(|(window, counted)| {
+                    is_open(&window) && !counted.holds_with_misses(tally, self.overdue)
+                })
             }
-            (Tracking::Signal(signal), _) => signal.intervals.iter().any(is_last),
-            _ => false,
+            Evidence::Aggregate(Aggregate::Metric(_) | Aggregate::Intervals(..)) => false,
         }
     }
 
-    /// Returns the verdict over the intervals that `counts` accepts. `counts` receives each
-    /// interval and whether the condition holds in it.
+    /// Returns the verdict on `aggregate`. If the run was cut short, the verdict is inconclusive
+    /// unless the rest of the run could not have changed it.
+    fn aggregate_verdict(
+        &self,
+        aggregate: Aggregate<'_>,
+        run: FinishedRun<'_>,
+    ) -> VerdictWithDetail {
+        let so_far = self.evaluate(aggregate, Counted::All, run);
+        let (verdict, detail) = if let Aggregate::Tally(tally, windows) = aggregate
+            && tally.window.is_some()
+        {
+            account_for_empty_windows(so_far, self.mode, windows)
+        } else {
+            so_far
+        };
+        let end = run.end;
+        let until = self.until(run.view.plan);
+        if until <= end || verdict == Verdict::Inconclusive {
+            return (verdict, detail);
+        }
+
+        // One settled interval is enough for this verdict; the opposite needs all the intervals.
+        let final_verdict = match self.mode {
+            Mode::Always | Mode::Never => Verdict::Fail,
+            Mode::Reach | Mode::Goal { .. } => Verdict::Pass,
+        };
+        let (settled_verdict, settled_detail) = self.evaluate(aggregate, Counted::Settled, run);
+        if settled_verdict == final_verdict {
+            return (settled_verdict, settled_detail);
+        }
+        (Verdict::Inconclusive, format!("{detail}, but the run ended at {end:#}, before {until:#}"))
+    }
+
+    /// Returns the verdict over the `counted` intervals of `aggregate`.
     fn evaluate(
         &self,
-        end: SimTime,
-        metrics: &[Metric],
-        view: &View<'_>,
-        counts: impl Fn((SimTime, SimTime), bool) -> bool,
+        aggregate: Aggregate<'_>,
+        counted: Counted,
+        run: FinishedRun<'_>,
     ) -> VerdictWithDetail {
-        let (verdict, detail) = match (&self.tracking, &self.plan.condition.evaluation) {
-            // A signal handles incomplete intervals itself.
-            (Tracking::Signal(signal), _) => return signal.evaluate(end),
-            (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
-                let all = intervals.iter().copied().zip(counted.iter().copied());
-                let seen: Vec<_> =
-                    all.filter(|(span, counted)| counts(*span, counted.holds(tally))).collect();
-                evaluate_tallies(tally, self.mode, &seen, end)
+        let FinishedRun { end, metrics, view } = run;
+        let is_counted = |until: SimTime, holds: bool| {
+            counted == Counted::All || until <= end || aggregate.is_final(holds)
+        };
+        let (of_condition, detail) = match aggregate {
+            Aggregate::Tally(tally, windows) => {
+                let mut windows = Vec::from_iter(windows.iter());
+                windows.retain(|&((_, until), lookups)| is_counted(until, lookups.holds(tally)));
+                evaluate_tallies(tally, self.mode, &windows, end)
             }
-            (Tracking::Metric, ConditionEvaluation::Metric(measured)) => {
-                let (verdict, detail) = evaluate_metric(measured, self.mode, metrics);
-                let is_counted = counts((SimTime::ZERO, SimTime::MAX), verdict == Verdict::Pass);
-                (if is_counted { verdict } else { Verdict::Inconclusive }, detail)
+            Aggregate::Metric(metric) => {
+                let (verdict, detail) = evaluate_metric(metric, self.mode, metrics);
+                // A metric has no interval that could end before the run does.
+                if is_counted(SimTime::MAX, verdict == Verdict::Pass) {
+                    (verdict, detail)
+                } else {
+                    (Verdict::Inconclusive, detail)
+                }
             }
-            (Tracking::Intervals(intervals), ConditionEvaluation::Interval(condition)) => {
-                let is_counted = |&(from, until): &(SimTime, SimTime)| {
-                    let (holds, ..) = (condition.evaluate)(view, (from, until.min(end)));
-                    counts((from, until), holds)
-                };
-                let intervals: Vec<_> = intervals.iter().copied().filter(is_counted).collect();
+            Aggregate::Intervals(condition, intervals) => {
+                let mut intervals = intervals.to_vec();
+                intervals.retain(|&(from, until)| {
+                    let (holds, _) = (condition.evaluate)(view, (from, until.min(end)));
+                    is_counted(until, holds)
+                });
                 evaluate_intervals(condition, self.mode, &intervals, view, end)
             }
-            _ => unreachable!("the tracking matches the condition"),
         };
-        // `never` on a counted or measured condition means that the condition must not hold.
-        let verdict = match (self.mode, verdict) {
-            (Mode::Never, Verdict::Pass) => Verdict::Fail,
-            (Mode::Never, Verdict::Fail) => Verdict::Pass,
-            (_, verdict) => verdict,
-        };
-        (verdict, detail)
+        (self.mode.verdict_from(of_condition), detail)
     }
 
     /// Returns the violation of an expectation that has failed with the verdict text `detail`.
-    fn violation(&self, end: SimTime, view: &View<'_>, detail: &str) -> Violation {
-        let condition = &self.plan.condition;
-        let mut violation = self.own_violation(end, view).unwrap_or_else(|| {
-            let FailedPeriod { since, at, observation } = self.failed_period(end, view);
-            if let Some(of_lookup) = self.violation_by_lookup(at, view) {
-                return if self.mode == Mode::Reach { of_lookup.since(since) } else { of_lookup };
-            }
-
-            let Observation { description, offenders, changed_by } = observation;
-            let offenders = offenders.or_else(|| Some(condition.offenders.as_ref()?(view)));
-            // The event of an unrelated host may merely be the first to reveal a change.
-            let is_alone = offenders.is_none() && condition.about.is_empty();
-            let changed_by = changed_by.filter(|host| is_alone || condition.about.contains(host));
-            let violation = Violation::at(at, description.unwrap_or(detail.into())).since(since);
-            match offenders {
-                Some(Offenders { hosts, objects, excuse }) => {
-                    let violation = violation.with_hosts(hosts).with_hosts(changed_by);
-                    Violation { objects, excuse, ..violation }
-                }
-                None => violation.with_hosts(changed_by).with_hosts(condition.about.clone()),
+    fn violation(&self, run: FinishedRun<'_>, detail: &str) -> Violation {
+        let FinishedRun { end, view, .. } = run;
+        let mut violation = self.recorded_violation(end, view).unwrap_or_else(|| {
+            let period = self.failed_period(end, view);
+            match self.violation_by_lookup(period.at, view) {
+                // A `reach` fails over its whole interval, of which the lookup is only an example.
+                Some(by_lookup) if self.mode == Mode::Reach => by_lookup.since(period.since),
+                Some(by_lookup) => by_lookup,
+                None => self.violation_by_state(period, view, detail),
             }
         });
 
         violation.condition = Some(self.plan.keyword);
         if violation.objects.is_empty() {
-            violation.objects.clone_from(&condition.objects);
+            violation.objects.clone_from(&self.plan.condition.objects);
         }
         violation
     }
 
     /// Returns the violation that an interval condition has recorded itself, if it has.
-    fn own_violation(&self, end: SimTime, view: &View<'_>) -> Option<Violation> {
+    fn recorded_violation(&self, end: SimTime, view: &View<'_>) -> Option<Violation> {
         let Tracking::Intervals(intervals) = &self.tracking else { return None };
-        if self.mode == Mode::Never {
+        // The condition records only what made it false.
+        if !self.mode.wanted_value() {
             return None;
         }
         let find = self.plan.condition.first_violation.as_ref()?;
@@ -721,29 +790,45 @@ impl Expectation {
     /// Returns the period in which the expectation failed. That is the whole run for a metric, and
     /// if there were too few lookups.
     fn failed_period(&self, end: SimTime, view: &View<'_>) -> FailedPeriod {
-        let wanted = self.mode != Mode::Never;
-        let mut observation = Observation::default();
-        let period = match (&self.tracking, &self.plan.condition.evaluation) {
-            (Tracking::Signal(signal), _) => match signal.first_violation(end) {
-                Some(failed) => return failed,
-                None => None,
-            },
-            (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
-                let mut all = intervals.iter().zip(counted);
-                let failed = all.find(|(_, one)| one.all > 0 && one.holds(tally) != wanted);
-                failed.and_then(|(&(from, _), one)| Some((from, one.changed_at?)))
+        let wanted = self.mode.wanted_value();
+        let unobserved =
+            |(since, at)| FailedPeriod { since, at, observation: Observation::default() };
+        let period = match self.evidence() {
+            Evidence::Signal(signal) => signal.first_violation(end),
+            Evidence::Aggregate(Aggregate::Tally(tally, windows)) => windows
+                .iter()
+                .find(|(_, counted)| counted.all > 0 && counted.holds(tally) != wanted)
+                .and_then(|((from, _), counted)| Some(unobserved((from, counted.changed_at?)))),
+            Evidence::Aggregate(Aggregate::Intervals(condition, intervals)) => {
+                failed_interval(condition, wanted, intervals, view, end).map(unobserved)
             }
-            (Tracking::Intervals(intervals), ConditionEvaluation::Interval(condition)) => {
-                failed_interval(condition, wanted, intervals, view, end)
+            Evidence::Aggregate(Aggregate::Metric(metric)) => {
+                let offenders = Some(subjects_of(metric, view.plan));
+                let observation = Observation { offenders, ..Observation::default() };
+                Some(FailedPeriod { since: SimTime::ZERO, at: end, observation })
             }
-            (Tracking::Metric, ConditionEvaluation::Metric(metric)) => {
-                observation.offenders = Some(subjects_of(metric, view.plan));
-                None
-            }
-            _ => unreachable!("the tracking matches the condition"),
         };
-        let (since, at) = period.unwrap_or((SimTime::ZERO, end));
-        FailedPeriod { since, at, observation }
+        period.unwrap_or_else(|| unobserved((SimTime::ZERO, end)))
+    }
+
+    /// Returns the violation by the state observed in `period`. `detail` stands in for a missing
+    /// description of the state.
+    fn violation_by_state(&self, period: FailedPeriod, view: &View<'_>, detail: &str) -> Violation {
+        let condition = &self.plan.condition;
+        let FailedPeriod { since, at, observation } = period;
+        let Observation { description, offenders, changed_by } = observation;
+        let offenders = offenders.or_else(|| condition.offenders.as_ref().map(|find| find(view)));
+        // The event of an unrelated host may merely be the first to reveal a change.
+        let is_only_lead = offenders.is_none() && condition.about.is_empty();
+        let changed_by = changed_by.filter(|host| is_only_lead || condition.about.contains(host));
+        let violation = Violation::at(at, description.unwrap_or(detail.into())).since(since);
+        match offenders {
+            Some(Offenders { hosts, objects, excuse }) => {
+                let violation = violation.with_hosts(hosts).with_hosts(changed_by);
+                Violation { objects, excuse, ..violation }
+            }
+            None => violation.with_hosts(changed_by).with_hosts(condition.about.clone()),
+        }
     }
 
     /// Returns the violation by the lookup that ended at `at`, if a lookup violated the expectation.
@@ -758,46 +843,13 @@ impl Expectation {
 
     /// Returns the last time that is relevant to the expectation.
     fn until(&self, plan: &Plan) -> SimTime {
-        let end = SimTime::ZERO + plan.duration;
-        let intervals = match &self.tracking {
-            Tracking::Signal(signal) => &signal.intervals,
-            Tracking::Tally(intervals, ..) | Tracking::Intervals(intervals) => intervals,
-            Tracking::Metric => return end,
+        let last = match &self.tracking {
+            Tracking::Signal(Signal { intervals, .. }) | Tracking::Intervals(intervals) => {
+                intervals.iter().map(|&(_, until)| until).max()
+            }
+            Tracking::Tally(windows) => windows.iter().map(|((_, until), _)| until).max(),
+            Tracking::Metric => Some(SimTime::ZERO + plan.duration),
         };
-        intervals.iter().map(|&(_, until)| until).max().unwrap_or(SimTime::ZERO)
-    }
-
-    /// Adjusts the expectation's verdict for a run that stopped at `end`, although the expectation
-    /// extends to `until`. The verdict becomes inconclusive unless the rest of the run could not
-    /// have changed it.
-    fn cut_short(
-        &self,
-        (verdict, detail): VerdictWithDetail,
-        (end, until): (SimTime, SimTime),
-        metrics: &[Metric],
-        view: &View<'_>,
-    ) -> VerdictWithDetail {
-        if matches!(self.tracking, Tracking::Signal(_)) || verdict == Verdict::Inconclusive {
-            return (verdict, detail);
-        }
-
-        let settled = |(_, interval_end): (SimTime, SimTime), holds: bool| {
-            interval_end <= end
-                || match &self.plan.condition.evaluation {
-                    ConditionEvaluation::Tally(tally) => !holds && tally.is_final,
-                    ConditionEvaluation::Metric(measured) => metric_is_final(measured, holds),
-                    ConditionEvaluation::Interval(condition) => (condition.is_final)(holds),
-                    _ => false,
-                }
-        };
-        let final_verdict = match self.mode {
-            Mode::Always | Mode::Never => Verdict::Fail,
-            Mode::Reach | Mode::Goal { .. } => Verdict::Pass,
-        };
-        let (settled_verdict, settled_detail) = self.evaluate(end, metrics, view, settled);
-        if settled_verdict == final_verdict {
-            return (settled_verdict, settled_detail);
-        }
-        (Verdict::Inconclusive, format!("{detail}, but the run ended at {end:#}, before {until:#}"))
+        last.unwrap_or(SimTime::ZERO)
     }
 }

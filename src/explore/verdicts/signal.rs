@@ -3,8 +3,17 @@
 //! A condition is either a *level*, which is true or false at every moment ("the databases agree"),
 //! or a series of *pulses* (each lookup is correct or not). Both are recorded during the run and
 //! evaluated at its end.
+//!
+//! Values must be recorded in order of time, because the histories are searched by bisection. A
+//! level starts as `false`, its changes alternate, and only its last value at an instant counts.
+//! A checked interval includes both of its ends.
+//!
+//! [`Signal::evaluate`] words a failure and [`Signal::first_violation`] dates it, so a new way to
+//! fail needs a case in both.
 
 use crate::recording::active_intervals::ActiveIntervals;
+use std::borrow::Cow;
+use std::cmp::Reverse;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::Verdict::{self, Fail, Inconclusive, Pass};
@@ -25,6 +34,20 @@ pub(crate) enum Mode {
 }
 
 impl Mode {
+    /// Returns the value that the condition must have: `false` for `never`, and otherwise `true`.
+    pub(crate) fn wanted_value(self) -> bool {
+        self != Mode::Never
+    }
+
+    /// Converts a verdict on whether the condition held into the verdict on the expectation.
+    pub(crate) fn verdict_from(self, of_condition: Verdict) -> Verdict {
+        match (self, of_condition) {
+            (Mode::Never, Pass) => Fail,
+            (Mode::Never, Fail) => Pass,
+            (_, verdict) => verdict,
+        }
+    }
+
     /// Returns the time for which the condition must remain true after the end of an interval.
     fn stays(self) -> SimDuration {
         if let Mode::Goal { stays } = self { stays } else { SimDuration::ZERO }
@@ -34,12 +57,18 @@ impl Mode {
 /// The recorded values of a condition over time.
 #[derive(Clone, Debug)]
 pub(crate) enum Truth {
-    /// The history of a condition that is true or false at every instant. Each item is the time of
-    /// a change and the new value. The initial value is `false`.
-    Level(Vec<(SimTime, bool)>),
+    /// The history of a condition that is true or false at every instant.
+    Level(Vec<Change>),
     /// The history of a condition that is tested only on individual events, such as lookups. Holds
     /// a summary of the results for each interval of [`Signal::intervals`].
     Pulses(Vec<Pulses>),
+}
+
+/// A change of a level to `value`.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Change {
+    at: SimTime,
+    value: bool,
 }
 
 /// A summary of the pulses within one time interval. A pulse is a single event, such as a lookup,
@@ -102,25 +131,25 @@ pub(crate) struct Signal {
     /// The intervals in which a pulse currently counts. Unused for a level.
     active: ActiveIntervals,
     /// The time intervals during which the condition applied to no host, such as while a cluster
-    /// group had no owner. The condition keeps its previous value during these intervals.
+    /// group had no owner. The condition keeps its previous value during these intervals. The last
+    /// interval ends at `SimTime::MAX` for as long as it lasts.
     no_subject: Vec<(SimTime, SimTime)>,
     /// A description of the event that caused each change in the condition's value, with the time
     /// of the change.
     causes: Vec<(SimTime, String)>,
     /// The observations made when the condition had an unexpected value, each with its time.
-    found: Vec<(SimTime, Observation)>,
-    /// Whether the condition counts as not met during an interval in which nothing was observed.
-    ///
-    /// This is `true` for conditions on event log entries, where a missing entry is a definite
-    /// result. It is `false` for conditions on lookups, where making no lookup proves nothing.
-    pub silence_counts: bool,
+    observations: Vec<(SimTime, Observation)>,
+    /// Whether the pulses are event log entries. A missing entry is a definite result, whereas
+    /// making no lookup proves nothing.
+    pub is_of_log_entries: bool,
     /// See [`Condition::must_last`](winstorm_scenario::Condition::must_last).
     pub must_last: SimDuration,
     /// The start and end of the latest period of truth that was discarded as too short.
     discarded: Option<(SimTime, SimTime)>,
 }
 
-/// The maximum number of causes kept per condition. Later changes are reported without a cause.
+/// The maximum number of causes, and of observations, kept per condition. Later changes are
+/// reported without them.
 const CAUSES_MAX: usize = 1000;
 /// The explanation given with a verdict when the condition's target, such as `owner-of GROUP`,
 /// matches no host.
@@ -144,20 +173,17 @@ impl Signal {
     }
 
     fn new(mode: Mode, intervals: Vec<(SimTime, SimTime)>, truth: Truth) -> Signal {
-        let (active, no_subject, causes, found, discarded) = Default::default();
-        let silence_counts = false;
-        let must_last = SimDuration::ZERO;
         Signal {
             mode,
             intervals,
             truth,
-            active,
-            no_subject,
-            causes,
-            found,
-            silence_counts,
-            must_last,
-            discarded,
+            active: ActiveIntervals::default(),
+            no_subject: Vec::new(),
+            causes: Vec::new(),
+            observations: Vec::new(),
+            is_of_log_entries: false,
+            must_last: SimDuration::ZERO,
+            discarded: None,
         }
     }
 
@@ -166,7 +192,7 @@ impl Signal {
     /// If no event occurs in an interval, the condition counts as false for that interval, not as
     /// inconclusive.
     pub(crate) fn events(mode: Mode, intervals: Vec<(SimTime, SimTime)>) -> Signal {
-        Signal { silence_counts: true, ..Signal::pulses(mode, intervals) }
+        Signal { is_of_log_entries: true, ..Signal::pulses(mode, intervals) }
     }
 
     /// Sets the condition's value at the start of the run. `None` means that the condition does not
@@ -191,8 +217,7 @@ impl Signal {
     /// its description of the change.
     pub(crate) fn set_by(&mut self, now: SimTime, value: bool, cause: impl FnOnce() -> String) {
         self.set(now, value);
-        if let Truth::Level(changes) = &self.truth
-            && changes.last().is_some_and(|&(at, _)| at == now)
+        if self.has_changed_at(now)
             && self.causes.last().is_none_or(|&(at, _)| at != now)
             && self.causes.len() < CAUSES_MAX
         {
@@ -200,8 +225,14 @@ impl Signal {
         }
     }
 
+    /// Returns whether the condition is a level whose latest change was at `now`.
+    fn has_changed_at(&self, now: SimTime) -> bool {
+        let Truth::Level(changes) = &self.truth else { return false };
+        changes.last().is_some_and(|change| change.at == now)
+    }
+
     /// Returns the cause of the change at `at` as a suffix for a message, or an empty string.
-    fn cause(&self, at: SimTime) -> String {
+    fn cause_suffix(&self, at: SimTime) -> String {
         let found = self.causes.binary_search_by_key(&at, |&(time, _)| time);
         found.map_or(String::new(), |place| format!(" ({})", self.causes[place].1))
     }
@@ -210,39 +241,35 @@ impl Signal {
     /// expected value.
     pub(crate) fn note(&mut self, at: SimTime, observe: impl FnOnce() -> Observation) {
         let is_broken = match &self.truth {
-            Truth::Level(changes) => {
-                changes.last().is_some_and(|&(_, last)| last) == (self.mode == Mode::Never)
-            }
+            Truth::Level(changes) => value_after(changes) != self.mode.wanted_value(),
             Truth::Pulses(_) => self.may_cite(at),
         };
         // The state at an instant is its last one, but the first event has made the change.
-        let earlier = self.found.pop_if(|(time, _)| *time == at);
-        if is_broken && self.found.len() < CAUSES_MAX {
+        let earlier = self.observations.pop_if(|(time, _)| *time == at);
+        if is_broken && self.observations.len() < CAUSES_MAX {
             let mut observation = observe();
             observation.changed_by =
                 earlier.and_then(|(_, first)| first.changed_by).or(observation.changed_by);
-            self.found.push((at, observation));
+            self.observations.push((at, observation));
         }
     }
 
     /// Like [`Signal::note`], but only if the condition has changed at time `now`.
     pub(crate) fn note_change(&mut self, now: SimTime, observe: impl FnOnce() -> Observation) {
-        if let Truth::Level(changes) = &self.truth
-            && changes.last().is_some_and(|&(at, _)| at == now)
-        {
+        if self.has_changed_at(now) {
             self.note(now, observe);
         }
     }
 
     fn observation(&self, at: SimTime) -> Option<&Observation> {
-        self.found.iter().rfind(|(time, _)| *time == at).map(|(_, observation)| observation)
+        self.observations.iter().rfind(|(time, _)| *time == at).map(|(_, observation)| observation)
     }
 
     /// Returns `lead` and a description of the state observed at time `at`, to be appended to a
     /// message. Returns an empty string if there is no such description.
-    fn found(&self, lead: &str, at: SimTime) -> String {
-        let found = self.observation(at).and_then(|seen| seen.description.as_ref());
-        found.map_or(String::new(), |found| format!("{lead}{found}"))
+    fn state_suffix(&self, lead: &str, at: SimTime) -> String {
+        let state = self.observation(at).and_then(|seen| seen.description.as_ref());
+        state.map_or(String::new(), |state| format!("{lead}{state}"))
     }
 
     /// Sets the condition's value from `now` until the next call.
@@ -250,19 +277,23 @@ impl Signal {
         if let Some((_, until @ SimTime::MAX)) = self.no_subject.last_mut() {
             *until = now;
         }
-        if let Truth::Level(changes) = &mut self.truth
-            && changes.last().is_some_and(|&(_, last)| last) != value
-        {
-            // Merge changes at the same instant: only the final value counts.
-            match (changes.last(), self.discarded.take()) {
-                (_, Some((from, until))) if until == now => changes.push((from, true)),
-                (Some(&(at, _)), _) if at == now => _ = changes.pop(),
-                (Some(&(from, true)), _) if now.since(from) < self.must_last => {
-                    changes.pop();
-                    self.discarded = Some((from, now));
-                }
-                _ => changes.push((now, value)),
+        let Truth::Level(changes) = &mut self.truth else { return };
+        if value_after(changes) == value {
+            return;
+        }
+        match (changes.last().copied(), self.discarded.take()) {
+            // The period that was discarded at this instant has not ended after all.
+            (_, Some((from, until))) if until == now => {
+                changes.push(Change { at: from, value: true })
             }
+            // Two changes at the same instant cancel out.
+            (Some(last), _) if last.at == now => _ = changes.pop(),
+            // The condition was true too briefly to count.
+            (Some(last), _) if last.value && now.since(last.at) < self.must_last => {
+                changes.pop();
+                self.discarded = Some((last.at, now));
+            }
+            _ => changes.push(Change { at: now, value }),
         }
     }
 
@@ -308,86 +339,73 @@ impl Signal {
     ///
     /// A goal may be required to hold for some time after it is reached. The goal is unconfirmed if
     /// a final stretch without lookups makes up more than half of that time.
-    fn silence(&self, pulses: &Pulses, end: SimTime) -> Option<String> {
+    fn why_unconfirmed(&self, pulses: &Pulses, end: SimTime) -> Option<String> {
         let Mode::Goal { stays } = self.mode else { return None };
-        if self.silence_counts {
+        if self.is_of_log_entries {
             return None;
         }
         let (since, last) = pulses.good_since.zip(pulses.last)?;
-        let shown = (since + stays).min(end);
-        let text = || {
+        let required_until = (since + stays).min(end);
+        let is_unconfirmed =
+            last < required_until && required_until.since(last) > SimDuration(stays.0 / 2);
+        is_unconfirmed.then(|| {
             format!(
                 "reached at {since:#} and must hold for {stays}, but there were no lookups after \
                  {last:#}"
             )
-        };
-        (last < shown && shown.since(last) > SimDuration(stays.0 / 2)).then(text)
+        })
     }
 
-    fn evaluate_interval(&self, i: usize, end: SimTime) -> VerdictWithDetail {
-        let (from, until) = self.intervals[i];
+    /// Returns the verdict on the interval at `index`, in a run that stopped at `end`.
+    fn evaluate_interval(&self, index: usize, end: SimTime) -> VerdictWithDetail {
+        let (from, until) = self.intervals[index];
         if from > end {
             return (Inconclusive, format!("the run ended before {from:#}"));
         }
-        let evaluated = match &self.truth {
+        let (verdict, detail) = match &self.truth {
             Truth::Level(changes) => self.evaluate_level(changes, from, until, end),
-            Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
-                match self.mode {
-                    Mode::Never => (Pass, "never occurred".into()),
-                    _ if until > end => (Inconclusive, format!("the run ended before {until:#}")),
-                    _ => (Fail, "never occurred".into()),
-                }
-            }
-            Truth::Pulses(pulses) => {
-                let (verdict, detail) =
-                    evaluate_pulses(self.mode, &pulses[i], self.silence_counts, until, end);
-                match self.silence(&pulses[i], end) {
-                    Some(silent) if verdict == Pass => (Inconclusive, silent),
-                    _ => (verdict, detail),
-                }
-            }
+            Truth::Pulses(pulses) => self.evaluate_pulses(&pulses[index], until, end),
         };
-        let open = match self.mode {
-            Mode::Always | Mode::Never => evaluated.0 == Pass,
-            Mode::Reach => evaluated.0 == Fail,
+        let needs_whole_interval = match self.mode {
+            Mode::Always | Mode::Never => verdict == Pass,
+            Mode::Reach => verdict == Fail,
+            // The verdict on a goal already allows for the end of the run.
             Mode::Goal { .. } => false,
         };
-        if open && until > end {
+        if needs_whole_interval && until > end {
             (Inconclusive, format!("the run ended at {end:#}, before {until:#}"))
         } else {
-            evaluated
+            (verdict, detail)
         }
     }
 
     /// Returns the first violation, or `None` if the condition did not fail.
     pub(crate) fn first_violation(&self, end: SimTime) -> Option<FailedPeriod> {
-        let i = (0..self.intervals.len()).find(|&i| self.evaluate_interval(i, end).0 == Fail)?;
-        let (from, until) = self.intervals[i];
+        let index = (0..self.intervals.len())
+            .find(|&index| matches!(self.evaluate_interval(index, end), (Fail, _)))?;
+        let (from, until) = self.intervals[index];
         let from = self.without_subject_at(from).map_or(from, |(_, back)| back);
-        let at = match (&self.truth, self.mode) {
+        let broken_at = match (&self.truth, self.mode) {
             (Truth::Level(changes), Mode::Always | Mode::Never) => {
-                held(changes, self.mode == Mode::Never, from, until).next().map(|run| run.0)
+                held(changes, !self.mode.wanted_value(), from, until).next().map(|(start, _)| start)
             }
             // The goal was reached in time, but did not hold long enough.
-            (Truth::Level(changes), _) => {
+            (Truth::Level(changes), Mode::Reach | Mode::Goal { .. }) => {
                 let first = held(changes, true, from, end).next();
                 first.filter(|&(reached, _)| reached <= until).map(|(_, broken)| broken)
             }
-            (Truth::Pulses(pulses), mode) => pulses[i].violating_pulse(mode),
+            (Truth::Pulses(pulses), mode) => pulses[index].violating_pulse(mode),
         };
         // A `reach` fails over its whole interval, of which the last lookup is only an example.
-        let is_of_event = at.is_some() && self.mode != Mode::Reach;
-        let at = at.unwrap_or(until).min(end);
+        let is_of_event = broken_at.is_some() && self.mode != Mode::Reach;
+        let at = broken_at.unwrap_or(until).min(end);
         let since = match &self.truth {
-            Truth::Level(changes) => {
-                let latest = changes.iter().rfind(|&&(time, _)| time <= at);
-                match latest {
-                    Some(&(time, value)) if value == (self.mode == Mode::Never) => time,
-                    // The value is right, so the condition failed because it had lost its subject.
-                    Some(_) => self.without_subject_at(at).map_or(at, |(gone, _)| gone),
-                    None => SimTime::ZERO,
-                }
-            }
+            Truth::Level(changes) => match changes.iter().rfind(|change| change.at <= at) {
+                Some(change) if change.value != self.mode.wanted_value() => change.at,
+                // The value is right, so the condition failed because it had lost its subject.
+                Some(_) => self.without_subject_at(at).map_or(at, |(gone, _)| gone),
+                None => SimTime::ZERO,
+            },
             Truth::Pulses(_) if is_of_event => at,
             Truth::Pulses(_) => from.min(at),
         };
@@ -402,9 +420,8 @@ impl Signal {
         let since = self.intervals[0].0;
         match &self.truth {
             Truth::Level(_) if now < since => (0, now),
-            Truth::Level(changes) => {
-                held(changes, true, since, now).fold((0, now), |(count, _), run| (count + 1, run.0))
-            }
+            Truth::Level(changes) => held(changes, true, since, now)
+                .fold((0, now), |(count, _), (start, _)| (count + 1, start)),
             Truth::Pulses(pulses) => (pulses[0].good, now),
         }
     }
@@ -417,40 +434,47 @@ impl Signal {
                 "the event that the expectation refers to never occurred".into(),
             );
         }
-        let each = (0..self.intervals.len()).map(|i| self.evaluate_interval(i, end));
-        let (open, evaluated): (Vec<VerdictWithDetail>, Vec<VerdictWithDetail>) =
-            each.partition(|(verdict, _)| *verdict == Inconclusive);
-        let worst = evaluated.into_iter().reduce(|a, b| if b.0 > a.0 { b } else { a });
-        match (worst, open.len()) {
+        let total = self.intervals.len();
+        let (inconclusive, conclusive): (Vec<_>, Vec<_>) = (0..total)
+            .map(|index| self.evaluate_interval(index, end))
+            .partition(|(verdict, _)| *verdict == Inconclusive);
+        // Of equally bad intervals, the first is reported.
+        let worst = conclusive.into_iter().min_by_key(|&(verdict, _)| Reverse(verdict));
+        match (worst, inconclusive.len()) {
             (Some(worst), 0) => worst,
-            (Some((verdict, seen)), n) => {
-                let all = self.intervals.len();
-                (verdict, format!("{seen}; inconclusive in {n} of {all} intervals"))
+            (Some((verdict, detail)), count) => {
+                (verdict, format!("{detail}; inconclusive in {count} of {total} intervals"))
             }
-            (None, _) => open.into_iter().next().expect("there is an interval"),
+            (None, _) => inconclusive.into_iter().next().expect("there is an interval"),
         }
     }
+}
+
+/// Returns the value of a level after `changes`.
+fn value_after(changes: &[Change]) -> bool {
+    changes.last().is_some_and(|change| change.value)
 }
 
 /// Returns the time intervals during which a condition had the given `value`, clipped to
 /// `from..=until`. `changes` lists the condition's changes of value, starting from `false`.
 fn held(
-    changes: &[(SimTime, bool)],
+    changes: &[Change],
     value: bool,
     from: SimTime,
     until: SimTime,
 ) -> impl Iterator<Item = (SimTime, SimTime)> {
-    let (earlier, changes) = changes.split_at(changes.partition_point(|&(at, _)| at < from));
-    let first = earlier.last().copied().unwrap_or((SimTime::ZERO, false));
-    let edges = std::iter::once(first).chain(changes.iter().copied());
-    let nexts = changes.iter().map(|&(at, _)| at).chain(std::iter::once(SimTime::MAX));
-    edges
-        .zip(nexts)
-        .take_while(move |&((at, _), _)| at <= until)
-        .filter(move |((_, v), _)| *v == value)
-        .map(move |((at, _), next)| (at.max(from), next.min(until)))
-        // A span that ends where the interval begins does not overlap it.
-        .filter(move |&(a, b)| a < b || (a == b && a == until && from <= a))
+    let (earlier, later) = changes.split_at(changes.partition_point(|change| change.at < from));
+    let initial = earlier.last().copied().unwrap_or(Change { at: SimTime::ZERO, value: false });
+    let starts = std::iter::once(initial).chain(later.iter().copied());
+    let ends = later.iter().map(|change| change.at).chain(std::iter::once(SimTime::MAX));
+    starts
+        .zip(ends)
+        .take_while(move |(change, _)| change.at <= until)
+        .filter(move |(change, _)| change.value == value)
+        .map(move |(change, end)| (change.at.max(from), end.min(until)))
+        // A span that ends where the interval begins does not overlap it, but a span that begins
+        // where the interval ends does.
+        .filter(move |&(start, end)| start < end || (start == end && start == until))
 }
 
 impl Signal {
@@ -460,15 +484,14 @@ impl Signal {
         self.no_subject.get(next).copied().filter(|&(since, _)| since <= at)
     }
 
+    /// Evaluates a level in `from..=until`. The check starts once the condition has a subject.
     fn evaluate_level(
         &self,
-        changes: &[(SimTime, bool)],
+        changes: &[Change],
         from: SimTime,
         until: SimTime,
         end: SimTime,
     ) -> VerdictWithDetail {
-        let mut changes = changes;
-        let ended;
         let mut start = from;
         if let Some((since, back)) = self.without_subject_at(from) {
             if back > until.min(end) {
@@ -480,68 +503,70 @@ impl Signal {
             }
             start = back;
         }
-        if let (Some(&(since, SimTime::MAX)), Mode::Goal { .. }) =
-            (self.no_subject.last(), self.mode)
-        {
-            // The subject never returned, so nothing shows that the goal kept holding.
-            ended = [changes, &[(since, false)]].concat();
-            changes = &ended;
-        }
         match self.mode {
             Mode::Always | Mode::Never => {
-                let wanted = self.mode == Mode::Always;
-                let state = if wanted { "held" } else { "never true" };
+                let wanted = self.mode.wanted_value();
+                let summary = if wanted { "held" } else { "never true" };
                 match held(changes, !wanted, start, until.min(end)).next() {
-                    None => (Pass, format!("{state}{}", amounts::during((from, until), end))),
+                    None => (Pass, format!("{summary}{}", amounts::during((from, until), end))),
                     Some((at, back)) => {
                         let lasted = back.since(at);
-                        let cause = self.cause(at);
-                        let found = self.found(": ", at);
-                        (Fail, format!("violated at {at:#} for {lasted}{cause}{found}"))
+                        let cause = self.cause_suffix(at);
+                        let state = self.state_suffix(": ", at);
+                        (Fail, format!("violated at {at:#} for {lasted}{cause}{state}"))
                     }
                 }
             }
             Mode::Reach => match held(changes, true, start, until.min(end)).next() {
                 Some((at, _)) => (Pass, format!("reached at {at:#}")),
                 None => {
-                    let found = self.found(": ", until);
-                    (Fail, format!("not reached between {from:#} and {until:#}{found}"))
+                    let state = self.state_suffix(": ", until);
+                    (Fail, format!("not reached between {from:#} and {until:#}{state}"))
                 }
             },
-            Mode::Goal { stays } => {
-                let reached = held(changes, true, start, SimTime::MAX)
-                    .take_while(|&(at, _)| at <= until)
-                    .find(|&(at, back)| back.since(at) >= stays);
-                match reached {
-                    Some((at, _)) if at + stays <= end => {
-                        let took = at.since(from);
-                        let before = changes.partition_point(|&(change, _)| change < from);
-                        let was_true = matches!(changes[..before], [.., (_, true)]);
-                        if at == from && was_true {
-                            (Pass, format!("{HELD_ALREADY} {from:#}"))
-                        } else {
-                            (Pass, format!("reached at {at:#}, {took} after {from:#}"))
-                        }
-                    }
-                    Some((at, _)) => (
-                        Inconclusive,
-                        format!(
-                            "reached at {at:#}, but the run ended too soon to confirm that it holds"
-                        ),
-                    ),
-                    None if until > end => {
-                        (Inconclusive, format!("the run ended before the deadline ({until:#})"))
-                    }
-                    None => (Fail, self.not_reached(changes, (start, until), stays, end)),
-                }
+            Mode::Goal { .. } => self.evaluate_goal(changes, (from, until), start, end),
+        }
+    }
+
+    /// Evaluates a goal on a level. The allowed time is `from..=until`, and the condition has a
+    /// subject from `start` on.
+    fn evaluate_goal(
+        &self,
+        changes: &[Change],
+        (from, until): (SimTime, SimTime),
+        start: SimTime,
+        end: SimTime,
+    ) -> VerdictWithDetail {
+        let stays = self.mode.stays();
+        let mut changes = Cow::Borrowed(changes);
+        if let Some(&(since, SimTime::MAX)) = self.no_subject.last() {
+            // The subject never returned, so nothing shows that the goal kept holding.
+            changes.to_mut().push(Change { at: since, value: false });
+        }
+        let reached = held(&changes, true, start, SimTime::MAX)
+            .take_while(|&(at, _)| at <= until)
+            .find(|&(at, broken)| broken.since(at) >= stays);
+        let was_true = value_after(&changes[..changes.partition_point(|change| change.at < from)]);
+        match reached {
+            Some((at, _)) if at + stays > end => (
+                Inconclusive,
+                format!("reached at {at:#}, but the run ended too soon to confirm that it holds"),
+            ),
+            Some((at, _)) if at == from && was_true => (Pass, format!("{HELD_ALREADY} {from:#}")),
+            Some((at, _)) => {
+                (Pass, format!("reached at {at:#}, {} after {from:#}", at.since(from)))
             }
+            None if until > end => {
+                (Inconclusive, format!("the run ended before the deadline ({until:#})"))
+            }
+            None => (Fail, self.not_reached(&changes, (start, until), stays, end)),
         }
     }
 
     /// Describes why a goal failed: it was not reached in time, or did not hold long enough.
     fn not_reached(
         &self,
-        changes: &[(SimTime, bool)],
+        changes: &[Change],
         (from, until): (SimTime, SimTime),
         stays: SimDuration,
         end: SimTime,
@@ -551,69 +576,89 @@ impl Signal {
             None => {
                 format!(
                     "not reached by the deadline ({until:#}) or afterward{}",
-                    self.found(": ", until)
+                    self.state_suffix(": ", until)
                 )
             }
             Some((at, _)) if at > until => {
-                let cause = self.cause(at);
-                let found = self.found("; at the deadline, ", until);
-                format!("missed the deadline ({until:#}); reached at {at:#}{cause}{found}")
+                let cause = self.cause_suffix(at);
+                let state = self.state_suffix("; at the deadline, ", until);
+                format!("missed the deadline ({until:#}); reached at {at:#}{cause}{state}")
             }
             Some((at, broken)) => {
                 let after = broken.since(at);
-                let cause = self.cause(broken);
-                let found = self.found(": ", broken);
+                let cause = self.cause_suffix(broken);
+                let state = self.state_suffix(": ", broken);
                 let lasted = match runs.next() {
                     Some((back, _)) => format!("for {}", back.since(broken)),
                     None => "until the end".to_string(),
                 };
                 format!(
-                    "reached at {at:#}, but false from {broken:#} ({after} later) {lasted}{cause}{found}; \
-                     must hold for {stays}"
+                    "reached at {at:#}, but false from {broken:#} ({after} later) \
+                     {lasted}{cause}{state}; must hold for {stays}"
                 )
             }
         }
     }
-}
 
-/// Evaluates the pulses of one interval, which are logged events if `are_events` is set and lookups
-/// otherwise.
-fn evaluate_pulses(
-    mode: Mode,
-    p: &Pulses,
-    are_events: bool,
-    until: SimTime,
-    end: SimTime,
-) -> VerdictWithDetail {
-    let all = p.good + p.bad;
-    if all == 0 && mode != Mode::Reach {
-        return (Inconclusive, "no lookups occurred in the checked period".into());
+    /// Evaluates the pulses of the interval that ends at `until`.
+    fn evaluate_pulses(&self, pulses: &Pulses, until: SimTime, end: SimTime) -> VerdictWithDetail {
+        let total = pulses.good + pulses.bad;
+        if total == 0 && self.is_of_log_entries {
+            return match self.mode {
+                Mode::Never => (Pass, "never occurred".into()),
+                _ if until > end => (Inconclusive, format!("the run ended before {until:#}")),
+                _ => (Fail, "never occurred".into()),
+            };
+        }
+        if total == 0 && self.mode != Mode::Reach {
+            return (Inconclusive, "no lookups occurred in the checked period".into());
+        }
+        let logged = || format!("logged {}", pluralize(total, "time"));
+        match self.mode {
+            Mode::Always => match pulses.first_bad {
+                None if self.is_of_log_entries => (Pass, logged()),
+                None => (Pass, format!("{total} of {total} lookups passed")),
+                Some(at) => (
+                    Fail,
+                    format!(
+                        "{} of {total} lookups violated the condition, first at {at:#}",
+                        pulses.bad
+                    ),
+                ),
+            },
+            Mode::Never => match pulses.first_good {
+                None => (Pass, format!("0 of {total} lookups matched")),
+                Some(at) if self.is_of_log_entries => {
+                    (Fail, format!("{}, first at {at:#}", logged()))
+                }
+                Some(at) => {
+                    (Fail, format!("{} of {total} lookups matched, first at {at:#}", pulses.good))
+                }
+            },
+            Mode::Reach => match pulses.first_good {
+                Some(at) => (Pass, format!("reached at {at:#}")),
+                None => (Fail, format!("0 of {} lookups matched", pulses.bad)),
+            },
+            Mode::Goal { .. } => self.evaluate_pulse_goal(pulses, until, end),
+        }
     }
-    let logged = || format!("logged {}", pluralize(all, "time"));
-    match mode {
-        Mode::Always => match p.first_bad {
-            None if are_events => (Pass, logged()),
-            None => (Pass, format!("{all} of {all} lookups passed")),
-            Some(at) => (
-                Fail,
-                format!("{} of {all} lookups violated the condition, first at {at:#}", p.bad),
-            ),
-        },
-        Mode::Never => match p.first_good {
-            None => (Pass, format!("0 of {all} lookups matched")),
-            Some(at) if are_events => (Fail, format!("{}, first at {at:#}", logged())),
-            Some(at) => (Fail, format!("{} of {all} lookups matched, first at {at:#}", p.good)),
-        },
-        Mode::Reach => match p.first_good {
-            Some(at) => (Pass, format!("reached at {at:#}")),
-            None => (Fail, format!("0 of {} lookups matched", p.bad)),
-        },
-        Mode::Goal { .. } => match (p.good_since, p.last_bad) {
-            (Some(at), _) if at <= until => (Pass, format!("reached at {at:#}")),
+
+    /// Evaluates a goal with the deadline `until` on at least one pulse.
+    fn evaluate_pulse_goal(
+        &self,
+        pulses: &Pulses,
+        until: SimTime,
+        end: SimTime,
+    ) -> VerdictWithDetail {
+        match (pulses.good_since, pulses.last_bad) {
+            (Some(at), _) if at <= until => match self.why_unconfirmed(pulses, end) {
+                Some(reason) => (Inconclusive, reason),
+                None => (Pass, format!("reached at {at:#}")),
+            },
             _ if until > end => {
                 (Inconclusive, format!("the run ended before the deadline ({until:#})"))
             }
-            (_, Some(at)) => match p.first_good.filter(|first| *first < at) {
+            (_, Some(at)) => match pulses.first_good.filter(|first| *first < at) {
                 Some(first) => {
                     let relapse = format!("true at {first:#}, but false again at {at:#}");
                     (Fail, format!("{relapse}; it had to stay true from {until:#} at the latest"))
@@ -624,7 +669,7 @@ fn evaluate_pulses(
                 (Fail, format!("missed the deadline ({until:#}); reached at {at:#}"))
             }
             (None, None) => unreachable!("every pulse is good or bad"),
-        },
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use crate::recording::active_intervals::ActiveIntervals;
 use winstorm_base::figures::{grouped, metric_value, pluralize, value as with_unit};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::MetricDefinition;
-use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::metrics::{Metric, Verdict};
 use winstorm_scenario::{
     Figure, IntervalCondition, Limit, LimitValue, MetricCondition, Tally, View, amounts,
@@ -48,45 +48,66 @@ impl CountedLookups {
 }
 
 /// Divides an interval into windows of length `window`. The last window includes the remainder.
-pub(crate) fn windows_of(
-    (from, until): (SimTime, SimTime),
-    window: SimDuration,
-) -> Vec<(SimTime, SimTime)> {
+fn windows_of((from, until): (SimTime, SimTime), window: SimDuration) -> Vec<(SimTime, SimTime)> {
     let count = (until.since(from).0 / window.0.max(1)).max(1);
     let edge = |i: u64| if i == count { until } else { from + window * i };
     (0..count).map(|i| (edge(i), edge(i + 1))).collect()
 }
 
-/// Counts a completed lookup in every interval that contains its end time. `counted` holds the
-/// counts of all `intervals`.
-///
-/// Returns `true` if the lookup changed whether any interval satisfies the condition.
-#[inline]
-pub(crate) fn count(
-    tally: &Tally,
-    (client, at): (HostId, SimTime),
-    (answer, is_goal): (LookupResult, bool),
-    intervals: &mut ActiveIntervals,
-    counted: &mut [CountedLookups],
-) -> bool {
-    let mut has_changed = false;
-    let is_missed = answer == LookupResult::ClientDown;
-    if client.index_in(&tally.hosts).is_none() || is_missed && !tally.includes_missed {
-        return false;
+/// The windows in which a [`Tally`] counts lookups, and the counts so far.
+pub(crate) struct TallyWindows {
+    /// The length of a window, or `None` if each checked interval is a single window.
+    pub(crate) length: Option<SimDuration>,
+    /// The windows in order of time.
+    windows: Vec<CountedInterval>,
+    /// The indices of the `windows` that are in progress.
+    active: ActiveIntervals,
+}
+
+impl TallyWindows {
+    /// Divides `intervals` into windows of the given `length`, which are counted separately.
+    pub(crate) fn new(length: Option<SimDuration>, intervals: &[(SimTime, SimTime)]) -> Self {
+        let mut spans: Vec<_> = match length {
+            Some(length) => intervals.iter().flat_map(|&span| windows_of(span, length)).collect(),
+            None => intervals.to_vec(),
+        };
+        spans.sort();
+        let active = ActiveIntervals::new(&spans, SimDuration::ZERO);
+        let windows = spans.into_iter().map(|span| (span, CountedLookups::default())).collect();
+        TallyWindows { length, windows, active }
     }
-    for index in intervals.advance_to(at) {
-        let counted = &mut counted[index];
-        let hit = u64::from((tally.counts)(answer));
-        counted.hits += hit;
-        counted.all += 1;
-        counted.missed += u64::from(is_missed);
-        let holds = counted.holds(tally);
-        let fails_again = is_goal && !holds && !(tally.holds)(hit, 1);
-        if counted.held.replace(holds) != Some(holds) || fails_again {
-            (counted.changed_at, has_changed) = (Some(at), true);
+
+    /// Returns each window with its counts, in order of time.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = CountedInterval> {
+        self.windows.iter().copied()
+    }
+
+    /// Counts a completed lookup in every window that contains its end time.
+    ///
+    /// Returns `true` if the lookup has set [`CountedLookups::changed_at`] of any window.
+    #[inline]
+    pub(crate) fn count(&mut self, tally: &Tally, mode: Mode, lookup: &Lookup) -> bool {
+        let Lookup { client, ended: at, answer, .. } = *lookup;
+        let is_goal = matches!(mode, Mode::Goal { .. });
+        let mut has_changed = false;
+        let is_missed = answer == LookupResult::ClientDown;
+        if HostId(client).index_in(&tally.hosts).is_none() || is_missed && !tally.includes_missed {
+            return false;
         }
+        for index in self.active.advance_to(at) {
+            let (_, counted) = &mut self.windows[index];
+            let hit = u64::from((tally.counts)(answer));
+            counted.hits += hit;
+            counted.all += 1;
+            counted.missed += u64::from(is_missed);
+            let holds = counted.holds(tally);
+            let fails_again = is_goal && !holds && !(tally.holds)(hit, 1);
+            if counted.held.replace(holds) != Some(holds) || fails_again {
+                (counted.changed_at, has_changed) = (Some(at), true);
+            }
+        }
+        has_changed
     }
-    has_changed
 }
 
 /// An interval and its lookup counts.
@@ -152,14 +173,14 @@ pub(crate) fn evaluate_tallies(
 pub(crate) fn account_for_empty_windows(
     (verdict, detail): VerdictWithDetail,
     mode: Mode,
-    tallies: &[CountedLookups],
+    windows: &TallyWindows,
 ) -> VerdictWithDetail {
-    let silent = tallies.iter().filter(|tally| tally.all == 0).count();
+    let silent = windows.iter().filter(|(_, counted)| counted.all == 0).count();
     let each = matches!(mode, Mode::Always | Mode::Never);
     if silent == 0 || !each || verdict != Verdict::Pass {
         return (verdict, detail);
     }
-    let all = tallies.len();
+    let all = windows.iter().count();
     let detail = format!("{detail}; {silent} of {all} windows had no lookups to check");
     (if silent * 2 >= all { Verdict::Inconclusive } else { verdict }, detail)
 }

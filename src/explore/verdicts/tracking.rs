@@ -1,20 +1,24 @@
 //! The state that is kept for the condition of an expectation during a run.
+//!
+//! A [`Tracking`] cannot own its condition, which belongs to the plan. [`Tracking::new`] chooses
+//! the state for each kind of condition, and [`Tracking::evidence`] pairs the two again, so that
+//! verdicts match on one enum. A new kind of condition needs an arm in both functions.
 
 use super::signal::{Mode, Signal, Truth};
-use super::tallies::{CountedLookups, windows_of};
-use crate::recording::active_intervals::ActiveIntervals;
-use winstorm_base::{SimDuration, SimTime};
+use super::tallies::{TallyWindows, metric_is_final};
+use winstorm_base::SimTime;
 use winstorm_scenario::{
-    AffectedHosts, ConditionEvaluation, Confirmation, PerHostCondition, Tally, View,
+    AffectedHosts, ConditionEvaluation, Confirmation, IntervalCondition, MetricCondition,
+    PerHostCondition, Tally, View,
 };
 use winstorm_sim::{HostEvent, HostId};
 
 /// The way in which a condition is tracked during a run.
 pub(crate) enum Tracking {
+    /// The value of the condition is recorded as host events and lookups occur.
     Signal(Signal),
-    /// The condition limits a count of lookups, and is evaluated at the end of the run. The fields
-    /// are the time intervals, the lookups counted in each, and the intervals that are in progress.
-    Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>, ActiveIntervals),
+    /// The condition limits a count of lookups, and is evaluated at the end of the run.
+    Tally(TallyWindows),
     /// The condition is evaluated at the end, from the metrics alone.
     Metric,
     /// The condition is evaluated at the end of the run, from the observations made in these time
@@ -22,7 +26,72 @@ pub(crate) enum Tracking {
     Intervals(Vec<(SimTime, SimTime)>),
 }
 
+/// A condition together with what has been recorded about it.
+#[derive(Copy, Clone)]
+pub(crate) enum Evidence<'a> {
+    Signal(&'a Signal),
+    Aggregate(Aggregate<'a>),
+}
+
+/// A condition that has one value for a whole interval, or for the whole run.
+#[derive(Copy, Clone)]
+pub(crate) enum Aggregate<'a> {
+    Tally(&'a Tally, &'a TallyWindows),
+    Metric(&'a MetricCondition),
+    Intervals(&'a IntervalCondition, &'a [(SimTime, SimTime)]),
+}
+
+impl Aggregate<'_> {
+    /// Returns whether the rest of an interval cannot change the value `holds` of the condition.
+    pub(crate) fn is_final(self, holds: bool) -> bool {
+        match self {
+            Aggregate::Tally(tally, _) => !holds && tally.is_final,
+            Aggregate::Metric(metric) => metric_is_final(metric, holds),
+            Aggregate::Intervals(condition, _) => (condition.is_final)(holds),
+        }
+    }
+}
+
 impl Tracking {
+    /// Creates the state for a `condition` that is checked in `intervals`.
+    pub(crate) fn new(
+        condition: &ConditionEvaluation,
+        mode: Mode,
+        intervals: Vec<(SimTime, SimTime)>,
+    ) -> Tracking {
+        use ConditionEvaluation::{Each, Event, Interval, Level, Lookup, Metric, Tally};
+        match condition {
+            Level(_) | Each(_) => Tracking::Signal(Signal::level(mode, intervals)),
+            Lookup(..) => Tracking::Signal(Signal::pulses(mode, intervals)),
+            Event(..) => Tracking::Signal(Signal::events(mode, intervals)),
+            Tally(tally) => Tracking::Tally(TallyWindows::new(tally.window, &intervals)),
+            Metric(_) => Tracking::Metric,
+            Interval(_) => Tracking::Intervals(intervals),
+        }
+    }
+
+    /// Pairs the state with `condition`, which must be the one given to [`Tracking::new`].
+    pub(crate) fn evidence<'a>(&'a self, condition: &'a ConditionEvaluation) -> Evidence<'a> {
+        use ConditionEvaluation::{Each, Event, Interval, Level, Lookup, Metric, Tally};
+        match (condition, self) {
+            (Level(_) | Each(_) | Lookup(..) | Event(..), Tracking::Signal(signal)) => {
+                Evidence::Signal(signal)
+            }
+            (Tally(tally), Tracking::Tally(windows)) => {
+                Evidence::Aggregate(Aggregate::Tally(tally, windows))
+            }
+            (Metric(metric), Tracking::Metric) => Evidence::Aggregate(Aggregate::Metric(metric)),
+            (Interval(condition), Tracking::Intervals(intervals)) => {
+                Evidence::Aggregate(Aggregate::Intervals(condition, intervals))
+            }
+            // The kinds are listed so that a new one is a compile error here.
+            (
+                Level(_) | Each(_) | Lookup(..) | Event(..) | Tally(_) | Metric(_) | Interval(_),
+                _,
+            ) => unreachable!("the tracking was created for another condition"),
+        }
+    }
+
     /// Returns the times at which the expectation can fail merely because a checked interval begins
     /// or ends.
     ///
@@ -41,20 +110,6 @@ impl Tracking {
         }
     }
 
-    /// Creates a tracker that counts lookups in each of the time intervals `intervals`. If `tally`
-    /// specifies a window length, the intervals are divided into windows, and each window is
-    /// counted separately.
-    pub(crate) fn tally(tally: &Tally, intervals: &[(SimTime, SimTime)]) -> Tracking {
-        let mut intervals: Vec<_> = match tally.window {
-            Some(window) => intervals.iter().flat_map(|&s| windows_of(s, window)).collect(),
-            None => intervals.to_vec(),
-        };
-        intervals.sort();
-        let counted = vec![CountedLookups::default(); intervals.len()];
-        let active = ActiveIntervals::new(&intervals, SimDuration::ZERO);
-        Tracking::Tally(intervals, counted, active)
-    }
-
     /// Returns `true` if a goal with this condition must wait for a step to take effect. Without
     /// the wait, the state left over from before the step could satisfy the goal.
     ///
@@ -62,7 +117,7 @@ impl Tracking {
     /// occur while the step is still taking effect.
     pub(crate) fn can_hold_before(&self) -> bool {
         match self {
-            Tracking::Signal(signal) => !signal.silence_counts,
+            Tracking::Signal(signal) => !signal.is_of_log_entries,
             Tracking::Tally(..) => true,
             Tracking::Intervals(_) | Tracking::Metric => false,
         }
@@ -70,15 +125,13 @@ impl Tracking {
 
     /// Restarts the tracking of the condition so that it covers only `interval`. Kinds of tracking
     /// that always count from the start of the run are unchanged.
-    pub(crate) fn restart(&mut self, how: &ConditionEvaluation, interval: (SimTime, SimTime)) {
-        match (&mut *self, how) {
-            (Tracking::Signal(signal), _) => signal.restart(interval),
-            (Tracking::Tally(..), ConditionEvaluation::Tally(tally)) => {
-                *self = Tracking::tally(tally, &[interval])
-            }
+    pub(crate) fn restart(&mut self, interval: (SimTime, SimTime)) {
+        match self {
+            Tracking::Signal(signal) => signal.restart(interval),
+            Tracking::Tally(windows) => *windows = TallyWindows::new(windows.length, &[interval]),
             // Such conditions are observed while the step takes effect, so they count from the
             // start.
-            _ => {}
+            Tracking::Metric | Tracking::Intervals(_) => {}
         }
     }
 
@@ -89,7 +142,7 @@ impl Tracking {
                 Truth::Pulses(pulses) => pulses.iter().map(|p| p.good + p.bad).sum(),
                 Truth::Level(_) => 0,
             },
-            Tracking::Tally(_, tallies, _) => tallies.iter().map(|tally| tally.all).sum(),
+            Tracking::Tally(windows) => windows.iter().map(|(_, counted)| counted.all).sum(),
             Tracking::Metric | Tracking::Intervals(_) => 0,
         }
     }
