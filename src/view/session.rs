@@ -1,4 +1,9 @@
 //! Decodes the page's requests and dispatches them. [`Reply`] declares the answers.
+//!
+//! A session keeps no state for a page: each request carries the whole [`Source`] that it is about.
+//! Recent runs are cached by their source, and a run that has left the cache is executed again.
+//! Everything that can change a run must therefore be part of `Source`, and a cancelled run must
+//! never enter the cache.
 
 use crate::client::{Answer, Client, Message, ensure_wanted, report_progress};
 use crate::folder::Folder;
@@ -137,7 +142,7 @@ impl Session {
                 let text = examples::text(&name).ok_or(format!("there is no example {name}"))?;
                 Ok(Reply::Open { text: text.into(), revision: None, generation: 0 })
             }
-            Request::Open { name, .. } => {
+            Request::Open { name, is_example: false } => {
                 let (text, revision) = self.folder()?.read(&name)?;
                 let generation = self.folder()?.generation();
                 Ok(Reply::Open { text, revision: Some(revision), generation })
@@ -253,9 +258,9 @@ impl Session {
         let Err(errors) = self.try_load(&source, &[])? else { return Ok(source.text) };
 
         let Note { file, line, message, .. } = errors.errors().swap_remove(0);
-        let is_own = file == self.loader(&source)?.path.display().to_string();
+        let is_in_source = file == self.loader(&source)?.path.display().to_string();
         let place = match source.text.lines().nth(line as usize - 1) {
-            Some(text) if is_own => format!("the line `{}`", text.trim()),
+            Some(text) if is_in_source => format!("the line `{}`", text.trim()),
             _ => format!("line {line} of {file}"),
         };
         Err(format!("first change {place}, which would be wrong: {message}").into())
@@ -285,6 +290,7 @@ impl Session {
     ) -> Answer<Result<SweepPlan, Diagnostics>> {
         let (loaded, files) = self.loader(source)?.load_listing_files(&source.text, overrides, &[]);
         if !source.is_example {
+            // The first file is the scenario itself.
             self.folder()?.watch(files.into_iter().skip(1));
         }
         Ok(loaded)
@@ -313,6 +319,7 @@ impl Session {
     /// Returns the run of `source`, which is executed unless it is among the recent ones.
     fn run(&self, source: Source, client: &dyn Client) -> Answer<Arc<Run>> {
         let recent = || self.runs.lock().expect("the list is only searched and reordered");
+        // The lock is released during the run, so another request may add the same run meanwhile.
         let known = recent().iter().find(|run| run.source == source).cloned();
         let run = match known {
             Some(run) => run,
@@ -347,6 +354,7 @@ impl Session {
             ..RunOptions::default()
         };
         let result = winstorm_explore::run(&source.name, &plan, options)?;
+        // A cancelled run returns a partial result, which must not be cached.
         ensure_wanted(client)?;
         Ok(Run { source, plan, result })
     }
@@ -371,11 +379,11 @@ impl Run {
     /// changed since the run `previous`.
     fn describe(&self, previous: Option<&Run>) -> RunSummary {
         let Run { plan, result, .. } = self;
-        let own = Lookups::of(plan, result);
+        let current = Lookups::of(plan, result);
         let before = previous.and_then(|run| Lookups::of(&run.plan, &run.result));
-        let changes = own.as_ref().zip(before).map(|(own, before)| LookupChanges {
-            lost: own.lost_since(&before),
-            regained: before.regained_in(own),
+        let changes = current.as_ref().zip(before).map(|(current, before)| LookupChanges {
+            lost: current.lost_since(&before),
+            regained: before.regained_in(current),
         });
         let picture = data::picture(result, plan, SPANS_MAX);
         let protocols =
@@ -393,7 +401,7 @@ impl Run {
             symptom: plan.kb.as_ref().map(|article| article.symptom.clone()),
             has_lookups: result.activity.lookup_log.as_ref().is_some_and(|log| !log.is_empty()),
             are_lookups_estimated: lookups::are_estimated(plan),
-            lookup_problems: own.as_ref().map(Lookups::problems).unwrap_or_default(),
+            lookup_problems: current.as_ref().map(Lookups::problems).unwrap_or_default(),
             lookup_changes: changes,
             lookup_caveats: lookups::caveats(plan, result),
         }
