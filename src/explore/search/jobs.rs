@@ -14,13 +14,13 @@ use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
 use super::outages::{add_long_outages, add_repeated_steps, add_single_points, round_down};
 use super::point::{Part, Point, PointFault};
 use super::recorder::{Recorder, Scope};
-use super::verdict::{has_changed_course, is_bug, is_documented};
-use crate::diagnosis::{Diagnosis, DiagnosisError};
+use super::trial::{
+    Finding, Stopped, Trial, distinct_titles, failures, first_of, reached, titles_of,
+};
+use super::verdict::{has_changed_course, is_bug};
 use crate::execution::firing::Firings;
-use crate::pool::catch_panic;
 use crate::run::run_watched;
 use crate::shrink::{comment, pretty_toml_of};
-use crate::sweep::summarize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::{
@@ -28,10 +28,9 @@ use winstorm_base::{
 };
 use winstorm_scenario::metrics::studies::failures::signature_of_abort;
 use winstorm_scenario::metrics::studies::search::{
-    AddedFault, Baseline, PointClass, Reproduction, SearchOutline, SearchResults,
+    Baseline, PointClass, Reproduction, SearchOutline, SearchResults,
 };
 use winstorm_scenario::metrics::studies::single_points::SinglePoint;
-use winstorm_scenario::metrics::studies::sweep::distinct;
 use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
 use winstorm_scenario::{EntryRef, FaultRef, PerformsLookups, Plan, SweepPlan, Trigger};
 
@@ -42,9 +41,6 @@ const SECOND_FAULTS: usize = 8;
 const SWARM_SEEDS: u64 = 8;
 /// The lowest seed that a scenario file cannot hold, because TOML integers are signed.
 const SEED_END: u64 = 1 << 63;
-
-/// A callback that is polled to decide whether to give up.
-type Stopped<'a> = &'a (dyn Fn() -> bool + Sync);
 
 /// The options that determine the jobs of a search.
 #[derive(Copy, Clone, Debug)]
@@ -133,30 +129,11 @@ struct BaselineRun {
     instants: Vec<SimTime>,
 }
 
-/// A run with added faults.
-struct Trial {
-    faults: Vec<AddedFault>,
-    /// The time at which all the added faults have ended.
-    healed: SimTime,
-    plan: Arc<Plan>,
-    /// The result, or the description of a panic or stall.
-    outcome: Result<RunResult, String>,
-}
-
 /// A failure of a trial that its baseline does not have.
 struct NewFailure {
     /// The index in [`RunResult::expectations`].
     index: usize,
     is_bug: bool,
-}
-
-/// A failure that the added faults do not excuse.
-struct Finding {
-    /// The key that failures with the same cause share.
-    signature: String,
-    reproduction: Reproduction,
-    /// Whether the simulated product is known to fail in this way.
-    is_documented: bool,
 }
 
 impl Search {
@@ -804,97 +781,4 @@ fn note_single_points(plan: &Plan, at: SimTime, classes: &[ChosenClass], notes: 
                     `--single-points` tries each.";
         notes.push(note.into());
     }
-}
-
-impl Trial {
-    fn reproduction(
-        &self,
-        job: u64,
-        baseline: usize,
-        violated: String,
-        detail: &str,
-    ) -> Reproduction {
-        Reproduction {
-            job,
-            baseline,
-            faults: self.faults.clone(),
-            violated,
-            detail: detail.into(),
-            cause: None,
-            is_internal: false,
-            excused: Vec::new(),
-            runs: 1,
-        }
-    }
-
-    /// Returns the indices of the scenario's expectations that failed, except `index`.
-    fn other_failures(&self, index: usize) -> Vec<usize> {
-        let failed = self.outcome.iter().flat_map(failures);
-        failed.filter(|&other| other != index && other < self.plan.expects.len()).collect()
-    }
-
-    /// Investigates the failure at `index`.
-    fn finding(
-        &self,
-        job: u64,
-        baseline: usize,
-        index: usize,
-        stopped: Stopped<'_>,
-    ) -> Result<Finding, SearchError> {
-        let result = self.outcome.as_ref().expect("only a finished run has failures");
-        let failure = &result.expectations[index];
-        let diagnosis = Diagnosis::new(&self.plan, result, failure, stopped)
-            .expect("a failure has a violation");
-        let causes = match catch_panic(|| diagnosis.causes()) {
-            Ok(Err(DiagnosisError::Stopped)) => return Err(SearchError::Stopped),
-            Ok(Ok(findings)) => findings.causes,
-            // The failure is a finding even if its cause cannot be determined.
-            _ => Vec::new(),
-        };
-        let violation = failure.violation.as_ref().expect("a failure has a violation");
-        let is_documented = is_documented(violation, &causes, &self.plan);
-        let invariant = violation.invariant.map(String::from);
-        let violated = invariant.clone().unwrap_or_else(|| failure.title());
-        let (signature, cause) = summarize(&causes).unzip();
-        let key = invariant.or(signature).unwrap_or_else(|| failure.title());
-        let reproduction = self.reproduction(job, baseline, violated, &failure.describe());
-        let reproduction =
-            Reproduction { cause, excused: self.other_failures(index), ..reproduction };
-        Ok(Finding { signature: key, reproduction, is_documented })
-    }
-}
-
-/// Returns the indices of the expectations and invariants that failed in `result`.
-fn failures(result: &RunResult) -> impl Iterator<Item = usize> {
-    (0..result.expectations.len())
-        .filter(|&index| result.expectations[index].verdict == Verdict::Fail)
-}
-
-/// Returns the earliest violated invariant among `failures`, or else the earliest failure.
-fn first_of(failures: impl Iterator<Item = usize>, result: &RunResult) -> Option<usize> {
-    let violation = |index: usize| result.expectations[index].violation.as_ref();
-    failures.min_by_key(|&index| {
-        violation(index).map(|violation| (violation.invariant.is_none(), violation.at))
-    })
-}
-
-/// Returns the titles of the expectations that only some run has to reach, and that `result` has
-/// reached.
-fn reached(plan: &Plan, result: &RunResult) -> impl Iterator<Item = String> {
-    let titled = plan.expects.iter().zip(&result.expectations).zip(titles_of(result));
-    titled
-        .filter(|((expect, outcome), _)| {
-            expect.is_for_some_run() && outcome.verdict == Verdict::Pass
-        })
-        .map(|(_, title)| title)
-}
-
-/// Returns a distinct title for each expectation of `result`.
-fn titles_of(result: &RunResult) -> Vec<String> {
-    distinct_titles(result.expectations.iter().map(|outcome| outcome.title()))
-}
-
-/// Returns `titles`, with a number added to each title that repeats an earlier one.
-fn distinct_titles(titles: impl Iterator<Item = String>) -> Vec<String> {
-    distinct(Vec::from_iter(titles).iter().map(String::as_str))
 }

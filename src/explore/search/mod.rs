@@ -11,6 +11,7 @@ mod lineage;
 mod outages;
 mod point;
 mod recorder;
+mod trial;
 mod verdict;
 
 pub use baseline::SearchError;

@@ -2,6 +2,8 @@
 
 pub(crate) mod caveats;
 pub(crate) mod evaluator;
+mod expectation;
+mod outcome;
 pub(crate) mod signal;
 pub(crate) mod tallies;
 pub(crate) mod tracking;
