@@ -1,4 +1,8 @@
 //! Converts data pulled from a server or seen in captures into the same facts that files produce.
+//!
+//! The facts about a host go to the export at the index of its capture file, and those about the
+//! whole capture go to the first export. DNS proxies are marked only after all hosts and servers
+//! have been added, because marking them edits those facts.
 
 use super::facts::*;
 use crate::audit::{NameVerdict, is_through_dns};
@@ -136,38 +140,15 @@ impl Export {
         if !asks && !uses_netbios && host.wins_servers.is_empty() && lease.is_none() {
             return;
         }
-        let is_person = |name: &NetbiosName| {
-            name.suffix() == Suffix::MESSENGER
-                && !host.names.contains_key(&name.with_suffix(Suffix::WORKSTATION))
-        };
-        // The master browser role moves between hosts, and WINS keeps neither of its names for the
-        // host.
-        let is_kept = |name: &NetbiosName| {
-            name.suffix() != Suffix::LOCAL_MASTER
-                && *name != NetbiosName::MSBROWSE
-                && !is_person(name)
-        };
-        let mut names: SortedMap<Ipv4Addr, Vec<_>> = SortedMap::new();
-        for (name, how) in host.names.iter().filter(|(name, how)| is_kept(name) && !how.is_given_up)
-        {
-            names.entry(how.address).or_default().push((*name, how.is_group));
+        let mut names_of_others: SortedMap<Ipv4Addr, Vec<_>> = SortedMap::new();
+        for (name, how) in &host.names {
+            if stays_with_host(host, name) && !how.is_given_up {
+                names_of_others.entry(how.address).or_default().push((*name, how.is_group));
+            }
         }
-        let own = names.remove(&address).unwrap_or_default();
-        let leased = host.lease.as_deref().map(options_of).unwrap_or_default();
-        let wins = non_empty(&host.wins_servers);
-        let options = OptionFacts {
-            wins: wins.clone(),
-            // Tools call themselves B-nodes when they talk to a server.
-            node_type: host
-                .node_type
-                .filter(|&node_type| node_type != NodeType::B || wins.is_none()),
-            netbios_scope: Some(host.scope.clone()).filter(|scope| !scope.is_none()),
-            dns: non_empty(&host.dns_servers),
-            domain: host.dns_suffixes.first().cloned(),
-            ..OptionFacts::default()
-        };
+        let names = names_of_others.remove(&address).unwrap_or_default();
         let is_own = |name: &NetbiosName| {
-            !names.values().flatten().any(|(other, _)| other.base() == name.base())
+            !names_of_others.values().flatten().any(|(other, _)| other.base() == name.base())
         };
         let subnet = by_mask.or_else(|| by_broadcast(address, host.broadcast_address?));
         self.clients.push(ClientFact {
@@ -175,7 +156,7 @@ impl Export {
             name: host.computer().filter(is_own).map(|name| name.text_in(self.code_page)),
             addresses: vec![(address, subnet)],
             by_dhcp: lease.map(|_| true),
-            options: options.or(&leased),
+            options: options_in_use(host),
             search: if host.dns_suffixes.len() > 1 {
                 host.dns_suffixes.clone()
             } else {
@@ -184,12 +165,13 @@ impl Export {
             server_type: host.announced.map(|text| text.server_type.0),
             profile: host.system().and_then(|system| system.profile),
             is_windows: host.system().is_some_and(|system| system.text.starts_with("Windows")),
-            names: own,
+            names,
             ..ClientFact::default()
         });
         // Add the hosts on whose behalf this one registered names.
-        for (address, names) in names {
-            let options = OptionFacts { wins: wins.clone(), ..OptionFacts::default() };
+        for (address, names) in names_of_others {
+            let wins = non_empty(&host.wins_servers);
+            let options = OptionFacts { wins, ..OptionFacts::default() };
             let host = ClientFact::new(self.cite_file(), address);
             self.clients.push(ClientFact { names, options, ..host });
         }
@@ -281,6 +263,29 @@ impl Export {
             ..WinsServerFact::default()
         });
     }
+}
+
+/// Returns `false` for the name of a user, and for the names of the master browser. That role moves
+/// between hosts, and WINS keeps neither of its names for the host.
+fn stays_with_host(host: &SeenHost, name: &NetbiosName) -> bool {
+    let is_user = name.suffix() == Suffix::MESSENGER
+        && !host.names.contains_key(&name.with_suffix(Suffix::WORKSTATION));
+    !is_user && name.suffix() != Suffix::LOCAL_MASTER && *name != NetbiosName::MSBROWSE
+}
+
+/// Returns the options that `host` was seen to use. Its lease supplies the others.
+fn options_in_use(host: &SeenHost) -> OptionFacts {
+    let wins = non_empty(&host.wins_servers);
+    let observed = OptionFacts {
+        // Tools call themselves B-nodes when they talk to a server.
+        node_type: host.node_type.filter(|&node_type| node_type != NodeType::B || wins.is_none()),
+        wins,
+        netbios_scope: Some(host.scope.clone()).filter(|scope| !scope.is_none()),
+        dns: non_empty(&host.dns_servers),
+        domain: host.dns_suffixes.first().cloned(),
+        ..OptionFacts::default()
+    };
+    observed.or(&host.lease.as_deref().map(options_of).unwrap_or_default())
 }
 
 /// Returns the key for a name that `server` takes from DNS, which ignores the NetBIOS suffix.

@@ -4,6 +4,9 @@
 //! A file belongs to the host whose `smb.conf` has the same stem or folder, or whose computer name
 //! is that stem or folder. If the sources have a folder for each computer, the files in one folder
 //! belong together. Any other file belongs to the only Samba host, or to a placeholder client.
+//!
+//! The `smb.conf` files are therefore assigned first, then the folders, and then the other files.
+//! Of two files of one kind for a host, the first is used and the second is reported.
 
 use super::network::{ImportedHost, ImportedNetwork, is_usable};
 use super::zones::is_dns_name;
@@ -259,12 +262,12 @@ impl ImportedNetwork {
         host.files.insert(file.kind, export.file.clone());
 
         let new = file.settings.clone();
-        let own = &mut host.settings;
+        let settings = &mut host.settings;
         match file.kind {
             HostFileKind::SmbConf => {
-                own.smb_order = new.smb_order;
-                own.tags = new.tags;
-                own.realm = new.realm;
+                settings.smb_order = new.smb_order;
+                settings.tags = new.tags;
+                settings.realm = new.realm;
                 // The file has the complete list, whereas a capture shows only the servers in use.
                 let listed = export.clients.iter().find_map(|client| client.options.wins.clone());
                 if let Some(servers) = listed
@@ -279,7 +282,7 @@ impl ImportedNetwork {
                 self.add_client(&ClientFact { names: names.collect(), ..client });
             }
             HostFileKind::Nsswitch => {
-                own.order = new.order;
+                settings.order = new.order;
                 host.profile = Some("samba");
             }
             HostFileKind::ResolvConf => {
@@ -292,10 +295,11 @@ impl ImportedNetwork {
                     host.options.domain = Some(first.clone());
                     host.search = new.search;
                 }
-                own.name_servers = new.name_servers;
+                settings.name_servers = new.name_servers;
             }
             HostFileKind::Hosts => {
-                own.hosts = new.hosts.into_iter().filter(|(_, name)| is_dns_name(name)).collect();
+                settings.hosts =
+                    new.hosts.into_iter().filter(|(_, name)| is_dns_name(name)).collect();
             }
             HostFileKind::Lmhosts => {
                 host.lmhosts = export.lmhosts.iter().map(|(_, line)| *line).collect();
@@ -308,11 +312,11 @@ impl ImportedNetwork {
     /// Completes the resolution orders of a host whose profile has been chosen.
     pub(super) fn configure_orders(&self, host: &mut ImportedHost, lease: &OptionFacts) {
         let is_samba = host.is_samba();
-        let own = &mut host.settings;
+        let settings = &mut host.settings;
         if !is_samba {
-            own.order = None;
-            own.smb_order = None;
-            own.tags.clear();
+            settings.order = None;
+            settings.smb_order = None;
+            settings.tags.clear();
             return;
         }
 
@@ -320,29 +324,29 @@ impl ImportedNetwork {
         if host.search.iter().eq(&lease.domain) {
             host.search.clear();
         }
-        if own.order.is_none() {
+        if settings.order.is_none() {
             host.guessed.insert("dns.order", "import the host's nsswitch.conf");
         }
-        let order = own.order.get_or_insert(USUAL_ORDER.into());
+        let order = settings.order.get_or_insert(USUAL_ORDER.into());
         // The first server's "no such name" is final, and a public server knows no local name.
-        let first = own.name_servers.first().map(|&server| self.primary_address(server));
+        let first = settings.name_servers.first().map(|&server| self.primary_address(server));
         if first.is_some_and(|server| !self.dns_servers.contains(&server)) {
             order.retain(|&source| source != "dns");
         }
 
         if !host.files.contains_key(&HostFileKind::SmbConf) {
             host.guessed.insert("dns.smb_order", "import the host's smb.conf");
-            own.smb_order = Some(USUAL_SMB_ORDER.into());
+            settings.smb_order = Some(USUAL_SMB_ORDER.into());
         }
 
         // Each of the host's WINS servers stays only in the first tag that lists it.
         let servers = host.options.wins.clone().unwrap_or_default();
         let mut left = SortedSet::from_iter(servers);
-        for tag in &mut own.tags {
+        for tag in &mut settings.tags {
             let all = tag.iter().map(|&server| self.primary_address(server));
             *tag = all.filter(|server| left.remove(server)).collect();
         }
-        own.tags.retain(|tag| !tag.is_empty());
+        settings.tags.retain(|tag| !tag.is_empty());
     }
 
     /// Explains a lookup that used NetBIOS without a DNS query. Returns `true` if the likeliest
@@ -361,17 +365,18 @@ impl ImportedNetwork {
             return true;
         }
 
-        let own = &mut host.settings;
+        let settings = &mut host.settings;
         if !is_samba {
-            own.smb_order = Some(vec!["netbios", "sockets"]);
+            settings.smb_order = Some(vec!["netbios", "sockets"]);
             host.guessed.insert("dns.smb_order", "the host queried NetBIOS first, as Samba does");
         } else if lookup.asks_wins && !host.files.contains_key(&HostFileKind::Nsswitch) {
             // If Samba itself does not begin with WINS, the query came from nss_wins.
             let mut sources =
-                own.smb_order.iter().flatten().take_while(|&&source| source != "wins");
+                settings.smb_order.iter().flatten().take_while(|&&source| source != "wins");
             if sources.any(|&source| source == "sockets") {
-                let rest = own.order.take().unwrap_or_default();
-                own.order = Some(unique_in_order(["hosts", "netbios"].into_iter().chain(rest)));
+                let rest = settings.order.take().unwrap_or_default();
+                settings.order =
+                    Some(unique_in_order(["hosts", "netbios"].into_iter().chain(rest)));
             }
         }
         false

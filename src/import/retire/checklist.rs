@@ -1,4 +1,12 @@
 //! Orders the changes of a fix into the steps of a checklist.
+//!
+//! Every step belongs to a [`Phase`]. [`steps`] builds the steps subject by subject and then sorts
+//! them by phase. The sort is stable, so steps of one phase stay in the order in which they were
+//! built. The `rollout` module simulates the changes in the order of the checklist, so a change to
+//! the order of the phases must be made there too.
+//!
+//! Changes that are needed for different guesses get separate steps where possible, so that the
+//! reader can skip a step after settling its guess.
 
 use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData};
 use super::commands::dns::Record;
@@ -10,6 +18,7 @@ use super::site::nbt_key;
 use super::site::{Host, Site};
 use serde::{Serialize, Serializer};
 use std::fmt;
+use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
 use winstorm_dns::DnsSoftware;
@@ -123,45 +132,51 @@ pub(super) fn steps(
         let shared = by_hand.entry((guess.clone(), step.title.clone()));
         shared.or_insert(Step { guess, ..step }).hosts.extend(hosts);
     }
-    let mut all = record_steps(site, &with_commands, guess_of);
+
+    let mut steps = record_steps(site, &with_commands, guess_of);
     for step in by_hand.into_values() {
-        all.push(Step { hosts: unique_in_order(step.hosts.into_iter()), ..step });
+        steps.push(Step { hosts: unique_in_order(step.hosts.into_iter()), ..step });
     }
-    all.extend(global_names_step(site, changes, guess_of));
-    all.extend(dhcp_steps(site, changes, guess_of));
-    all.extend(host_steps(site, &with_commands, profiles, guess_of));
+    steps.extend(global_names_step(site, changes, guess_of));
+    steps.extend(dhcp_steps(site, changes, guess_of));
+    steps.extend(host_steps(site, &with_commands, profiles, guess_of));
     for change in &with_commands {
         match change {
-            Change::ZoneWins(name, servers) => {
-                let zone = site.zone(name).expect("the change is for a zone of this site");
-                let title = match &servers[..] {
-                    [] => format!("Remove the WINS lookup record from the zone {name}"),
-                    _ => {
-                        format!("Point the WINS lookup record of {name} to {}", join(servers, ", "))
-                    }
-                };
-                let script = dns::set_wins_record(name, &zone.zone.wins, servers);
-                let step = Step::new(Phase::ManualWins, title, zone.servers[..1].to_vec(), script);
-                let note = if zone.zone.wins.is_local {
-                    "The record is not replicated. Repeat this on every server of the zone that has one."
-                } else {
-                    "If the record is not replicated (`LOCAL`), omit `-Replicate`, and repeat this on \
-                     every server of the zone."
-                };
-                all.push(Step { notes: vec![Note::Remark(note.into())], ..step });
-            }
+            Change::ZoneWins(zone, servers) => steps.push(wins_record_step(site, zone, servers)),
             Change::StopServer(id) => {
+                let title = "Stop the WINS service".into();
                 let script = hosts::stop_wins(&site.hosts[id]);
-                all.push(Step::new(
-                    Phase::Stop,
-                    "Stop the WINS service".into(),
-                    vec![id.clone()],
-                    script,
-                ));
+                steps.push(Step::new(Phase::Stop, title, vec![id.clone()], script));
             }
             _ => {}
         }
     }
+    warn_of_stale_names(site, &mut steps);
+    steps.push(observation_step(changes));
+    sort_by_key(&mut steps, |step| step.phase);
+    steps
+}
+
+/// Returns the step that points the WINS lookup record of the zone `name` to `servers`.
+fn wins_record_step(site: &Site, name: &str, servers: &[Ipv4Addr]) -> Step {
+    let hosted = site.zone(name).expect("the change is for a zone of this site");
+    let title = match servers {
+        [] => format!("Remove the WINS lookup record from the zone {name}"),
+        _ => format!("Point the WINS lookup record of {name} to {}", join(servers, ", ")),
+    };
+    let script = dns::set_wins_record(name, &hosted.zone.wins, servers);
+    let step = Step::new(Phase::ManualWins, title, hosted.servers[..1].to_vec(), script);
+    let note = if hosted.zone.wins.is_local {
+        "The record is not replicated. Repeat this on every server of the zone that has one."
+    } else {
+        "If the record is not replicated (`LOCAL`), omit `-Replicate`, and repeat this on every \
+         server of the zone."
+    };
+    Step { notes: vec![Note::Remark(note.into())], ..step }
+}
+
+/// Adds a warning to the steps that make clients ask DNS, if DNS and NetBIOS disagree on a name.
+fn warn_of_stale_names(site: &Site, steps: &mut [Step]) {
     let stale = site.stale_names();
     if !stale.is_empty() {
         let warning = format!(
@@ -169,12 +184,16 @@ pub(super) fn steps(
              name by broadcast, unseen by any server, may get the address from DNS afterward.",
             abbreviate_list(&stale)
         );
-        for step in &mut all {
+        for step in steps {
             if matches!(step.phase, Phase::DnsOptions | Phase::Resolvers) {
                 step.notes.push(Note::Warning(warning.clone()));
             }
         }
     }
+}
+
+/// Returns the last step, which waits for the lookups that the scenario may lack.
+fn observation_step(changes: &Changes) -> Step {
     let stops_server = changes.iter().any(|change| matches!(change, Change::StopServer(_)));
     let keep =
         if stops_server { " Keep the stopped servers and their databases until then." } else { "" };
@@ -182,9 +201,7 @@ pub(super) fn steps(
         "Only names that the scenario looks up were verified.{keep} If a name is missing, undo the \
          steps in reverse order."
     );
-    all.push(Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", &note));
-    sort_by_key(&mut all, |step| step.phase);
-    all
+    Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", &note)
 }
 
 /// Returns `true` if `change` is for a host that gets the setting from DHCP, so that the step on the
@@ -202,74 +219,84 @@ fn is_made_by_dhcp(site: &Site, changes: &Changes, change: &Change) -> bool {
     }
 }
 
+/// A record that a step adds to a zone.
+struct NewRecord<'a> {
+    label: &'a str,
+    data: &'a RecordData,
+}
+
+/// Returns the steps that add records, one for each guess and zone.
 fn record_steps(
     site: &Site,
     changes: &Changes,
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
-    let mut by_zone: SortedMap<_, Vec<(&String, &RecordData)>> = SortedMap::new();
+    let mut by_zone: SortedMap<_, Vec<NewRecord>> = SortedMap::new();
     for change in changes {
         let Change::Record { zone, label, data } = change else { continue };
-        by_zone.entry((guess_of(change), zone)).or_default().push((label, data));
+        by_zone.entry((guess_of(change), zone)).or_default().push(NewRecord { label, data });
     }
-    let step = |((guess, zone), added): ((_, &String), Vec<(&String, &RecordData)>)| {
-        let software = site.zone(zone).map_or(DnsSoftware::Windows, |hosted| hosted.software);
-        let records =
-            Vec::from_iter(added.iter().flat_map(|(label, data)| Record::all(label, data)));
-        let labels = abbreviate_list(added.iter().map(|&(label, ..)| label));
-        let title = format!("Add {labels} to the zone {zone}");
-        let mut servers = servers_of(site, zone);
-        // dnsmasq has no zone transfers.
-        let others =
-            servers.split_off(if software == DnsSoftware::Dnsmasq { servers.len() } else { 1 });
-        let script = dns::add_records(software, zone, &records);
-        let mut step = Step { guess, ..Step::new(Phase::Records, title, servers, script) };
-        if software == DnsSoftware::Other {
-            let variant = |name, software| (name, dns::add_records(software, zone, &records));
-            step.variants =
-                [variant("BIND", DnsSoftware::Bind), variant("Windows", DnsSoftware::Windows)]
-                    .into();
+    let mut steps = Vec::new();
+    for ((guess, zone), added) in by_zone {
+        steps.push(Step { guess, ..record_step(site, zone, &added) });
+    }
+    steps
+}
+
+fn record_step(site: &Site, zone: &str, added: &[NewRecord]) -> Step {
+    let software = site.zone(zone).map_or(DnsSoftware::Windows, |hosted| hosted.software);
+    let records = Vec::from_iter(added.iter().flat_map(|new| Record::all(new.label, new.data)));
+    let labels = abbreviate_list(added.iter().map(|new| new.label));
+    let title = format!("Add {labels} to the zone {zone}");
+    let servers = servers_of(site, zone);
+    // dnsmasq has no zone transfers, so each of its servers must be edited.
+    let edited_count = if software == DnsSoftware::Dnsmasq { servers.len() } else { 1 };
+    let (edited, replicas) = servers.split_at(edited_count);
+    let script_for = |software| dns::add_records(software, zone, &records);
+    let mut step = Step::new(Phase::Records, title, edited.to_vec(), script_for(software));
+    if software == DnsSoftware::Other {
+        step.variants.insert("BIND", script_for(DnsSoftware::Bind));
+        step.variants.insert("Windows", script_for(DnsSoftware::Windows));
+    }
+    if !replicas.is_empty() && zone != GLOBAL_NAMES {
+        step.notes.push(Note::Remark(format!(
+            "Use the zone's primary server, and check that the records reach {}.",
+            abbreviate_list(replicas)
+        )));
+    }
+    let dns_servers = site.plan.dns_servers().map(|(host, _)| site.plan.name_of(host));
+    let forwarders =
+        Vec::from_iter(dns_servers.filter(|id| servers.iter().all(|server| server != id)));
+    if !forwarders.is_empty() {
+        step.notes.push(Note::Remark(format!(
+            "Check with `nslookup` that these DNS servers resolve the new names too: {}. If one \
+             of them is the zone's primary server, add the records there instead.",
+            forwarders.join(", ")
+        )));
+    }
+    step.notes.extend(added.iter().filter_map(|new| note_on_record(site, software, new)));
+    step
+}
+
+fn note_on_record(site: &Site, software: DnsSoftware, record: &NewRecord) -> Option<Note> {
+    let label = record.label;
+    let is_leased = |&address: &Ipv4Addr| site.is_leased(label, address);
+    match record.data {
+        RecordData::Addresses(addresses) if addresses.iter().any(is_leased) => {
+            Some(Note::Warning(format!(
+                "{label} gets its address from DHCP. Reserve {} for it if you have not yet, or \
+                 the record will lead to another computer later.",
+                join(addresses, " and ")
+            )))
         }
-        if !others.is_empty() && zone != GLOBAL_NAMES {
-            step.notes.push(Note::Remark(format!(
-                "Use the zone's primary server, and check that the records reach {}.",
-                abbreviate_list(others)
-            )));
+        RecordData::Alias(_) if label.contains('_') && software != DnsSoftware::Windows => {
+            Some(Note::Remark(format!(
+                "{label} must be an alias: BIND refuses the whole zone if an A record has an \
+                 underscore in its name."
+            )))
         }
-        let holders = servers_of(site, zone);
-        let forwarders = site.plan.dns_servers().map(|(host, _)| site.plan.name_of(host));
-        let forwarders =
-            Vec::from_iter(forwarders.filter(|id| holders.iter().all(|holder| holder != id)));
-        if !forwarders.is_empty() {
-            step.notes.push(Note::Remark(format!(
-                "Check with `nslookup` that these DNS servers resolve the new names too: {}. If one \
-                 of them is the zone's primary server, add the records there instead.",
-                forwarders.join(", ")
-            )));
-        }
-        for (label, data) in added {
-            match data {
-                RecordData::Addresses(all)
-                    if all.iter().any(|&address| site.is_leased(label, address)) =>
-                {
-                    step.notes.push(Note::Warning(format!(
-                        "{label} gets its address from DHCP. Reserve {} for it if you have \
-                         not yet, or the record will lead to another computer later.",
-                        join(all, " and ")
-                    )));
-                }
-                RecordData::Alias(_) if label.contains('_') && software != DnsSoftware::Windows => {
-                    step.notes.push(Note::Remark(format!(
-                        "{label} must be an alias: BIND refuses the whole zone if an A record has \
-                         an underscore in its name."
-                    )));
-                }
-                _ => {}
-            }
-        }
-        step
-    };
-    by_zone.into_iter().map(step).collect()
+        _ => None,
+    }
 }
 
 /// Returns the step that enables GlobalNames on the Windows DNS servers other than the one on which
@@ -281,6 +308,7 @@ fn global_names_step(
 ) -> Option<Step> {
     let is_global =
         |change: &&Change| matches!(change, Change::Record { zone, .. } if zone == GLOBAL_NAMES);
+    // `None` sorts first, so the step depends on a guess only if every record does.
     let guess = changes.iter().filter(is_global).map(guess_of).min()?;
     let plan = &site.plan;
     let first = servers_of(site, GLOBAL_NAMES).into_iter().next()?;
@@ -293,6 +321,36 @@ fn global_names_step(
     (!step.hosts.is_empty()).then_some(Step { guess, notes, ..step })
 }
 
+/// A step on clients, without its hosts. The order of the fields gives the order of the steps.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Action {
+    phase: Phase,
+    guess: Option<String>,
+    title: String,
+    script: Script,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum NameFile {
+    Hosts,
+    Lmhosts,
+}
+
+/// The properties that a host's new lines must share to be added in one step.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct FileEdit {
+    file: NameFile,
+    guess: Option<String>,
+    profile: HostProfile,
+}
+
+/// The lines of a [`FileEdit`], and the names that they resolve.
+#[derive(Default)]
+struct NewLines {
+    names: Vec<String>,
+    lines: Vec<String>,
+}
+
 /// Returns the steps on clients. Hosts that need the same commands share a step.
 fn host_steps(
     site: &Site,
@@ -300,107 +358,158 @@ fn host_steps(
     profiles: &SortedMap<Change, HostProfile>,
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
-    let mut shared: SortedMap<_, Vec<String>> = SortedMap::new();
-    for (id, own) in by_host(changes) {
+    let mut hosts_by_action: SortedMap<Action, Vec<String>> = SortedMap::new();
+    for (id, changes) in by_host(changes) {
         let Some(host) = site.hosts.get(id) else { continue };
-        let guess_of = |change: &HostChange| guess_of(&Change::Host(id.into(), change.clone()));
-        let mut add = |phase, guess, title: String, script| {
-            let host = site.represented_by(id).unwrap_or_else(|| id.into());
-            shared.entry((phase, guess, title, script)).or_default().push(host);
-        };
-        let mut files: SortedMap<_, (Vec<String>, Vec<String>)> = SortedMap::new();
-        for &change in &own {
-            let guess = guess_of(change);
-            let profile = profiles.get(&Change::Host(id.into(), change.clone()));
-            let host = &Host { profile: *profile.unwrap_or(&host.profile), ..host.clone() };
-            let (phase, title, script) = match change {
-                HostChange::Lmhosts(name, added) => {
-                    let (names, lines) = files.entry((true, guess, host.profile)).or_default();
-                    names.push(name.text_in(site.plan.code_page).to_string());
-                    lines.extend(added.iter().cloned());
-                    continue;
-                }
-                HostChange::HostsLine(name, address) => {
-                    let (names, lines) = files.entry((false, guess, host.profile)).or_default();
-                    names.push(name.to_string());
-                    lines.push(format!("{address} {name}"));
-                    continue;
-                }
-                HostChange::Suffix(_) | HostChange::Exempt => continue,
-                HostChange::DnsServers(all) => (
-                    Phase::Resolvers,
-                    "Set the DNS servers".into(),
-                    hosts::set_dns_servers(host, all),
-                ),
-                HostChange::SambaUsesDns => (
-                    Phase::Resolvers,
-                    "Add `host` to Samba's `name resolve order`".into(),
-                    hosts::make_samba_use_dns(),
-                ),
-                HostChange::HybridNode if own.contains(&&HostChange::Wins(Vec::new())) => continue,
-                HostChange::HybridNode => {
-                    let title = "Change the node type from P to H".into();
-                    (Phase::Clients, title, hosts::make_hybrid_node(host))
-                }
-                HostChange::Wins(all)
-                    if all.is_empty() && own.contains(&&HostChange::HybridNode) =>
-                {
-                    let title = "Remove the manually configured WINS servers and the node type P";
-                    let script = hosts::set_wins_servers(host, all);
-                    (Phase::ManualWins, title.into(), script.and(hosts::make_hybrid_node(host)))
-                }
-                HostChange::Wins(all) if all.is_empty() => {
-                    let title = "Remove the manually configured WINS servers".into();
-                    (Phase::ManualWins, title, hosts::set_wins_servers(host, all))
-                }
-                HostChange::Wins(all) => {
-                    let title = format!("Use only the WINS server at {}", join(all, " and "));
-                    (Phase::Clients, title, hosts::set_wins_servers(host, all))
-                }
-                HostChange::NetbiosOff => {
-                    (Phase::Disable, "Disable NetBIOS".into(), hosts::disable_netbios(host))
-                }
-                HostChange::LlmnrOff => {
-                    (Phase::Disable, "Disable LLMNR".into(), hosts::disable_llmnr(host))
-                }
-            };
-            add(phase, guess, title, script);
-        }
-        for ((is_lmhosts, guess, profile), (names, lines)) in files {
-            let host = &Host { profile, ..host.clone() };
-            let (file, script) = if is_lmhosts {
-                ("LMHOSTS", hosts::add_lmhosts(host, &lines))
-            } else {
-                ("hosts", hosts::add_hosts_lines(host, &lines))
-            };
-            let names = abbreviate_list(unique_in_order(names.into_iter()));
-            let uses = site.setting(id, &nbt_key(NbtProfile::USES_LMHOSTS));
-            if is_lmhosts
-                && !host.is_samba()
-                && uses.is_some_and(|setting| matches!(setting.value, Toml::Switch(false)))
-            {
-                add(
-                    Phase::Clients,
-                    guess.clone(),
-                    "Enable LMHOSTS lookup".into(),
-                    hosts::enable_lmhosts(host),
-                );
-            }
-            add(Phase::Clients, guess, format!("Add {names} to the {file} file"), script);
-        }
-        if let Some(list) = search_list(site, host, &own) {
-            let suffixes = own.iter().filter(|change| matches!(change, HostChange::Suffix(_)));
-            let guess = suffixes.map(|change| guess_of(change)).min().flatten();
-            let title = format!("Set the DNS suffix search list to {}", list.join(", "));
-            add(Phase::Resolvers, guess, title, hosts::set_search_list(host, &list));
+        let client = Client { site, id, host, changes: &changes, profiles, guess_of };
+        let settings = changes.iter().filter_map(|change| client.setting_action(change));
+        for action in settings.chain(client.file_actions()).chain(client.search_list_action()) {
+            let name = site.represented_by(id).unwrap_or_else(|| id.into());
+            hosts_by_action.entry(action).or_default().push(name);
         }
     }
-    let step = |((phase, guess, title, script), hosts): ((_, _, _, Script), Vec<String>)| {
+    let mut steps = Vec::new();
+    for (Action { phase, guess, title, script }, hosts) in hosts_by_action {
         let note = note_on(&script, hosts.len());
         let notes = Vec::from_iter(note.map(|text| Note::Remark(text.into())));
-        Step { guess, notes, ..Step::new(phase, title, unique_in_order(hosts.into_iter()), script) }
-    };
-    shared.into_iter().map(step).collect()
+        let hosts = unique_in_order(hosts.into_iter());
+        steps.push(Step { guess, notes, ..Step::new(phase, title, hosts, script) });
+    }
+    steps
+}
+
+/// One host with its changes. `profiles` and `guess_of` are the arguments of [`steps`].
+struct Client<'a> {
+    site: &'a Site,
+    id: &'a str,
+    host: &'a Host,
+    changes: &'a [&'a HostChange],
+    profiles: &'a SortedMap<Change, HostProfile>,
+    guess_of: &'a dyn Fn(&Change) -> Option<String>,
+}
+
+impl Client<'_> {
+    /// Returns the action for `change`, if the change has one of its own.
+    fn setting_action(&self, change: &HostChange) -> Option<Action> {
+        let host = &Host { profile: self.profile_for(change), ..self.host.clone() };
+        let action = |phase, title: &str, script| {
+            Some(Action { phase, guess: self.guess_for(change), title: title.into(), script })
+        };
+        let also_has = |other: HostChange| self.changes.contains(&&other);
+        match change {
+            // `file_actions` and `search_list_action` combine these changes.
+            HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_) => None,
+            HostChange::Exempt => None,
+            HostChange::DnsServers(servers) => {
+                let script = hosts::set_dns_servers(host, servers);
+                action(Phase::Resolvers, "Set the DNS servers", script)
+            }
+            HostChange::SambaUsesDns => {
+                let title = "Add `host` to Samba's `name resolve order`";
+                action(Phase::Resolvers, title, hosts::make_samba_use_dns())
+            }
+            // The action that removes the WINS servers changes the node type too.
+            HostChange::HybridNode if also_has(HostChange::Wins(Vec::new())) => None,
+            HostChange::HybridNode => {
+                let title = "Change the node type from P to H";
+                action(Phase::Clients, title, hosts::make_hybrid_node(host))
+            }
+            HostChange::Wins(servers) => {
+                let script = hosts::set_wins_servers(host, servers);
+                if !servers.is_empty() {
+                    let title = format!("Use only the WINS server at {}", join(servers, " and "));
+                    action(Phase::Clients, &title, script)
+                } else if also_has(HostChange::HybridNode) {
+                    let title = "Remove the manually configured WINS servers and the node type P";
+                    action(Phase::ManualWins, title, script.and(hosts::make_hybrid_node(host)))
+                } else {
+                    action(Phase::ManualWins, "Remove the manually configured WINS servers", script)
+                }
+            }
+            HostChange::NetbiosOff => {
+                action(Phase::Disable, "Disable NetBIOS", hosts::disable_netbios(host))
+            }
+            HostChange::LlmnrOff => {
+                action(Phase::Disable, "Disable LLMNR", hosts::disable_llmnr(host))
+            }
+        }
+    }
+
+    /// Returns the actions that add lines to the LMHOSTS and hosts files.
+    fn file_actions(&self) -> Vec<Action> {
+        let mut actions = Vec::new();
+        for (FileEdit { file, guess, profile }, NewLines { names, lines }) in self.file_edits() {
+            let host = &Host { profile, ..self.host.clone() };
+            let action = |title, script| Action {
+                phase: Phase::Clients,
+                guess: guess.clone(),
+                title,
+                script,
+            };
+            if file == NameFile::Lmhosts && !host.is_samba() && self.is_lmhosts_disabled() {
+                actions.push(action("Enable LMHOSTS lookup".into(), hosts::enable_lmhosts(host)));
+            }
+            let (file_name, script) = match file {
+                NameFile::Lmhosts => ("LMHOSTS", hosts::add_lmhosts(host, &lines)),
+                NameFile::Hosts => ("hosts", hosts::add_hosts_lines(host, &lines)),
+            };
+            let names = abbreviate_list(unique_in_order(names.into_iter()));
+            actions.push(action(format!("Add {names} to the {file_name} file"), script));
+        }
+        actions
+    }
+
+    fn file_edits(&self) -> SortedMap<FileEdit, NewLines> {
+        let mut edits: SortedMap<FileEdit, NewLines> = SortedMap::new();
+        for &change in self.changes {
+            let edit_of = |file| FileEdit {
+                file,
+                guess: self.guess_for(change),
+                profile: self.profile_for(change),
+            };
+            match change {
+                HostChange::Lmhosts(name, lines) => {
+                    let added = edits.entry(edit_of(NameFile::Lmhosts)).or_default();
+                    added.names.push(name.text_in(self.site.plan.code_page).to_string());
+                    added.lines.extend(lines.iter().cloned());
+                }
+                HostChange::HostsLine(name, address) => {
+                    let added = edits.entry(edit_of(NameFile::Hosts)).or_default();
+                    added.names.push(name.to_string());
+                    added.lines.push(format!("{address} {name}"));
+                }
+                _ => {}
+            }
+        }
+        edits
+    }
+
+    fn search_list_action(&self) -> Option<Action> {
+        let list = search_list(self.site, self.host, self.changes)?;
+        let suffixes = self.changes.iter().filter(|change| matches!(change, HostChange::Suffix(_)));
+        Some(Action {
+            phase: Phase::Resolvers,
+            // `None` sorts first, so the action depends on a guess only if every suffix does.
+            guess: suffixes.map(|change| self.guess_for(change)).min().flatten(),
+            title: format!("Set the DNS suffix search list to {}", list.join(", ")),
+            script: hosts::set_search_list(self.host, &list),
+        })
+    }
+
+    fn is_lmhosts_disabled(&self) -> bool {
+        let setting = self.site.setting(self.id, &nbt_key(NbtProfile::USES_LMHOSTS));
+        setting.is_some_and(|setting| matches!(setting.value, Toml::Switch(false)))
+    }
+
+    fn guess_for(&self, change: &HostChange) -> Option<String> {
+        (self.guess_of)(&Change::Host(self.id.into(), change.clone()))
+    }
+
+    /// Returns the operating system for which the commands of `change` are written.
+    fn profile_for(&self, change: &HostChange) -> HostProfile {
+        let profile = self.profiles.get(&Change::Host(self.id.into(), change.clone()));
+        profile.copied().unwrap_or(self.host.profile)
+    }
 }
 
 /// Returns the advice that goes with a script for `count` clients, if any.

@@ -30,7 +30,7 @@ const ON_MISSING_PARTNER: &str = "This server was not imported, and may have oth
 const LEASE_NOTE: &str = "Running clients renew after half of this time. `ipconfig /renew` renews \
                           at once. VPN clients get the new settings when they reconnect.";
 
-/// The purpose of a step.
+/// The purpose of a step. Within a phase, the steps on a server are in this order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Action {
     SetDomain,
@@ -40,7 +40,15 @@ enum Action {
     RemoveWins,
 }
 
-/// The work for one action on one server.
+/// The properties that changes must share to be made in one step. Steps sort by these fields.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Task<'s> {
+    server: &'s str,
+    action: Action,
+    guess: Option<String>,
+}
+
+/// The work for one [`Task`].
 #[derive(Default)]
 struct Work<'s> {
     /// The scopes whose typical clients get another value.
@@ -54,7 +62,28 @@ pub(super) fn dhcp_steps(
     changes: &Changes,
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
-    let mut by_server: SortedMap<_, Work> = SortedMap::new();
+    let mut steps = Vec::new();
+    let mut leases = SortedSet::new();
+    for (task, work) in group_by_task(site, changes, guess_of) {
+        let served = Vec::from_iter(site.scopes.iter().filter(|scope| scope.server == task.server));
+        if served.is_empty() {
+            continue;
+        }
+        let renewing = if work.is_limited_to_scopes() { &work.scopes } else { &served };
+        leases.extend(renewing.iter().map(|scope| scope.lease));
+        leases.extend(site.dhcp_setting::<Vec<SimDuration>>(task.server, ServerKeys::OTHER_LEASES));
+        steps.extend(task_steps(site, task, work, &served));
+    }
+    steps.extend(renewal_steps(&leases));
+    steps
+}
+
+fn group_by_task<'s>(
+    site: &'s Site,
+    changes: &'s Changes,
+    guess_of: &dyn Fn(&Change) -> Option<String>,
+) -> SortedMap<Task<'s>, Work<'s>> {
+    let mut by_task: SortedMap<Task, Work> = SortedMap::new();
     for change in changes {
         match change {
             Change::Scope(subnet, option) => {
@@ -63,8 +92,9 @@ pub(super) fn dhcp_steps(
                     {
                         continue;
                     }
-                    let key = (&scope.server, Action::of(option), guess_of(change));
-                    let work = by_server.entry(key).or_default();
+                    let action = Action::of(option);
+                    let task = Task { server: &scope.server, action, guess: guess_of(change) };
+                    let work = by_task.entry(task).or_default();
                     work.scopes.push(scope);
                     work.edits.extend(scope_edits(site, scope, option));
                 }
@@ -78,60 +108,47 @@ pub(super) fn dhcp_steps(
                     }
                     StatementChange::HybridNode => (Action::RemoveWins, Edit::hybrid_node(place)),
                 };
-                by_server.entry((server, action, guess_of(change))).or_default().edits.push(edit);
+                let task = Task { server, action, guess: guess_of(change) };
+                by_task.entry(task).or_default().edits.push(edit);
             }
             _ => {}
         }
     }
-    let mut steps = Vec::new();
-    let mut leases = SortedSet::new();
-    for ((server, action, guess), mut work) in by_server {
-        let own = Vec::from_iter(site.scopes.iter().filter(|scope| scope.server == *server));
-        let Some(first) = own.first() else { continue };
-        // The clients of a class or reservation may be in any scope.
-        let is_for_scopes =
-            |edit: &Edit| matches!(edit.place.origin.level, OriginLevel::Scope | OriginLevel::Vpn);
-        let is_limited = !work.scopes.is_empty() && work.edits.iter().all(is_for_scopes);
-        let renewing = if is_limited { &work.scopes } else { &own };
-        leases.extend(renewing.iter().map(|scope| scope.lease));
-        let other_leases: Vec<SimDuration> = site.dhcp_setting(server, ServerKeys::OTHER_LEASES);
-        leases.extend(other_leases);
+    by_task
+}
 
-        let changed = SortedSet::from_iter(work.scopes.iter().map(|scope| scope.number));
-        let ends_wins = action == Action::RemoveWins
-            && own.iter().all(|scope| scope.wins.is_empty() || changed.contains(&scope.number));
-        // The widest level comes first, so that no client gets an overridden value in between.
-        sort_by_key(&mut work.edits, |edit| edit.place.origin.level);
-        let mut others = site.scopes.iter().filter(|other| other.server != *server);
-        let subnets = SortedSet::from_iter(own.iter().map(|scope| &scope.subnet));
-        let missing: Vec<&str> = site.dhcp_setting(server, ServerKeys::MISSING_PARTNERS);
-        let has_partner =
-            !missing.is_empty() || others.any(|other| subnets.contains(&&other.subnet));
-        let scripts = dhcp::scripts(first.software, &work.edits, ends_wins);
-        for (number, script) in scripts.into_iter().enumerate() {
-            let mut step =
-                Step::new(action.phase(), work.title(action), vec![server.clone()], script);
-            if number == 0 {
-                step.notes = work.notes(step.script.shell, site.statements_of(server));
-                if has_partner && step.script.shell == Shell::Sh {
-                    step.notes.push(Note::Remark(PARTNER_NOTE.into()));
-                }
-            } else {
-                step.title += " (the rest, by hand)";
+/// Returns the steps of `task`. `served` has all scopes of the server, and must not be empty.
+fn task_steps(site: &Site, task: Task, mut work: Work, served: &[&Scope]) -> Vec<Step> {
+    let Task { server, action, guess } = task;
+    let mut steps = Vec::new();
+    let changed = SortedSet::from_iter(work.scopes.iter().map(|scope| scope.number));
+    let ends_wins = action == Action::RemoveWins
+        && served.iter().all(|scope| scope.wins.is_empty() || changed.contains(&scope.number));
+    // The widest level comes first, so that no client gets an overridden value in between.
+    sort_by_key(&mut work.edits, |edit| edit.place.origin.level);
+    let mut others = site.scopes.iter().filter(|other| other.server != server);
+    let subnets = SortedSet::from_iter(served.iter().map(|scope| &scope.subnet));
+    let missing: Vec<&str> = site.dhcp_setting(server, ServerKeys::MISSING_PARTNERS);
+    let has_partner = !missing.is_empty() || others.any(|other| subnets.contains(&&other.subnet));
+    let scripts = dhcp::scripts(served[0].software, &work.edits, ends_wins);
+    for (number, script) in scripts.into_iter().enumerate() {
+        let mut step = Step::new(action.phase(), work.title(action), vec![server.into()], script);
+        if number == 0 {
+            step.notes = work.notes(step.script.shell, site.statements_of(server));
+            if has_partner && step.script.shell == Shell::Sh {
+                step.notes.push(Note::Remark(PARTNER_NOTE.into()));
             }
-            steps.push(Step { guess: guess.clone(), ..step });
+        } else {
+            step.title += " (the rest, by hand)";
         }
-        if !missing.is_empty() {
-            let hosts = missing.iter().map(|name| format!("the failover partner {name}")).collect();
-            let script =
-                Script::single(Shell::Manual, ON_MISSING_PARTNER, "Restore the previous settings.");
-            steps.push(Step {
-                guess,
-                ..Step::new(action.phase(), work.title(action), hosts, script)
-            });
-        }
+        steps.push(Step { guess: guess.clone(), ..step });
     }
-    steps.extend(renewal_steps(&leases));
+    if !missing.is_empty() {
+        let hosts = missing.iter().map(|name| format!("the failover partner {name}")).collect();
+        let script =
+            Script::single(Shell::Manual, ON_MISSING_PARTNER, "Restore the previous settings.");
+        steps.push(Step { guess, ..Step::new(action.phase(), work.title(action), hosts, script) });
+    }
     steps
 }
 
@@ -176,6 +193,14 @@ impl Action {
 }
 
 impl Work<'_> {
+    /// Returns `true` if only the clients of `scopes` are affected. The clients of a class or
+    /// reservation may be in any scope.
+    fn is_limited_to_scopes(&self) -> bool {
+        let is_for_scopes =
+            |edit: &Edit| matches!(edit.place.origin.level, OriginLevel::Scope | OriginLevel::Vpn);
+        !self.scopes.is_empty() && self.edits.iter().all(is_for_scopes)
+    }
+
     fn title(&self, action: Action) -> String {
         let start = match action {
             Action::SetDomain => "Set the DNS domain (option 15) in",

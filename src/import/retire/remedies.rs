@@ -2,6 +2,10 @@
 //!
 //! A prediction may be wrong, because the search verifies it. An existing DNS record is never
 //! changed: clients that the scenario does not show may rely on it.
+//!
+//! The search tries the remedies in the order of [`Advisor::remedies`]: DNS, LMHOSTS, the hosts
+//! file, and last an exemption. It tries one per round, so a new kind of remedy may need a higher
+//! limit on the rounds.
 
 use super::baseline::{Answer, Baseline, Pair, overlap};
 use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
@@ -185,7 +189,8 @@ impl<'a> Advisor<'a> {
         })
     }
 
-    /// Returns the changes after which `caller` consults `source`, or `None` if there are none.
+    /// Returns the changes after which `caller` consults `source`. They are empty if it already
+    /// does, and `None` if no change can make it do so.
     fn use_resolver(
         &self,
         id: &str,
@@ -200,12 +205,13 @@ impl<'a> Advisor<'a> {
                 .is_some_and(|setting| matches!(setting.value, Toml::Switch(_)));
             return (!is_off && !host.needs_netbios()).then(Vec::new);
         };
-        let uses = |is_smb| resolver.profile.stages(is_smb).concat().contains(&source);
+        let uses =
+            |kind| resolver.profile.stages(kind == CallerKind::Smb).concat().contains(&source);
         match caller {
             CallerKind::Netbios => None,
             CallerKind::Locator => resolver.profile.locates_by_dns.then(Vec::new),
-            _ if uses(caller == CallerKind::Smb) => Some(Vec::new()),
-            _ => (host.is_samba() && uses(false))
+            _ if uses(caller) => Some(Vec::new()),
+            _ => (host.is_samba() && uses(CallerKind::Sockets))
                 .then(|| vec![on_host(id, HostChange::SambaUsesDns)]),
         }
     }

@@ -1,4 +1,9 @@
 //! A fix, and its presentation as a summary, a Markdown checklist and JSON.
+//!
+//! [`Fix::search`] runs the search, simulates the fixed scenario once more, and keeps the results
+//! as data, which the other methods only format. A pair of host and name counts as fixed only if
+//! both the search's final trial and that last run show it. The serialized fields of the types in
+//! this file are the JSON output of `winstorm retire`.
 
 use super::alternatives::{Alternative, guesses_override};
 use super::baseline::{Answer, Pair, Pairs, overlap};
@@ -87,6 +92,15 @@ enum Reason {
 }
 
 impl Reason {
+    /// Returns the most serious reason against a pair that must preserve `answers`. `tried` is from
+    /// the search's final trial, and `rerun` from the fixed scenario.
+    fn of_pair(answers: &[Answer], tried: &PairOutcome, rerun: &PairOutcome) -> Option<Reason> {
+        let reasons = answers.iter().filter_map(|answer| Reason::against(answer, tried));
+        let most_serious = reasons.chain(Reason::of(rerun.harm)).min();
+        let is_untested = !answers.is_empty() && !rerun.is_judged;
+        most_serious.or(is_untested.then_some(Reason::Untested))
+    }
+
     /// Returns the reason for which `effect` prevents verification, if it does.
     fn of(effect: Option<ImpactKind>) -> Option<Reason> {
         match effect? {
@@ -108,6 +122,14 @@ impl Reason {
             Some(_) => Some(Reason::Elsewhere),
         }
     }
+}
+
+/// The output for which a verdict is worded.
+#[derive(Copy, Clone, PartialEq)]
+enum Detail {
+    /// Lists of names, hosts and unread input are abbreviated.
+    Summary,
+    Checklist,
 }
 
 /// The results of one host's lookups of one name, as the JSON document lists them.
@@ -154,12 +176,12 @@ impl Fix {
         let outcome = search(base, &mut goal, impact, alternatives, runs_max, simulate)?;
         let site = &outcome.variant.site;
         let fix = &outcome.trial.changes;
-        let all = complete(site, &goal, fix);
+        let completed = complete(site, &goal, fix);
         let mut settings =
             Vec::from_iter(OMITTED.iter().filter_map(|key| base.source.removal_of(key)));
-        settings.extend(overrides(site, &goal, &all));
+        settings.extend(overrides(site, &goal, &completed));
         settings.push(format!("impact.since={}", time_text(goal.since)));
-        settings.extend(guesses_override(base, site, &outcome.sites, &all));
+        settings.extend(guesses_override(base, site, &outcome.sites, &completed));
         // The verdict must agree with a run of the fixed scenario, which is not one of the trials.
         let fixed = simulate(base.with_overrides(&settings).map_err(|errors| errors.to_string())?)?;
         let (pairs, remaining) = outcomes(&outcome, &impact.pairs, &fixed);
@@ -176,8 +198,6 @@ impl Fix {
                 unchecked_guesses.push(guess.clone());
             }
         }
-        let certain = fix.iter().filter(|change| !outcome.for_guess.contains_key(*change));
-        let certain = complete(site, &goal, &Changes::from_iter(certain.cloned()));
         let verified_pairs = pairs.iter().filter(|row| row.is_fixed).count();
         Ok(Fix {
             is_verified: verified_pairs > 0
@@ -188,14 +208,7 @@ impl Fix {
             changes: touched(fix.iter().filter(|change| !outcome.precautions.contains(*change))),
             is_irredundant: outcome.unproven == 0,
             runs: outcome.runs,
-            steps: steps(site, &all, &outcome.profiles, &|change| {
-                if !certain.contains(change)
-                    && let Some(guess) = guess_of(&outcome, change)
-                {
-                    return Some(guess.description.clone());
-                }
-                outcome.precautions.contains(change).then(|| UNUSED_NAMES.into())
-            }),
+            steps: checklist(&outcome, &goal, &completed),
             unchecked_guesses: unique_in_order(unchecked_guesses.into_iter()),
             exceptions: exceptions(&outcome, &goal),
             identifications: site
@@ -249,7 +262,7 @@ impl Fix {
             text += &format!("      and {omitted} more\n");
         }
         text.push('\n');
-        for line in self.verdict(SUMMARY_ITEMS_MAX) {
+        for line in self.verdict(Detail::Summary) {
             text += &format!("  {}\n", hanging(&one_line(&line), 4, width));
         }
         text
@@ -264,7 +277,7 @@ impl Fix {
              simulation, run `winstorm run fixed.toml` in this folder.\n\n",
         );
         let caveats = self.caveats.iter().map(|caveat| format!("Warning: {caveat}"));
-        for line in self.verdict(usize::MAX).into_iter().chain(caveats) {
+        for line in self.verdict(Detail::Checklist).into_iter().chain(caveats) {
             text += &format!("- {}\n", markdown_text(&line));
         }
         for (number, step) in (1..).zip(&self.steps) {
@@ -305,12 +318,12 @@ impl Fix {
         }
     }
 
-    /// Returns the sentences that say what was verified, with at most `most` unfixed names.
-    /// With `usize::MAX`, the hosts of those names and the limits are given in full too.
-    fn verdict(&self, most: usize) -> Vec<String> {
-        let is_summary = most < usize::MAX;
+    /// Returns the sentences that say what was verified.
+    fn verdict(&self, detail: Detail) -> Vec<String> {
+        let is_summary = detail == Detail::Summary;
+        let names_max = if is_summary { SUMMARY_ITEMS_MAX } else { usize::MAX };
         let mut lines = vec![self.headline()];
-        for Remaining { name, hosts, reason } in self.remaining.iter().take(most) {
+        for Remaining { name, hosts, reason } in self.remaining.iter().take(names_max) {
             let hosts = if is_summary { abbreviate_list(hosts) } else { join(hosts, ", ") };
             lines.push(match reason {
                 Reason::NotFound => format!("Not fixed: {name} is not found by {hosts}."),
@@ -324,7 +337,7 @@ impl Fix {
                 ),
             });
         }
-        let omitted = self.remaining.len().saturating_sub(most);
+        let omitted = self.remaining.len().saturating_sub(names_max);
         if omitted > 0 {
             lines.push(format!("The checklist has {omitted} more such names."));
         }
@@ -364,6 +377,23 @@ impl Fix {
             )
         }
     }
+}
+
+/// Returns the steps that make the `completed` changes, each with the guess that it depends on.
+fn checklist(outcome: &Outcome<'_>, goal: &Goal, completed: &Changes) -> Vec<Step> {
+    let site = &outcome.variant.site;
+    // The changes that are made even if every guess is right.
+    let mut certain = outcome.trial.changes.clone();
+    certain.retain(|change| !outcome.for_guess.contains_key(change));
+    let certain = complete(site, goal, &certain);
+    steps(site, completed, &outcome.profiles, &|change| {
+        if !certain.contains(change)
+            && let Some(guess) = guess_of(outcome, change)
+        {
+            return Some(guess.description.clone());
+        }
+        outcome.precautions.contains(change).then(|| UNUSED_NAMES.into())
+    })
 }
 
 /// Returns the alternative for which the search added `change`, or the exception that leads to it.
@@ -423,17 +453,15 @@ fn outcomes(
     let unasked = PairOutcome::default();
     for pair in SortedSet::from_iter(original.keys().chain(baseline.keys())) {
         let (host, _) = pair;
-        let [own, tried, rerun] = [original, &outcome.trial.pairs, &fixed.pairs]
-            .map(|pairs| pairs.get(pair).unwrap_or(&unasked));
+        let unfixed = original.get(pair).unwrap_or(&unasked);
+        let tried = outcome.trial.pairs.get(pair).unwrap_or(&unasked);
+        let rerun = fixed.pairs.get(pair).unwrap_or(&unasked);
         let answers = baseline.get(pair).map_or(&[][..], Vec::as_slice);
-        let reasons = answers.iter().filter_map(|answer| Reason::against(answer, tried));
-        let mut reason = reasons.chain(Reason::of(rerun.harm)).min();
-        if reason.is_none() && !answers.is_empty() && !rerun.is_judged {
-            reason = Some(Reason::Untested);
-        }
+        let reason = Reason::of_pair(answers, tried, rerun);
         // Show the program that the plan affects most.
-        let worst = own.programs.first().map(|lookups| lookups.program);
-        let answer = answers.iter().min_by_key(|answer| Some(answer.program) != worst);
+        let worst = unfixed.programs.first().map(|lookups| lookups.program);
+        let answer =
+            answers.iter().find(|answer| Some(answer.program) == worst).or(answers.first());
         let after_fix = match answer {
             Some(answer) => answer.result_in(tried).map(<[_]>::to_vec),
             None => tried.after.clone(),
@@ -442,22 +470,17 @@ fn outcomes(
             host: host.clone(),
             name: name_of(pair),
             before: answer.map(|answer| answer.addresses.clone()).unwrap_or_default(),
-            after: own.after.clone(),
-            effect: own.harm,
-            is_uncertain: !own.uncertain.is_empty(),
+            after: unfixed.after.clone(),
+            effect: unfixed.harm,
+            is_uncertain: !unfixed.uncertain.is_empty(),
             after_fix,
-            is_fixed: answer.is_some()
-                && reason.is_none()
-                && !outcome.uncertain.contains_key(pair)
-                && outcome
-                    .unchecked
-                    .iter()
-                    .all(|unchecked| !unchecked.alternative.baseline.contains_key(pair)),
+            is_fixed: answer.is_some() && reason.is_none() && !may_fail_by_guess(outcome, pair),
         });
         if let Some(reason) = reason {
             remaining.entry((reason, name_of(pair))).or_default().push(host.clone());
         }
     }
+    // The fixed scenario may show harm that no pair above accounts for.
     let listed = SortedSet::from_iter(remaining.keys().cloned());
     for need in &fixed.needs {
         let Some(reason) = Reason::of(need.harm()) else { continue };
@@ -469,6 +492,12 @@ fn outcomes(
     let remaining =
         remaining.into_iter().map(|((reason, name), hosts)| Remaining { name, hosts, reason });
     (rows, remaining.collect())
+}
+
+/// Returns `true` if `pair` fails under an alternative, or one that concerns it was not simulated.
+fn may_fail_by_guess(outcome: &Outcome<'_>, pair: &Pair) -> bool {
+    let concerns_pair = |unchecked: &Unchecked| unchecked.alternative.baseline.contains_key(pair);
+    outcome.uncertain.contains_key(pair) || outcome.unchecked.iter().any(concerns_pair)
 }
 
 /// Describes what stays switched on, although the plan switches it off.

@@ -2,6 +2,9 @@
 //!
 //! The settings of clients apply from the start of the run. All other changes are steps, in the
 //! order of the checklist. Leases are shortened, so that the run need not wait for days.
+//!
+//! The search handles only the fix. [`complete`] derives the retirement anew for each trial,
+//! because a fix may keep a server or exempt a host. [`overrides`] expects the completed changes.
 
 use super::changes::{
     Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange, StatementChange,
@@ -25,6 +28,7 @@ use winstorm_netbios::nbt::NbtProfile;
 use winstorm_netbios::nbt::model::keywords::ClientKeys;
 use winstorm_wire::name_service::NodeType;
 
+/// The duration to which longer leases are shortened.
 const LEASE: SimDuration = SimDuration::from_mins(30);
 /// The times of the steps, from the start of the plan. Clients renew after half a [`LEASE`].
 const OPTIONS_AFTER: SimDuration = SimDuration::from_mins(16);
@@ -148,38 +152,34 @@ fn add_host_changes(
     servers: &WinsServers,
     changes: &mut Changes,
 ) {
-    let WinsServers { survivors, kept, .. } = servers;
     let is_exempt = |id: &String| fix.contains(&Change::Host(id.clone(), HostChange::Exempt));
-    // A vendor option reaches every Windows client of a scope, so it allows no exceptions.
     let keeps_netbios = |id: &String| is_exempt(id) || goal.keeps_netbios.contains_key(id);
-    let exempt = site.hosts.iter().filter(|(id, host)| host.address.is_none() && keeps_netbios(id));
-    let mut without_option = SortedSet::from_iter(exempt.map(|(_, host)| &host.subnet));
-    // Any server of a subnet may answer, so all of them must be able to send the option.
-    let unable = site.scopes.iter().filter(|scope| !SENDS_VENDOR_OPTION.contains(&scope.software));
-    without_option.extend(unable.map(|scope| &scope.subnet));
+    let without_option = subnets_without_vendor_option(site, keeps_netbios);
     let has_vendor_option = |scope: &&Scope| !without_option.contains(&&scope.subnet);
     for (id, host) in site.hosts.iter().filter(|(_, host)| !host.is_appliance) {
         let on_host = |change| Change::Host(id.clone(), change);
         let is_server = site.wins_servers.contains_key(id);
         // A server that runs Samba is its own client without being configured as one.
         let is_implicit = is_server && host.is_samba() && host.wins == Vec::from_iter(host.address);
-        if is_exempt(id) && host.has_netbios && !kept.is_empty() {
-            if host.wins != *kept || host.has_leased_wins {
-                changes.insert(on_host(HostChange::Wins(kept.clone())));
+        let uses_kept_server = is_exempt(id) && !servers.kept.is_empty();
+        if uses_kept_server && host.has_netbios {
+            // DHCP stops naming the kept servers, so a leased list must become a manual one.
+            if host.wins != servers.kept || host.has_leased_wins {
+                changes.insert(on_host(HostChange::Wins(servers.kept.clone())));
             }
         } else if !is_implicit && let Some(new) = servers.replacement(site, &host.wins) {
             changes.insert(on_host(HostChange::Wins(new)));
         }
-        let has_wins = !survivors.is_empty() || is_exempt(id) && !kept.is_empty();
-        let needs_netbios = host.needs_netbios() || keeps_netbios(id);
-        if host.is_p_node && !has_wins && (needs_netbios || !goal.disables_netbios) {
+
+        let has_wins = uses_kept_server || !servers.survivors.is_empty();
+        let loses_netbios = goal.disables_netbios && !host.needs_netbios() && !keeps_netbios(id);
+        // A P-node never broadcasts, so it cannot do without a WINS server.
+        if host.is_p_node && !has_wins && !loses_netbios {
             changes.insert(on_host(HostChange::HybridNode));
         }
-        if is_exempt(id) {
-            continue;
-        }
-        let stays = is_server && !changes.contains(&Change::StopServer(id.clone()));
-        if goal.disables_netbios && host.has_netbios && !needs_netbios && !stays {
+
+        let remains_server = is_server && !changes.contains(&Change::StopServer(id.clone()));
+        if loses_netbios && host.has_netbios && !remains_server {
             changes.insert(match site.scope_of(host).filter(has_vendor_option) {
                 Some(scope) if !host.is_samba() => {
                     Change::Scope(scope.subnet.clone(), ScopeChange::NetbiosOff)
@@ -187,24 +187,42 @@ fn add_host_changes(
                 _ => on_host(HostChange::NetbiosOff),
             });
         }
-        let is_recent = matches!(host.profile, winstorm_scenario::HostProfile::Later(_));
-        if goal.disables_llmnr
-            && host.resolver.as_ref().map_or(is_recent, |resolver| resolver.profile.llmnr)
-        {
+        if goal.disables_llmnr && uses_llmnr(host) && !is_exempt(id) {
             changes.insert(on_host(HostChange::LlmnrOff));
         }
     }
 }
 
+/// Returns the subnets in which NetBIOS must be disabled host by host, instead of through DHCP.
+fn subnets_without_vendor_option(
+    site: &Site,
+    keeps_netbios: impl Fn(&String) -> bool,
+) -> SortedSet<&String> {
+    // A vendor option reaches every Windows client of a scope, so it allows no exceptions.
+    let exempt = site.hosts.iter().filter(|(id, host)| host.address.is_none() && keeps_netbios(id));
+    let mut subnets = SortedSet::from_iter(exempt.map(|(_, host)| &host.subnet));
+    // Any server of a subnet may answer, so all of them must be able to send the option.
+    let unable = site.scopes.iter().filter(|scope| !SENDS_VENDOR_OPTION.contains(&scope.software));
+    subnets.extend(unable.map(|scope| &scope.subnet));
+    subnets
+}
+
+fn uses_llmnr(host: &Host) -> bool {
+    match &host.resolver {
+        Some(resolver) => resolver.profile.llmnr,
+        None => matches!(host.profile, winstorm_scenario::HostProfile::Later(_)),
+    }
+}
+
 /// Returns the changes of each host.
 pub(super) fn by_host(changes: &Changes) -> SortedMap<&str, Vec<&HostChange>> {
-    let mut all: SortedMap<_, Vec<_>> = SortedMap::new();
+    let mut grouped: SortedMap<_, Vec<_>> = SortedMap::new();
     for change in changes {
         if let Change::Host(id, change) = change {
-            all.entry(&**id).or_default().push(change);
+            grouped.entry(&**id).or_default().push(change);
         }
     }
-    all
+    grouped
 }
 
 /// Returns the search list of `host` after `changes`, or `None` if they add no suffix.
@@ -256,14 +274,7 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
             Change::Scope(subnet, change) => {
                 for scope in site.scopes_for(subnet, change) {
                     steps.push(scope_step(scope, change));
-                    for other in &site.scopes {
-                        // The step of a clustered server waits for the leases of all its scopes.
-                        let is_affected = other.server == scope.server
-                            && (other.is_clustered || other.number == scope.number);
-                        if is_affected && other.lease > LEASE {
-                            long_leases.insert(lease_path(site, other));
-                        }
-                    }
+                    long_leases.extend(long_lease_paths(site, scope));
                 }
             }
             Change::Host(id, change) if site.hosts.contains_key(id) => {
@@ -285,6 +296,17 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
     let end = (SimTime::ZERO + site.plan.duration).max(goal.since + END_AFTER);
     overrides.push(format!("duration={}", time_text(end)));
     overrides
+}
+
+/// Returns the paths of the leases that must be shortened for a change to `scope` to take effect.
+fn long_lease_paths(site: &Site, scope: &Scope) -> impl Iterator<Item = String> {
+    let long = site.scopes.iter().filter(|other| {
+        // The step of a clustered server waits for the leases of all its scopes.
+        let is_affected =
+            other.server == scope.server && (other.is_clustered || other.number == scope.number);
+        is_affected && other.lease > LEASE
+    });
+    long.map(|other| lease_path(site, other))
 }
 
 /// Returns the path of the `lease` of `scope`, which its server may inherit from a template.
@@ -385,29 +407,26 @@ pub(super) struct ClientSetting {
 
 /// Returns the settings of clients. One that all hosts of a template share is listed once.
 pub(super) fn client_settings(site: &Site, changes: &Changes) -> Vec<ClientSetting> {
-    let mut settings: SortedMap<_, Vec<&str>> = SortedMap::new();
-    for (id, own) in by_host(changes) {
+    let mut hosts_by_setting: SortedMap<_, Vec<&str>> = SortedMap::new();
+    for (id, host_changes) in by_host(changes) {
         let Some(host) = site.hosts.get(id) else { continue };
-        for setting in host_settings(site, id, host, &own) {
-            settings.entry((site.plan.source.entry_of_host(id), setting)).or_default().push(id);
+        for setting in host_settings(site, id, host, &host_changes) {
+            let entry = site.plan.source.entry_of_host(id);
+            hosts_by_setting.entry((entry, setting)).or_default().push(id);
         }
     }
-    let mut all = Vec::new();
-    for ((entry, (key, value)), hosts) in settings {
-        match entry.filter(|name| expand(name).is_ok_and(|all| all.len() == hosts.len())) {
-            Some(entry) => all.push(ClientSetting { entry, key, value }),
-            None => {
-                for id in hosts {
-                    all.push(ClientSetting {
-                        entry: id.to_string(),
-                        key: key.clone(),
-                        value: value.clone(),
-                    });
-                }
-            }
+    let mut settings = Vec::new();
+    for ((entry, (key, value)), hosts) in hosts_by_setting {
+        let setting_of = |entry| ClientSetting { entry, key: key.clone(), value: value.clone() };
+        if let Some(entry) = entry
+            && expand(&entry).is_ok_and(|members| members.len() == hosts.len())
+        {
+            settings.push(setting_of(entry));
+        } else {
+            settings.extend(hosts.into_iter().map(|id| setting_of(id.to_string())));
         }
     }
-    all
+    settings
 }
 
 fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
@@ -466,8 +485,8 @@ fn host_settings(
     let mut order = old_order.cloned().unwrap_or_default();
     for change in changes {
         match change {
-            HostChange::DnsServers(all) => {
-                settings.push((resolver_key(ResolverKeys::SERVERS), quoted_list(all)))
+            HostChange::DnsServers(servers) => {
+                settings.push((resolver_key(ResolverKeys::SERVERS), quoted_list(servers)))
             }
             HostChange::HybridNode => settings.push((nbt_key(ClientKeys::NODE_TYPE), quoted("H"))),
             HostChange::SambaUsesDns => order.push(vec![NameSource::Sockets]),
@@ -499,16 +518,22 @@ fn host_settings(
         if lines.is_empty() {
             continue;
         }
-        let old = match site.setting(id, &key) {
-            Some(Item { value: Toml::Text(file), .. }) if key == nbt_key(ClientKeys::LMHOSTS) => {
-                vec![format!("#INCLUDE {file}")]
-            }
-            Some(list) => list.items().iter().filter_map(Item::text).map(String::from).collect(),
-            None => Vec::new(),
-        };
-        settings.push((key, quoted_list([old, lines].concat())));
+        // An override replaces the whole value, so it must repeat the existing lines.
+        let value = quoted_list([existing_lines(site, id, &key), lines].concat());
+        settings.push((key, value));
     }
     settings
+}
+
+/// Returns the lines of the LMHOSTS or hosts file that `key` gives to the host `id`.
+fn existing_lines(site: &Site, id: &str, key: &str) -> Vec<String> {
+    match site.setting(id, key) {
+        Some(Item { value: Toml::Text(file), .. }) if key == nbt_key(ClientKeys::LMHOSTS) => {
+            vec![format!("#INCLUDE {file}")]
+        }
+        Some(list) => list.items().iter().filter_map(Item::text).map(String::from).collect(),
+        None => Vec::new(),
+    }
 }
 
 /// Formats the document of a fixed scenario as a TOML file.
@@ -521,6 +546,8 @@ pub fn scenario_text(document: &Table) -> String {
     text
 }
 
+/// Appends the `table` at `path`. Tables down to `[host.NAME]` become sections, and deeper ones
+/// are written inline. Values come first, because TOML assigns a key to the latest heading.
 fn write_table(text: &mut String, path: &[String], table: &Table) {
     let is_section = |item: &Item| path.len() < 2 && item.table().is_some();
     let values = Vec::from_iter(table.entries.iter().filter(|entry| !is_section(&entry.node)));

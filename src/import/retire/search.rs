@@ -3,6 +3,12 @@
 //! Each round gives every failing pair its next remedy and simulates all remedies together. The
 //! search then leaves changes out to show that each is needed. Changes that concern different
 //! pairs are left out in the same run, so the number of runs hardly depends on the number of hosts.
+//!
+//! [`search`] repairs and prunes the likeliest variant of the scenario, adds precautions, and then
+//! repairs and prunes each alternative in turn. After the first repair, a trial replaces the
+//! current one only if it [is no worse](Trial::is_no_worse_than) in the likeliest variant. Work for
+//! which no runs are left must be recorded as `unproven` or `unchecked`, on which the verdict
+//! rests.
 
 use super::alternatives::Alternative;
 use super::baseline::{Baseline, Pair, Pairs, baseline, fill_gaps, has_gaps};
@@ -77,6 +83,20 @@ pub(super) struct Unchecked<'a> {
     pub error: Option<String>,
 }
 
+/// An alternative with its latest trial, which may lack the changes for later alternatives.
+struct Covered<'a> {
+    alternative: &'a Alternative,
+    variant: Variant,
+    trial: Trial,
+}
+
+/// Whether a repair ends when the search is short of runs.
+#[derive(Copy, Clone, PartialEq)]
+enum RunLimit {
+    Ignored,
+    Enforced,
+}
+
 struct Search<'a, 'b> {
     goal: &'a Goal,
     simulate: &'a mut Simulate<'b>,
@@ -117,26 +137,18 @@ pub(super) fn search<'a>(
         search.late = fill_gaps(&mut variant.baseline, &unchanged);
         start.failing = failing(&variant.baseline, &start.pairs);
     }
-    let trial = search.repair(&variant, start.clone(), &variant.baseline, false)?;
+    let trial = search.repair(&variant, start.clone(), &variant.baseline, RunLimit::Ignored)?;
     // Keep half of the remaining runs for the guesses.
     let reserved =
         if alternatives.is_empty() { 0 } else { runs_max.saturating_sub(search.runs) / 2 };
     search.runs_max -= reserved;
     let mut trial = search.prune(&variant, trial, &start)?;
     search.runs_max = runs_max;
-    let mut precautions = Changes::new();
-    if original.is_estimated {
-        precautions = Advisor::new(&variant.site, goal, &variant.baseline, &[]).precautions();
-        precautions
-            .retain(|change| !trial.changes.contains(change) && !conflicts(change, &trial.changes));
-    }
-    if !precautions.is_empty() {
-        let all = Changes::from_iter(trial.changes.iter().chain(&precautions).cloned());
-        match search.trial(&variant, all) {
-            Ok(next) if next.is_no_worse_than(&trial) => trial = next,
-            _ => precautions.clear(),
-        }
-    }
+    let precautions = if original.is_estimated {
+        search.add_precautions(&variant, &mut trial)
+    } else {
+        Changes::new()
+    };
     let mut outcome = Outcome {
         variant,
         trial,
@@ -156,7 +168,7 @@ pub(super) fn search<'a>(
 /// Returns the pairs for which a program does not get its answer in `baseline`.
 fn failing(baseline: &Baseline, pairs: &Pairs) -> SortedSet<Pair> {
     let failing = baseline.iter().filter(|(pair, answers)| {
-        pairs.get(*pair).is_some_and(|own| answers.iter().any(|answer| answer.is_lost_in(own)))
+        pairs.get(*pair).is_some_and(|after| answers.iter().any(|answer| answer.is_lost_in(after)))
     });
     failing.map(|(pair, _)| pair.clone()).collect()
 }
@@ -165,10 +177,10 @@ fn failing(baseline: &Baseline, pairs: &Pairs) -> SortedSet<Pair> {
 fn prepared(base: &Plan, goal: &Goal, alternative: &[String]) -> Result<Plan, String> {
     let guesses = guesses_path();
     let omitted = OMITTED.into_iter().chain([guesses.as_str()]);
-    let mut all = alternative.to_vec();
-    all.extend(omitted.filter_map(|key| base.source.removal_of(key)));
-    all.push(format!("impact.since={}", time_text(goal.since)));
-    base.with_overrides(&all).map_err(|errors| errors.to_string())
+    let mut settings = alternative.to_vec();
+    settings.extend(omitted.filter_map(|key| base.source.removal_of(key)));
+    settings.push(format!("impact.since={}", time_text(goal.since)));
+    base.with_overrides(&settings).map_err(|errors| errors.to_string())
 }
 
 /// Returns the value of [`Goal::keeps_netbios`].
@@ -182,25 +194,9 @@ fn netbios_keepers(
     alternatives: &[Alternative],
 ) -> SortedMap<String, Option<String>> {
     let mut keepers = SortedMap::new();
-    let mut add = |site: &Site, baseline: &Baseline, guess: Option<&String>| {
-        let is_old = |id: &str| site.hosts.get(id).is_some_and(|host| host.needs_netbios());
-        // An old system may log on to a domain, even if the scenario has no such lookup.
-        if site.hosts.values().any(|host| host.needs_netbios()) {
-            for id in site.controllers() {
-                keepers.entry(id.to_string()).or_insert_with(|| guess.cloned());
-            }
-        }
-        for ((client, name), answers) in baseline {
-            for owner in answers.iter().flat_map(|answer| site.owners(*name, &answer.addresses)) {
-                if is_old(client) || is_old(owner) && name.suffix() == Suffix::SERVER {
-                    for id in [client.as_str(), owner] {
-                        keepers.entry(id.to_string()).or_insert_with(|| guess.cloned());
-                    }
-                }
-            }
-        }
-    };
-    add(&likeliest.site, &likeliest.baseline, None);
+    for id in peers_of_old_systems(&likeliest.site, &likeliest.baseline) {
+        keepers.insert(id.to_string(), None);
+    }
     for other in alternatives {
         if !other.overrides.iter().any(|setting| setting.contains(HostKeys::PROFILE)) {
             continue;
@@ -208,7 +204,9 @@ fn netbios_keepers(
         // `cover` reports an alternative that does not load.
         let Ok(site) = prepared(base, goal, &other.overrides).map(Site::new) else { continue };
         for baseline in [&likeliest.baseline, &other.baseline] {
-            add(&site, baseline, Some(&other.description));
+            for id in peers_of_old_systems(&site, baseline) {
+                keepers.entry(id.to_string()).or_insert_with(|| Some(other.description.clone()));
+            }
         }
     }
     let hosts = &likeliest.site.hosts;
@@ -216,6 +214,25 @@ fn netbios_keepers(
         hosts.get(id).is_some_and(|host| host.has_netbios && !host.needs_netbios())
     });
     keepers
+}
+
+/// Returns the hosts at either end of a connection that involves a system before Windows 2000.
+fn peers_of_old_systems<'a>(site: &'a Site, baseline: &'a Baseline) -> SortedSet<&'a str> {
+    let is_old = |id: &str| site.hosts.get(id).is_some_and(|host| host.needs_netbios());
+    let mut peers = SortedSet::new();
+    // An old system may log on to a domain, even if the scenario has no such lookup.
+    if site.hosts.values().any(|host| host.needs_netbios()) {
+        peers.extend(site.controllers());
+    }
+    for ((client, name), answers) in baseline {
+        for owner in answers.iter().flat_map(|answer| site.owners(*name, &answer.addresses)) {
+            let is_old_server = is_old(owner) && name.suffix() == Suffix::SERVER;
+            if is_old(client) || is_old_server {
+                peers.extend([client.as_str(), owner]);
+            }
+        }
+    }
+    peers
 }
 
 impl Search<'_, '_> {
@@ -249,10 +266,10 @@ impl Search<'_, '_> {
 
     /// Simulates `site` with `changes` in place of the plan.
     fn pairs(&mut self, site: &Site, changes: &Changes) -> Result<Pairs, String> {
-        let mut all = overrides(site, self.goal, changes);
+        let mut settings = overrides(site, self.goal, changes);
         // Only a lookup after the last step shows that a name is still found.
-        all.push(format!("impact.since={}", time_text(self.goal.since + SETTLED_AFTER)));
-        let plan = site.plan.with_overrides(&all).map_err(|errors| errors.to_string())?;
+        settings.push(format!("impact.since={}", time_text(self.goal.since + SETTLED_AFTER)));
+        let plan = site.plan.with_overrides(&settings).map_err(|errors| errors.to_string())?;
         self.runs += 1;
         Ok((self.simulate)(plan)?.pairs)
     }
@@ -264,7 +281,7 @@ impl Search<'_, '_> {
         variant: &Variant,
         start: Trial,
         likeliest: &Baseline,
-        is_limited: bool,
+        limit: RunLimit,
     ) -> Result<Trial, String> {
         let lost = Vec::from_iter(start.failing.iter().cloned());
         let advisor = Advisor::new(&variant.site, self.goal, &variant.baseline, &lost);
@@ -294,7 +311,9 @@ impl Search<'_, '_> {
             }
             let current = untried.values().filter_map(|remedies| remedies.last()).flatten();
             let changes = Changes::from_iter(given.iter().chain(current).cloned());
-            if !has_advanced || is_limited && !self.has_runs(2) {
+            // One run is for this round, and one for the check in the likeliest variant.
+            let is_out_of_runs = limit == RunLimit::Enforced && !self.has_runs(2);
+            if !has_advanced || is_out_of_runs {
                 break;
             }
             if changes != trial.changes {
@@ -304,7 +323,8 @@ impl Search<'_, '_> {
         Ok(trial)
     }
 
-    /// Removes the changes of `trial`, other than those of `start`, without which no further pair fails.
+    /// Removes the changes of `trial`, other than those of `start`, without which no further pair
+    /// fails.
     fn prune(
         &mut self,
         variant: &Variant,
@@ -345,6 +365,23 @@ impl Search<'_, '_> {
         Ok(trial)
     }
 
+    /// Adds [`Outcome::precautions`] to `trial` and returns them. Adds none if they cannot be
+    /// simulated or make a further pair fail.
+    fn add_precautions(&mut self, variant: &Variant, trial: &mut Trial) -> Changes {
+        let advisor = Advisor::new(&variant.site, self.goal, &variant.baseline, &[]);
+        let mut precautions = advisor.precautions();
+        let fix = &trial.changes;
+        precautions.retain(|change| !fix.contains(change) && !conflicts(change, fix));
+        if !precautions.is_empty() {
+            let extended = Changes::from_iter(fix.iter().chain(&precautions).cloned());
+            match self.trial(variant, extended) {
+                Ok(next) if next.is_no_worse_than(trial) => *trial = next,
+                _ => precautions.clear(),
+            }
+        }
+        precautions
+    }
+
     /// Extends the fix to each of `alternatives`, one at a time.
     fn cover_guesses<'a>(
         &mut self,
@@ -363,40 +400,50 @@ impl Search<'_, '_> {
                 continue;
             }
             match self.cover(base, alternative, outcome) {
-                Ok((variant, trial)) => checked.push((alternative, variant, trial)),
+                Ok(covered) => checked.push(covered),
                 Err(error) => outcome.unchecked.push(Unchecked { alternative, error: Some(error) }),
             }
         }
-        for (alternative, variant, mut trial) in checked {
-            // Changes for a later alternative may affect this one.
-            let clients = SortedSet::from_iter(variant.baseline.keys().map(|(client, _)| client));
-            let may_affect = |change: &Change| match change {
-                Change::Host(
-                    id,
-                    HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_),
-                ) => clients.contains(&id),
-                _ => true,
-            };
-            let changes = &outcome.trial.changes;
-            if changes.iter().any(|change| !trial.changes.contains(change) && may_affect(change)) {
-                if self.has_runs(1) {
-                    match self.trial(&variant, changes.clone()) {
-                        Ok(again) => trial = again,
-                        Err(error) => {
-                            outcome.unchecked.push(Unchecked { alternative, error: Some(error) })
-                        }
-                    }
-                } else {
-                    outcome.unchecked.push(Unchecked { alternative, error: None });
+        for mut covered in checked {
+            if let Err(unchecked) = self.recheck(&mut covered, &outcome.trial.changes) {
+                outcome.unchecked.push(unchecked);
+            }
+            for pair in covered.trial.failing {
+                if !outcome.trial.failing.contains(&pair) {
+                    outcome.uncertain.entry(pair).or_insert(covered.alternative);
                 }
             }
-            for pair in
-                trial.failing.into_iter().filter(|pair| !outcome.trial.failing.contains(pair))
-            {
-                outcome.uncertain.entry(pair).or_insert(alternative);
-            }
-            outcome.sites.push((alternative, variant.site));
+            outcome.sites.push((covered.alternative, covered.variant.site));
         }
+    }
+
+    /// Repeats the trial of `covered` with the final `fix`, if the changes for later alternatives
+    /// may affect the result.
+    fn recheck<'a>(
+        &mut self,
+        covered: &mut Covered<'a>,
+        fix: &Changes,
+    ) -> Result<(), Unchecked<'a>> {
+        let alternative = covered.alternative;
+        let variant = &covered.variant;
+        let clients = SortedSet::from_iter(variant.baseline.keys().map(|(client, _)| client));
+        let may_affect = |change: &Change| match change {
+            Change::Host(
+                id,
+                HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_),
+            ) => clients.contains(&id),
+            _ => true,
+        };
+        let mut added = fix.iter().filter(|change| !covered.trial.changes.contains(*change));
+        if !added.any(may_affect) {
+            return Ok(());
+        }
+        if !self.has_runs(1) {
+            return Err(Unchecked { alternative, error: None });
+        }
+        let repeated = self.trial(variant, fix.clone());
+        covered.trial = repeated.map_err(|error| Unchecked { alternative, error: Some(error) })?;
+        Ok(())
     }
 
     /// Extends the fix to one alternative.
@@ -405,7 +452,7 @@ impl Search<'_, '_> {
         base: &Plan,
         alternative: &'a Alternative,
         outcome: &mut Outcome<'a>,
-    ) -> Result<(Variant, Trial), String> {
+    ) -> Result<Covered<'a>, String> {
         let site = Site::new(prepared(base, self.goal, &alternative.overrides)?);
         let mut variant = Variant { site, baseline: alternative.baseline.clone() };
         let is_concerned = |pair: &Pair| alternative.concerns(base, &outcome.variant.site, pair);
@@ -416,17 +463,19 @@ impl Search<'_, '_> {
         }
         let given = outcome.trial.changes.clone();
         let start = self.trial(&variant, given.clone())?;
-        let repaired = self.repair(&variant, start.clone(), &outcome.variant.baseline, true)?;
+        let repaired =
+            self.repair(&variant, start.clone(), &outcome.variant.baseline, RunLimit::Enforced)?;
         let unproven = self.unproven;
         let repaired = self.prune(&variant, repaired, &start)?;
         if repaired.changes == given {
-            return Ok((variant, repaired));
+            return Ok(Covered { alternative, variant, trial: repaired });
         }
         // The added changes must do no harm if the guess is right.
         let likeliest = self.trial(&outcome.variant, repaired.changes.clone())?;
         if !likeliest.is_no_worse_than(&outcome.trial) {
+            // The added changes are dropped, so they no longer count as unproven.
             self.unproven = unproven;
-            return Ok((variant, start));
+            return Ok(Covered { alternative, variant, trial: start });
         }
         for change in likeliest.changes.iter().filter(|change| !given.contains(*change)) {
             if !alternative.is_inevitable() {
@@ -437,7 +486,7 @@ impl Search<'_, '_> {
             }
         }
         outcome.trial = likeliest;
-        Ok((variant, repaired))
+        Ok(Covered { alternative, variant, trial: repaired })
     }
 }
 

@@ -1,4 +1,7 @@
 //! The settings of a scenario that a fix may change, and the goal of a retirement plan.
+//!
+//! A [`Site`] is a view of one loaded scenario, and changes are never applied to it. A host's `id`
+//! is its name in the scenario, which may differ from its computer name.
 
 use super::changes::ScopeChange;
 use super::origins::Statement;
@@ -60,9 +63,11 @@ impl Goal {
         };
         let has = |action| steps.iter().any(|step| step.keys().get(action).is_some());
         let servers = plan.wins_servers().map(|server| plan.name_of(server).to_string());
+        // `None` is less than any position, so this also holds if no step starts the server.
+        let ends_stopped = |id: &String| last("stop_wins", id) > last("start_wins", id);
         let goal = Goal {
             since: plan.impact_since?,
-            stopped: servers.filter(|id| last("stop_wins", id) > last("start_wins", id)).collect(),
+            stopped: servers.filter(ends_stopped).collect(),
             disables_netbios: has("netbios_off"),
             disables_llmnr: has("llmnr_off"),
             keeps_netbios: SortedMap::new(),
@@ -183,6 +188,7 @@ impl Site {
             site.by_address.extend(own.adapters().map(|(_, address)| (address, index)));
             site.hosts.insert(own.name.clone(), host);
         }
+        // The origins come last, because they refer to hosts by name and by address.
         for server in unique_in_order(site.scopes.iter().map(|scope| scope.server.clone())) {
             site.read_origins(server);
         }

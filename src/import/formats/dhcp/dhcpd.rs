@@ -1,12 +1,12 @@
 //! Parses the `dhcpd.conf` of ISC's DHCP server (dhcpd.conf(5), dhcp-options(5)).
 //!
-//! Statements end in `;` and blocks are enclosed in braces. The order of precedence is host, class,
-//! pool, subnet. Each of these brings along the blocks that enclose it, except those that also
-//! enclose the client's subnet. Within a block the later statement wins, and of two classes the
-//! earlier one.
+//! [`statements`] splits the text at semicolons and braces. [`Parser`] builds a tree of blocks from
+//! the statements by recursive descent, and reports and skips what it cannot use. It knows nothing
+//! of precedence: [`DhcpdConf::evaluate`] works out what clients receive, once the tree is
+//! complete.
 
 use super::expression::{Classes, is_of_vendor};
-use super::policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Setting};
+use super::policy::{ALWAYS, Condition, ConditionId, Layer, Policy, Pool, Rule, Setting};
 use super::{leases, options as code};
 use crate::facts::{DhcpServerFact, Export, FailoverFact, MachineRef, Origin, OriginLevel};
 use crate::formats::text::fields;
@@ -14,6 +14,7 @@ use crate::formats::text::fields::{address, before_comment, is_among, starts_wit
 use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
 use std::net::Ipv4Addr;
+use std::ops::{Index, IndexMut};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_dhcp::model::DhcpSoftware;
 
@@ -45,85 +46,28 @@ pub(crate) struct Statement<'a> {
     pub end: Option<char>,
 }
 
-/// The file as a whole, or a declaration in it. An `if` block is part of the block around it.
-#[derive(Default)]
-struct Block {
-    /// The block from which this block inherits.
-    parent: Option<usize>,
-    kind: String,
-    name: String,
-    rules: Vec<Rule>,
-    /// The condition of a class's `match if` statement.
-    test: Option<ConditionId>,
-    /// The data expression that selects the subclasses of a class.
-    selector: Option<String>,
-    /// The subclasses of a class, each with its condition and the block that holds its options.
-    subclasses: SortedSet<GuardedBlock>,
-    permits: Vec<Permit>,
-    has_fixed_address: bool,
-    /// The name of the failover relationship that covers the block's ranges.
-    failover: Option<String>,
-}
-
-/// A block that applies to the clients that meet a condition.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct GuardedBlock {
-    when: ConditionId,
-    block: usize,
-}
-
-impl GuardedBlock {
-    fn always(block: usize) -> Self {
-        GuardedBlock { when: ALWAYS, block }
-    }
-}
-
-/// An `allow` or `deny` statement of a pool.
-struct Permit {
-    allows: bool,
-    /// The words after `allow` or `deny`.
-    whom: Vec<String>,
-}
-
-/// A `range` statement, whose addresses are not parsed yet.
-struct Range<'a> {
-    line: ExportLine<'a>,
-    first: String,
-    last: String,
-    block: usize,
-}
-
 /// The position of a statement.
 #[derive(Copy, Clone)]
 struct Context {
-    block: usize,
+    block: BlockId,
     /// The conjunction of the enclosing `if` conditions.
     when: ConditionId,
+    /// The number of open braces.
     depth: usize,
 }
 
-struct DhcpdConf<'a, 'e> {
+/// The state that is needed only while the statements are read into `conf`.
+struct Parser<'a, 'e> {
     ahead: std::vec::IntoIter<Statement<'a>>,
-    policy: Policy<'a>,
-    blocks: Vec<Block>,
+    conf: DhcpdConf<'a>,
     /// The block of each class, by name.
-    classes: SortedMap<String, usize>,
-    /// The failover relationships, by name.
-    failover: SortedMap<String, FailoverFact>,
+    classes: SortedMap<String, BlockId>,
     /// The number of each vendor option space.
     spaces: SortedMap<String, usize>,
     /// The codes of the options that the file defines.
     codes: SortedMap<String, u16>,
     /// The stand-in address of each host name.
     names: SortedMap<String, Ipv4Addr>,
-    /// The address ranges with their blocks, resolved at the end because a pool may precede its
-    /// subnet.
-    ranges: Vec<Range<'a>>,
-    /// The block of each of the server's scopes.
-    subnets: Vec<usize>,
-    /// The block of each of the server's reservations.
-    hosts: Vec<usize>,
-    server: DhcpServerFact,
     export: &'e mut Export,
 }
 
@@ -142,44 +86,39 @@ fn is_of_ipv6(statement: &str) -> bool {
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
-    let all = statements(text);
-    if all.iter().any(leases::begins_lease) {
-        return leases::read(&all, export);
+    let statements = statements(text);
+    if statements.iter().any(leases::begins_lease) {
+        return leases::read(&statements, export);
     }
-    let texts = || all.iter().map(|statement| statement.text.trim());
+    let texts = || statements.iter().map(|statement| statement.text.trim());
     if texts().any(is_of_ipv6)
         && !texts().any(|text| text.starts_with("subnet ") || text.contains("netbios"))
     {
         export.format = "dhcpd6.conf";
         return export.warn_on_file(LineIssue::left_out("DHCPv6 does not assign WINS servers"));
     }
-    let mut conf = DhcpdConf {
-        ahead: all.into_iter(),
-        policy: Policy::default(),
-        blocks: vec![Block::default()],
+    let mut parser = Parser {
+        ahead: statements.into_iter(),
+        conf: DhcpdConf::new(DhcpServerFact::of_file(export, DhcpSoftware::Dhcpd)),
         classes: SortedMap::new(),
-        failover: SortedMap::new(),
         spaces: SortedMap::new(),
         codes: SortedMap::new(),
         names: SortedMap::new(),
-        ranges: Vec::new(),
-        subnets: Vec::new(),
-        hosts: Vec::new(),
-        server: DhcpServerFact::of_file(export, DhcpSoftware::Dhcpd),
         export,
     };
-    while let Some(line) = conf.fill(Context { block: 0, when: ALWAYS, depth: 0 }) {
-        conf.export.warn(line, "unmatched closing brace".into());
+    while let Some(line) = parser.body(Context { block: BlockId::GLOBAL, when: ALWAYS, depth: 0 }) {
+        parser.export.warn(line, "unmatched closing brace".into());
     }
-    conf.evaluate();
-    conf.policy.report(&mut conf.server, conf.export);
-    conf.export.dhcp.push(conf.server);
-    conf.export.failover.extend(conf.failover.into_values());
+    let mut conf = parser.conf;
+    conf.evaluate(export);
+    conf.policy.report(&mut conf.server, export);
+    export.dhcp.push(conf.server);
+    export.failover.extend(conf.failover.into_values());
 }
 
 /// Splits a file in the syntax of ISC DHCP into statements.
 pub(crate) fn statements(text: &str) -> Vec<Statement<'_>> {
-    let mut all = Vec::new();
+    let mut statements = Vec::new();
     // The text and the first line of the statement that has not ended yet.
     let mut open = String::new();
     let mut first = None;
@@ -191,10 +130,11 @@ pub(crate) fn statements(text: &str) -> Vec<Statement<'_>> {
             quoted ^= letter == '"' && !escaped;
             escaped = letter == '\\' && !escaped;
             is_definition |= letter == '=' && open.starts_with("option");
-            if !quoted && (letter == ';' || matches!(letter, '{' | '}') && !is_definition) {
+            let is_block_brace = matches!(letter, '{' | '}') && !is_definition;
+            if !quoted && (letter == ';' || is_block_brace) {
                 let line = first.take().unwrap_or(line);
                 let text = std::mem::take(&mut open);
-                all.push(Statement { line, text, end: Some(letter) });
+                statements.push(Statement { line, text, end: Some(letter) });
                 is_definition = false;
             } else if first.is_some() || !letter.is_whitespace() {
                 first.get_or_insert(line);
@@ -206,15 +146,15 @@ pub(crate) fn statements(text: &str) -> Vec<Statement<'_>> {
         }
     }
     if let Some(line) = first {
-        all.push(Statement { line, text: open, end: None });
+        statements.push(Statement { line, text: open, end: None });
     }
-    all
+    statements
 }
 
-impl<'a> DhcpdConf<'a, '_> {
+impl<'a> Parser<'a, '_> {
     /// Parses statements up to a closing brace and returns its line, or `None` at the end of the
     /// file.
-    fn fill(&mut self, context: Context) -> Option<ExportLine<'a>> {
+    fn body(&mut self, context: Context) -> Option<ExportLine<'a>> {
         // The conditions of the preceding `if` and `elsif` branches.
         let mut branches = None;
         loop {
@@ -245,6 +185,8 @@ impl<'a> DhcpdConf<'a, '_> {
         Err(why)
     }
 
+    /// Parses a block whose heading is `text`, with the words `head`. Every path must consume the
+    /// closing brace, or that brace would end the `outer` block.
     fn block(
         &mut self,
         line: ExportLine<'a>,
@@ -253,99 +195,132 @@ impl<'a> DhcpdConf<'a, '_> {
         outer: Context,
         branches: &mut Option<ConditionId>,
     ) -> LineResult {
-        let kind = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-').next();
-        let kind = kind.unwrap_or_default().to_lowercase();
-        let mut inner = Context { block: self.blocks.len(), depth: outer.depth + 1, ..outer };
-        let mut parent = outer.block;
-        let first_scope = self.server.scopes.len();
-        let name = head.get(if kind == "failover" { 2 } else { 1 }).unwrap_or(&"").to_string();
-        let declared = match (kind.as_str(), head) {
-            _ if inner.depth > NESTING_MAX => Err("blocks are nested too deeply".into()),
-            ("if" | "elsif" | "else", _) => {
-                inner.block = outer.block;
-                inner.when = self.branch(&kind, text, outer.when, branches);
-                Ok(())
+        if outer.depth >= NESTING_MAX {
+            return self.skip("blocks are nested too deeply".into());
+        }
+        // The keyword need not be a word of its own, as in `if(`.
+        let keyword = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-').next();
+        let keyword = keyword.unwrap_or_default().to_lowercase();
+        let mut inner = Context { depth: outer.depth + 1, ..outer };
+        if matches!(keyword.as_str(), "if" | "elsif" | "else") {
+            inner.when = self.branch(&keyword, text, outer.when, branches);
+            self.closed_body(line, inner);
+            return Ok(());
+        }
+        inner.block = match self.declare(line, &keyword, head, outer.block) {
+            Ok(block) => block,
+            Err(why) => return self.skip(why),
+        };
+        let first_scope = self.conf.server.scopes.len();
+        self.closed_body(line, inner);
+        let block = &self.conf.blocks[inner.block];
+        if block.kind == BlockKind::SharedNetwork {
+            match &mut self.conf.server.scopes[first_scope..] {
+                [] => {}
+                [only] => only.name = Some(block.name.clone()),
+                _ => return Err(code::SHARED_NETWORK_SPLIT),
             }
+        }
+        Ok(())
+    }
+
+    /// Parses the body of the block that opens at `heading`, and warns if the file ends first.
+    fn closed_body(&mut self, heading: ExportLine, context: Context) {
+        if self.body(context).is_none() {
+            let why = "the block is not closed; the file may be truncated";
+            self.export.warn(heading, LineIssue::warning(why));
+        }
+    }
+
+    /// Parses the heading of a declaration in `outer`, and returns the block for its statements.
+    fn declare(
+        &mut self,
+        line: ExportLine,
+        keyword: &str,
+        head: &[&str],
+        outer: BlockId,
+    ) -> LineResult<BlockId> {
+        let name = head.get(1).copied().unwrap_or_default();
+        match (keyword, head) {
             ("subnet", [_, network, _, mask]) => {
-                let subnet = address(network).and_then(|network| fields::subnet(network, mask));
-                let at = self.export.cite(line);
-                let added = subnet.and_then(|subnet| self.server.add_scope(at, subnet).map(drop));
-                added.map(|()| self.subnets.push(inner.block))
+                let subnet = fields::subnet(address(network)?, mask)?;
+                let scope = self.conf.server.scopes.len();
+                self.conf.server.add_scope(self.export.cite(line), subnet)?;
+                Ok(self.conf.blocks.add(outer, BlockKind::Subnet { scope }, name))
             }
-            ("failover", [_, "peer", _]) => Ok(()),
+            ("failover", [_, "peer", peer]) => {
+                Ok(self.conf.blocks.add(outer, BlockKind::Failover, peer))
+            }
+            // A second declaration of a class continues the first.
             ("class", [_, _]) => {
-                inner.block = *self.classes.entry(name.clone()).or_insert(inner.block);
-                Ok(())
+                let class = self.classes.entry(name.to_string());
+                Ok(*class.or_insert_with(|| self.conf.blocks.add(outer, BlockKind::Class, name)))
             }
+            // A subclass inherits from its class, wherever it is declared.
             ("subclass", [_, _, value]) => {
-                self.subclass(&name, value, Some(inner.block)).map(|class| parent = class)
+                let class = self.class(name)?;
+                let block = self.conf.blocks.add(class, BlockKind::Subclass, name);
+                self.add_subclass(class, value, Some(block));
+                Ok(block)
             }
-            ("host" | "shared-network" | "group" | "pool", _) => Ok(()),
+            ("host", _) => Ok(self.conf.blocks.add(outer, BlockKind::Host, name)),
+            ("shared-network", _) => {
+                Ok(self.conf.blocks.add(outer, BlockKind::SharedNetwork, name))
+            }
+            ("group", _) => Ok(self.conf.blocks.add(outer, BlockKind::Group, name)),
+            ("pool", _) => Ok(self.conf.blocks.add(outer, BlockKind::Pool, name)),
             ("zone", _) => Err(LineIssue::DNS_UPDATES),
             // An event handler can run a program that updates DNS.
             ("on", _) => Err(LineIssue::UNSUPPORTED),
-            _ if is_among(&kind, "key failover subnet6") => Err(LineIssue::IRRELEVANT),
+            _ if is_among(keyword, "key failover subnet6") => Err(LineIssue::IRRELEVANT),
             _ => Err("unknown dhcpd.conf block; its contents were skipped".into()),
-        };
-        if let Err(why) = declared {
-            return self.skip(why);
         }
-        if inner.block == self.blocks.len() {
-            self.blocks.push(Block {
-                parent: Some(parent),
-                kind: kind.clone(),
-                name: name.clone(),
-                ..Block::default()
-            });
-        }
-        if self.fill(inner).is_none() {
-            let why = "the block is not closed; the file may be truncated";
-            self.export.warn(line, LineIssue::warning(why));
-        }
-        match (kind.as_str(), &mut self.server.scopes[first_scope..]) {
-            ("shared-network", [only]) => only.name = Some(name),
-            ("shared-network", [_, _, ..]) => return Err(code::SHARED_NETWORK_SPLIT),
-            _ => {}
-        }
-        Ok(())
     }
 
     /// Returns the condition under which a branch of an `if` statement runs, and adds the branch's
     /// own test to `earlier`.
     fn branch(
         &mut self,
-        kind: &str,
+        keyword: &str,
         text: &str,
         outer: ConditionId,
         earlier: &mut Option<ConditionId>,
     ) -> ConditionId {
-        let rest = text.get(kind.len()..).unwrap_or_default().trim();
-        let rest = if kind == "else" { rest.strip_prefix("if").unwrap_or(rest) } else { rest };
-        let own = match rest {
+        let rest = text.get(keyword.len()..).unwrap_or_default().trim();
+        let rest = if keyword == "else" { rest.strip_prefix("if").unwrap_or(rest) } else { rest };
+        let test = match rest {
             "" => ALWAYS,
-            test => self.policy.expression(test, &Classes::new()),
+            test => self.conf.policy.expression(test, &Classes::new()),
         };
-        let before = if kind == "if" { None } else { *earlier };
-        *earlier = Some(self.policy.add(Condition::Any(before.into_iter().chain([own]).collect())));
-        let not_before = before.map_or(ALWAYS, |before| self.policy.add(Condition::Not(before)));
-        self.policy.add(Condition::All(vec![outer, not_before, own]))
+        let before = if keyword == "if" { None } else { *earlier };
+        *earlier =
+            Some(self.conf.policy.add(Condition::Any(before.into_iter().chain([test]).collect())));
+        let not_before =
+            before.map_or(ALWAYS, |before| self.conf.policy.add(Condition::Not(before)));
+        self.conf.policy.add(Condition::All(vec![outer, not_before, test]))
     }
 
-    /// Adds a subclass, which may have its own `block`. Returns the block of its class.
-    fn subclass(&mut self, class: &str, value: &str, block: Option<usize>) -> LineResult<usize> {
-        let index = *self.classes.get(class).ok_or("the class is not declared in this file")?;
-        let condition = match self.blocks[index].selector.as_ref().filter(|data| is_of_vendor(data))
-        {
-            Some(data) => self.policy.expression(&format!("{data} = \"{value}\""), &Classes::new()),
+    fn class(&self, name: &str) -> LineResult<BlockId> {
+        Ok(*self.classes.get(name).ok_or("the class is not declared in this file")?)
+    }
+
+    /// Adds the subclass that `value` selects. Without a `block` it has the options of its class.
+    fn add_subclass(&mut self, class: BlockId, value: &str, block: Option<BlockId>) {
+        let Block { name, selector, subclasses, .. } = &mut self.conf.blocks[class];
+        let when = match selector.as_ref().filter(|data| is_of_vendor(data)) {
+            Some(data) => {
+                self.conf.policy.expression(&format!("{data} = \"{value}\""), &Classes::new())
+            }
             // Subclasses without options of their own are equivalent, and there may be thousands.
-            None => self.policy.unknown(&format!("subclass {class} {block:?}")),
+            None => self
+                .conf
+                .policy
+                .unknown(&format!("subclass {name} {:?}", block.map(BlockId::number))),
         };
-        self.blocks[index]
-            .subclasses
-            .insert(GuardedBlock { when: condition, block: block.unwrap_or(index) });
-        Ok(index)
+        subclasses.insert(GuardedBlock { when, block: block.unwrap_or(class) });
     }
 
+    /// Parses a statement that ends in a semicolon. `words` must not be empty.
     fn statement(
         &mut self,
         line: ExportLine<'a>,
@@ -353,39 +328,45 @@ impl<'a> DhcpdConf<'a, '_> {
         words: &[&str],
         context: Context,
     ) -> LineResult {
-        let first = words[0].to_lowercase();
-        let block = &mut self.blocks[context.block];
-        if block.kind == "failover" {
+        let keyword = words[0].to_lowercase();
+        let block = &mut self.conf.blocks[context.block];
+        if block.kind == BlockKind::Failover {
             let name = block.name.clone();
             return self.relationship(line, name).read_dhcpd_statement(words);
         }
         let after = |word: &str| text.split_once(word).map_or("", |(_, rest)| rest);
-        let mut setting = None;
-        match (first.as_str(), &words[1..]) {
+        match (keyword.as_str(), &words[1..]) {
             ("option", ["space", ..]) => return Err(LineIssue::IRRELEVANT),
             ("option", [name, "code", code, ..]) => {
                 self.codes.insert(name.to_lowercase(), fields::number(code.trim_end_matches('='))?);
             }
             ("option" | "supersede", [name, values @ ..]) => {
-                setting = Some(self.option(&name.to_lowercase(), values)?);
+                let setting = self.option(&name.to_lowercase(), values)?;
+                self.add_rule(line, context, setting);
             }
             ("failover", ["peer", name]) => {
                 block.failover = Some(name.to_string());
                 // The declaration may be in another file.
                 self.relationship(line, name.to_string());
             }
-            ("vendor-option-space", [name]) => setting = Some(Setting::Space(self.space(name))),
-            ("default-lease-time", time) => setting = Some(Setting::option(code::LEASE, time)?),
+            ("vendor-option-space", [name]) => {
+                let setting = Setting::Space(self.space(name));
+                self.add_rule(line, context, setting);
+            }
+            ("default-lease-time", time) => {
+                let setting = Setting::option(code::LEASE, time)?;
+                self.add_rule(line, context, setting);
+            }
             // The minimum overrides a shorter default.
             ("min-lease-time", [time]) => {
                 let minimum = fields::duration(time)?;
                 if !minimum.is_zero() {
-                    self.server.other_leases.push(minimum);
+                    self.conf.server.other_leases.push(minimum);
                 }
             }
             ("range", ["dynamic-bootp", ends @ ..] | ends) => match ends {
                 [first, last] | [first @ last] => {
-                    self.ranges.push(Range {
+                    self.conf.ranges.push(Range {
                         line,
                         first: first.to_string(),
                         last: last.to_string(),
@@ -397,64 +378,70 @@ impl<'a> DhcpdConf<'a, '_> {
             ("fixed-address", reserved) => {
                 block.has_fixed_address = true;
                 for reserved in self.addresses(reserved)? {
-                    let name = &self.blocks[context.block].name;
-                    self.server.reserve(self.export.cite(line), reserved, name);
-                    self.hosts.push(context.block);
+                    let name = &self.conf.blocks[context.block].name;
+                    let reservation = self.conf.server.reservations.len();
+                    self.conf.server.reserve(self.export.cite(line), reserved, name);
+                    self.conf
+                        .fixed_addresses
+                        .push(FixedAddress { reservation, host: context.block });
                 }
             }
-            ("server-identifier" | "local-address", [own]) => {
-                self.server.server = MachineRef::of(own)
+            ("server-identifier" | "local-address", [server]) => {
+                self.conf.server.server = MachineRef::of(server)
             }
             ("match", [word, ..]) if *word == "if" || word.starts_with("if(") => {
-                block.test = Some(self.policy.expression(after("if"), &Classes::new()));
+                block.test = Some(self.conf.policy.expression(after("if"), &Classes::new()));
             }
             ("match", _) => block.selector = Some(after(words[0]).to_string()),
             ("spawn", _) => {
                 block.selector = Some(after("with").to_string());
-                block
-                    .subclasses
-                    .insert(GuardedBlock { when: self.policy.unknown(text), block: context.block });
+                let when = self.conf.policy.unknown(text);
+                block.subclasses.insert(GuardedBlock { when, block: context.block });
             }
-            ("subclass", [class, value]) => _ = self.subclass(class, value, None)?,
-            ("allow" | "deny", whom) if block.kind == "pool" => {
+            ("subclass", [class, value]) => self.add_subclass(self.class(class)?, value, None),
+            ("allow" | "deny", whom) if block.kind == BlockKind::Pool => {
                 let whom = whom.iter().map(|word| word.to_string()).collect();
-                block.permits.push(Permit { allows: first == "allow", whom });
+                block.permits.push(Permit { allows: keyword == "allow", whom });
             }
             ("include", _) => return Err(LineIssue::INCLUDE),
             ("allow" | "deny" | "ignore", what) => {
                 return Err(LineIssue::unless_listed(what, REQUESTS));
             }
             _ if is_listed(words, HARMLESS) => return Err(LineIssue::IRRELEVANT),
+            // This arm must follow `HARMLESS`, which has `ddns-update-style none`.
             ("ddns-update-style", _) => return Err(LineIssue::DNS_UPDATES),
             _ => return Err("unknown dhcpd.conf statement".into()),
-        }
-        if let Some(Setting::Option(_, options)) = &setting {
-            self.server.record(self.export.cite(line), &self.origin(context), options);
-        }
-        if let Some(setting) = setting {
-            let rule = self.policy.rule(line, context.when, setting);
-            self.blocks[context.block].rules.push(rule);
         }
         Ok(())
     }
 
-    /// Returns the place of a statement.
-    fn origin(&self, context: Context) -> Origin {
-        let block = &self.blocks[context.block];
-        let origin = match block.kind.as_str() {
-            "host" => Origin::reservation(&block.name, None),
-            "class" | "subclass" => Origin::named(OriginLevel::Class, &block.name),
-            _ if context.when != ALWAYS => Origin::new(OriginLevel::Class),
-            "shared-network" | "group" => Origin::named(OriginLevel::Parent, &block.name),
-            "subnet" => Origin::new(OriginLevel::Scope),
-            "pool" => Origin::new(OriginLevel::Pool),
-            _ => Origin::new(OriginLevel::Server),
-        };
-        let scope = ancestors(&self.blocks, context.block)
-            .find_map(|outer| self.subnets.binary_search(&outer).ok());
-        Origin { network: scope.map(|index| self.server.scopes[index].subnet), ..origin }
+    /// Adds `setting` to the current block, and records where an option is stated.
+    fn add_rule(&mut self, line: ExportLine<'a>, context: Context, setting: Setting) {
+        if let Setting::Option(_, options) = &setting {
+            self.conf.server.record(self.export.cite(line), &self.origin(context), options);
+        }
+        let rule = self.conf.policy.rule(line, context.when, setting);
+        self.conf.blocks[context.block].rules.push(rule);
     }
 
+    /// Returns the place of a statement.
+    fn origin(&self, context: Context) -> Origin {
+        let Block { kind, name, .. } = &self.conf.blocks[context.block];
+        let origin = match kind {
+            BlockKind::Host => Origin::reservation(name, None),
+            BlockKind::Class | BlockKind::Subclass => Origin::named(OriginLevel::Class, name),
+            // In any other block, an `if` counts as a class without a name.
+            _ if context.when != ALWAYS => Origin::new(OriginLevel::Class),
+            BlockKind::SharedNetwork | BlockKind::Group => Origin::named(OriginLevel::Parent, name),
+            BlockKind::Subnet { .. } => Origin::new(OriginLevel::Scope),
+            BlockKind::Pool => Origin::new(OriginLevel::Pool),
+            BlockKind::Global | BlockKind::Failover => Origin::new(OriginLevel::Server),
+        };
+        let scope = self.conf.blocks.enclosing_scope(context.block);
+        Origin { network: scope.map(|index| self.conf.server.scopes[index].subnet), ..origin }
+    }
+
+    /// Parses the values of the option `name`, which must be in lower case.
     fn option(&mut self, name: &str, values: &[&str]) -> LineResult<Setting> {
         // `dhcp` is the name of the standard option space.
         let name = name.strip_prefix("dhcp.").unwrap_or(name);
@@ -472,17 +459,19 @@ impl<'a> DhcpdConf<'a, '_> {
                 Ok(Setting::Requested(codes.collect::<LineResult<_>>()?))
             }
             (_, code::ROUTERS | code::DNS_SERVERS | code::WINS_SERVERS) => {
-                let all = Vec::from_iter(self.addresses(values)?.iter().map(Ipv4Addr::to_string));
-                Setting::option(code, &Vec::from_iter(all.iter().map(String::as_str)))
+                let addresses =
+                    Vec::from_iter(self.addresses(values)?.iter().map(Ipv4Addr::to_string));
+                Setting::option(code, &Vec::from_iter(addresses.iter().map(String::as_str)))
             }
             _ => Setting::option(code, values),
         }
     }
 
     fn relationship(&mut self, line: ExportLine, name: String) -> &mut FailoverFact {
-        self.failover.entry(name).or_insert_with(|| FailoverFact::new(self.export.cite(line)))
+        self.conf.failover.entry(name).or_insert_with(|| FailoverFact::new(self.export.cite(line)))
     }
 
+    /// Returns the number of the vendor option space `name`, which is assigned on first use.
     fn space(&mut self, name: &str) -> usize {
         let next = self.spaces.len();
         *self.spaces.entry(name.to_lowercase()).or_insert(next)
@@ -493,11 +482,162 @@ impl<'a> DhcpdConf<'a, '_> {
         let parse = |word: &&str| match fields::dns_name(word) {
             Ok(name) if name.contains(char::is_alphabetic) => {
                 let known = self.names.entry(name.clone());
-                Ok(*known.or_insert_with(|| self.server.stand_in(Some(name))))
+                Ok(*known.or_insert_with(|| self.conf.server.stand_in(Some(name))))
             }
             _ => address(word),
         };
         words.iter().map(parse).collect()
+    }
+}
+
+/// The parsed contents of a `dhcpd.conf`.
+pub(super) struct DhcpdConf<'a> {
+    /// The server, whose ranges and options are missing until [`DhcpdConf::evaluate`] has run.
+    pub server: DhcpServerFact,
+    pub policy: Policy<'a>,
+    pub blocks: Blocks,
+    /// The failover relationships, by name.
+    pub failover: SortedMap<String, FailoverFact>,
+    /// The address ranges, which are placed at the end because a pool may precede its subnet.
+    pub ranges: Vec<Range<'a>>,
+    pub fixed_addresses: Vec<FixedAddress>,
+}
+
+/// The tree of blocks, whose root is [`BlockId::GLOBAL`].
+pub(super) struct Blocks(Vec<Block>);
+
+/// Identifies one of the [`Blocks`]. Ids ascend in the order of the file.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct BlockId(usize);
+
+#[derive(Default, PartialEq)]
+pub(super) enum BlockKind {
+    #[default]
+    Global,
+    SharedNetwork,
+    /// `scope` is an index into the server's scopes. Every scope has exactly one such block.
+    Subnet {
+        scope: usize,
+    },
+    Pool,
+    Group,
+    Host,
+    Class,
+    Subclass,
+    Failover,
+}
+
+/// The file as a whole, or a declaration in it. An `if` block is part of the block around it.
+#[derive(Default)]
+pub(super) struct Block {
+    /// The block from which this block inherits.
+    parent: Option<BlockId>,
+    pub kind: BlockKind,
+    pub name: String,
+    pub rules: Vec<Rule>,
+    /// The condition of a class's `match if` statement.
+    pub test: Option<ConditionId>,
+    /// The data expression that selects the subclasses of a class.
+    pub selector: Option<String>,
+    /// The subclasses of a class, each with its condition and the block that holds its options.
+    pub subclasses: SortedSet<GuardedBlock>,
+    pub permits: Vec<Permit>,
+    pub has_fixed_address: bool,
+    /// The name of the failover relationship that covers the block's ranges.
+    pub failover: Option<String>,
+}
+
+/// A block that applies to the clients that meet a condition.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct GuardedBlock {
+    pub when: ConditionId,
+    pub block: BlockId,
+}
+
+/// An `allow` or `deny` statement of a pool.
+pub(super) struct Permit {
+    pub allows: bool,
+    /// The words after `allow` or `deny`.
+    pub whom: Vec<String>,
+}
+
+/// A `range` statement, whose addresses are not parsed yet.
+pub(super) struct Range<'a> {
+    pub line: ExportLine<'a>,
+    pub first: String,
+    pub last: String,
+    pub block: BlockId,
+}
+
+/// One address of a `fixed-address` statement.
+pub(super) struct FixedAddress {
+    /// The index into the server's reservations.
+    pub reservation: usize,
+    pub host: BlockId,
+}
+
+/// The blocks that apply to some clients of every subnet.
+struct ConditionalBlocks {
+    /// The classes and subclasses, in the order in which the classes are declared.
+    classes: Vec<GuardedBlock>,
+    dynamic_hosts: Vec<GuardedBlock>,
+}
+
+/// The blocks from which a client gets its address.
+struct Placement {
+    /// `None` if the subnet is in another file, or the host's address is not resolved yet.
+    subnet: Option<BlockId>,
+    pool: Option<BlockId>,
+    host: Option<BlockId>,
+}
+
+impl DhcpdConf<'_> {
+    pub(super) fn new(server: DhcpServerFact) -> Self {
+        DhcpdConf {
+            server,
+            policy: Policy::default(),
+            blocks: Blocks(vec![Block::default()]),
+            failover: SortedMap::new(),
+            ranges: Vec::new(),
+            fixed_addresses: Vec::new(),
+        }
+    }
+
+    /// Sets the ranges and options of all scopes and reservations. Stops early if the configuration
+    /// is too complex, of which [`Policy::report`] warns.
+    pub(super) fn evaluate(&mut self, export: &mut Export) {
+        let (classes, memberships) = self.class_conditions();
+        let conditional = ConditionalBlocks { classes, dynamic_hosts: self.dynamic_hosts() };
+        let mut pools_by_scope = self.place_ranges(&memberships, export);
+        let subnets = self.blocks.subnets_by_scope();
+
+        for (&scope, &subnet) in &subnets {
+            // A subnet without ranges has options all the same.
+            let pools =
+                pools_by_scope.entry(scope).or_insert_with(|| vec![GuardedBlock::always(subnet)]);
+            pools.dedup();
+            let pools = pools.iter().map(|pool| {
+                let client = Placement { subnet: Some(subnet), pool: Some(pool.block), host: None };
+                let layers = self.blocks.layers(client, &conditional);
+                Pool { admits: pool.when, tags: Vec::new(), layers }
+            });
+            let Some(options) = self.policy.options(pools, export) else { return };
+            self.server.scopes[scope].options = options;
+        }
+
+        // Reservations come second, because they store only how they differ from their scope.
+        for &FixedAddress { reservation, host } in &self.fixed_addresses {
+            let scope = self.server.scope_index(self.server.reservations[reservation].address).ok();
+            let subnet = scope.map(|scope| subnets[&scope]);
+            let client = Placement { subnet, pool: None, host: Some(host) };
+            let layers = self.blocks.layers(client, &conditional);
+            let pools = vec![Pool { admits: ALWAYS, tags: Vec::new(), layers }];
+            let inherited = scope.map(|scope| &self.server.scopes[scope].options);
+            let Some(options) = self.policy.reserved_options(pools, inherited, export) else {
+                return;
+            };
+            self.server.reservations[reservation].options = options;
+        }
     }
 
     /// Returns the blocks of all classes and subclasses with their conditions, strongest first, and
@@ -505,8 +645,8 @@ impl<'a> DhcpdConf<'a, '_> {
     fn class_conditions(&mut self) -> (Vec<GuardedBlock>, Classes) {
         let mut blocks = Vec::new();
         let mut classes = Classes::new();
-        for (index, class) in self.blocks.iter().enumerate() {
-            if class.kind != "class" {
+        for (id, class) in self.blocks.iter() {
+            if class.kind != BlockKind::Class {
                 continue;
             }
             let first = blocks.len();
@@ -517,7 +657,7 @@ impl<'a> DhcpdConf<'a, '_> {
                     blocks.push(GuardedBlock { when, block: subclass.block });
                 }
             } else if let Some(when) = class.test {
-                blocks.push(GuardedBlock { when, block: index });
+                blocks.push(GuardedBlock { when, block: id });
             }
             let any = Condition::Any(blocks[first..].iter().map(|guarded| guarded.when).collect());
             classes.insert(class.name.clone(), self.policy.add(any));
@@ -525,8 +665,9 @@ impl<'a> DhcpdConf<'a, '_> {
         (blocks, classes)
     }
 
-    /// Returns the condition under which the `allow` and `deny` statements of a pool admit a client.
-    fn admission(&mut self, pool: usize, classes: &Classes) -> ConditionId {
+    /// Returns the condition under which `pool` admits a client: no `deny` statement matches, and
+    /// one of the `allow` statements does, if there are any.
+    fn admission(&mut self, pool: BlockId, classes: &Classes) -> ConditionId {
         let (mut allowed, mut denied) = (Vec::new(), Vec::new());
         for Permit { allows, whom } in &self.blocks[pool].permits {
             let condition = match &Vec::from_iter(whom.iter().map(String::as_str))[..] {
@@ -557,94 +698,162 @@ impl<'a> DhcpdConf<'a, '_> {
     fn dynamic_hosts(&mut self) -> Vec<GuardedBlock> {
         // A host without a fixed address may be in any subnet. Hosts that inherit all their options
         // from the same block are equivalent.
-        let dynamic = self.blocks.iter().enumerate();
-        let dynamic = dynamic.filter(|(_, block)| block.kind == "host" && !block.has_fixed_address);
-        let sources = dynamic.filter_map(|(host, _)| {
-            ancestors(&self.blocks, host).find(|&outer| !self.blocks[outer].rules.is_empty())
-        });
+        let mut sources = SortedSet::new();
+        for (id, block) in self.blocks.iter() {
+            if block.kind == BlockKind::Host && !block.has_fixed_address {
+                let mut ancestors = self.blocks.ancestors(id);
+                sources.extend(ancestors.find(|&outer| !self.blocks[outer].rules.is_empty()));
+            }
+        }
         let mut guarded = Vec::new();
-        for block in SortedSet::from_iter(sources).into_iter().filter(|&block| block > 0) {
-            let when = self.policy.unknown_if_dynamic(&format!("host {block}"));
+        for block in sources.into_iter().filter(|&block| block != BlockId::GLOBAL) {
+            let when = self.policy.unknown_if_dynamic(&format!("host {}", block.number()));
             guarded.push(GuardedBlock { when, block });
         }
         guarded
     }
 
-    /// Adds each range to its scope. Returns for each scope the blocks that hold its ranges, with
-    /// their conditions of admission.
-    fn place_ranges(&mut self, classes: &Classes) -> Vec<Vec<GuardedBlock>> {
-        let mut pools = vec![Vec::new(); self.subnets.len()];
+    /// Adds each range to its scope. Returns, by scope index, the block of each range with its
+    /// condition of admission.
+    fn place_ranges(
+        &mut self,
+        classes: &Classes,
+        export: &mut Export,
+    ) -> SortedMap<usize, Vec<GuardedBlock>> {
+        let mut pools: SortedMap<usize, Vec<GuardedBlock>> = SortedMap::new();
         let mut admissions = SortedMap::new();
-        for Range { line, first, last, block } in std::mem::take(&mut self.ranges) {
-            let admits = *admissions.entry(block).or_insert_with(|| self.admission(block, classes));
-            let outcome = address(&first).and_then(|within| {
-                let index = self.server.scope_index(within)?;
-                let scope = &mut self.server.scopes[index];
-                scope.ranges.push(scope.range(&first, &last)?);
-                pools[index].push(GuardedBlock { when: admits, block });
-                let name = ancestors(&self.blocks, block)
-                    .find_map(|outer| self.blocks[outer].failover.as_ref());
-                if let Some(relationship) = name.and_then(|name| self.failover.get_mut(name)) {
-                    relationship.scopes.push(scope.subnet.network());
-                }
-                Ok(())
-            });
-            self.export.ok_or_warn(line, outcome);
+        for range in std::mem::take(&mut self.ranges) {
+            let block = range.block;
+            let when = *admissions.entry(block).or_insert_with(|| self.admission(block, classes));
+            if let Some(scope) = export.ok_or_warn(range.line, self.place_range(&range)) {
+                pools.entry(scope).or_default().push(GuardedBlock { when, block });
+            }
         }
         pools
     }
 
-    /// Sets the ranges and options of all scopes and reservations. Returns `None` if the
-    /// configuration is too complex to finish.
-    fn evaluate(&mut self) -> Option<()> {
-        let (mut conditional, classes) = self.class_conditions();
-        // The earlier class wins, and later layers override earlier ones.
-        conditional.reverse();
-        conditional.extend(self.dynamic_hosts());
-        let pools = self.place_ranges(&classes);
-        let blocks = &self.blocks;
-        let pool = |subnet: usize, pool: GuardedBlock, host: usize| {
-            let base = Vec::from_iter(ancestors(blocks, subnet));
-            let mut layers =
-                Vec::from_iter(base.iter().rev().map(|&outer| (ALWAYS, &*blocks[outer].rules)));
-            let all =
-                [GuardedBlock::always(pool.block)].into_iter().chain(conditional.iter().copied());
-            for GuardedBlock { when, block } in all.chain([GuardedBlock::always(host)]) {
-                let first = layers.len();
-                let own = ancestors(blocks, block).take_while(|outer| !base.contains(outer));
-                layers.extend(own.map(|outer| (when, &*blocks[outer].rules)));
-                layers[first..].reverse();
-            }
-            Pool { admits: pool.when, tags: Vec::new(), layers }
-        };
-        for ((scope, &subnet), mut own) in
-            self.server.scopes.iter_mut().zip(&self.subnets).zip(pools)
+    /// Adds `range` to the scope that contains it, and that scope to the failover relationship of
+    /// the range. Returns the index of the scope.
+    fn place_range(&mut self, range: &Range) -> LineResult<usize> {
+        let index = self.server.scope_index(address(&range.first)?)?;
+        let scope = &mut self.server.scopes[index];
+        scope.ranges.push(scope.range(&range.first, &range.last)?);
+        let mut ancestors = self.blocks.ancestors(range.block);
+        if let Some(name) = ancestors.find_map(|outer| self.blocks[outer].failover.as_ref())
+            && let Some(relationship) = self.failover.get_mut(name)
         {
-            own.dedup();
-            if own.is_empty() {
-                own.push(GuardedBlock::always(subnet));
-            }
-            let own = own.into_iter().map(|guarded| pool(subnet, guarded, subnet));
-            scope.options = self.policy.options(own, self.export)?;
+            relationship.scopes.push(scope.subnet.network());
         }
-        for (index, &host) in self.hosts.iter().enumerate() {
-            let scope = self.server.scope_index(self.server.reservations[index].address).ok();
-            let subnet = scope.map_or(0, |scope| self.subnets[scope]);
-            let mut own = pool(subnet, GuardedBlock::always(subnet), host);
-            // The subnet's options, which override the global ones, are in another file or belong
-            // to an address that is not resolved yet.
-            if scope.is_none() {
-                own.layers.remove(0);
-            }
-            let scope = scope.map(|scope| &self.server.scopes[scope].options);
-            self.server.reservations[index].options =
-                self.policy.reserved_options(vec![own], scope, self.export)?;
-        }
-        Some(())
+        Ok(index)
     }
 }
 
-/// Returns `block` and the blocks from which it inherits, innermost first.
-fn ancestors(blocks: &[Block], block: usize) -> impl Iterator<Item = usize> {
-    std::iter::successors(Some(block), |&inner| blocks[inner].parent)
+impl Blocks {
+    /// Adds an empty block that inherits from `parent`.
+    pub(super) fn add(&mut self, parent: BlockId, kind: BlockKind, name: &str) -> BlockId {
+        self.0.push(Block { parent: Some(parent), kind, name: name.into(), ..Block::default() });
+        BlockId(self.0.len() - 1)
+    }
+
+    /// Returns the scope index of the innermost subnet among `block` and its ancestors.
+    pub(super) fn enclosing_scope(&self, block: BlockId) -> Option<usize> {
+        self.ancestors(block).find_map(|outer| self[outer].scope())
+    }
+
+    /// Returns the rules for `client`, weakest first. This function defines the precedence.
+    fn layers(&self, client: Placement, conditional: &ConditionalBlocks) -> Vec<Layer<'_>> {
+        let mut layers = Vec::new();
+        let subnet_path = self.path_to(client.subnet.unwrap_or(BlockId::GLOBAL));
+        // An unknown subnet may override the global options, so those are then left out too.
+        if client.subnet.is_some() {
+            layers.extend(subnet_path.iter().map(|&block| Layer::always(&self[block].rules)));
+        }
+
+        let mut overrides = Vec::new();
+        overrides.extend(client.pool.map(GuardedBlock::always));
+        // Of two classes the earlier one wins, so it must come later here.
+        overrides.extend(conditional.classes.iter().rev().copied());
+        overrides.extend_from_slice(&conditional.dynamic_hosts);
+        overrides.extend(client.host.map(GuardedBlock::always));
+        for GuardedBlock { when, block } in overrides {
+            self.push_layers(block, when, &subnet_path, &mut layers);
+        }
+        layers
+    }
+
+    /// Appends the rules of `block` to `layers`, after those that it inherits. The blocks of
+    /// `subnet_path` are left out, or a global option would override the subnet's.
+    fn push_layers<'r>(
+        &'r self,
+        block: BlockId,
+        when: ConditionId,
+        subnet_path: &[BlockId],
+        layers: &mut Vec<Layer<'r>>,
+    ) {
+        let start = layers.len();
+        for outer in self.ancestors(block).take_while(|outer| !subnet_path.contains(outer)) {
+            layers.push(Layer { when, rules: &self[outer].rules });
+        }
+        // The ancestors came innermost first, and the innermost block must win.
+        layers[start..].reverse();
+    }
+
+    fn subnets_by_scope(&self) -> SortedMap<usize, BlockId> {
+        self.iter().filter_map(|(id, block)| Some((block.scope()?, id))).collect()
+    }
+
+    /// Returns `block` and the blocks from which it inherits, innermost first.
+    fn ancestors(&self, block: BlockId) -> impl Iterator<Item = BlockId> {
+        std::iter::successors(Some(block), |&inner| self[inner].parent)
+    }
+
+    /// Returns the blocks from the root down to `block`.
+    fn path_to(&self, block: BlockId) -> Vec<BlockId> {
+        let mut path = Vec::from_iter(self.ancestors(block));
+        path.reverse();
+        path
+    }
+
+    fn iter(&self) -> impl Iterator<Item = (BlockId, &Block)> {
+        self.0.iter().enumerate().map(|(index, block)| (BlockId(index), block))
+    }
+}
+
+impl Index<BlockId> for Blocks {
+    type Output = Block;
+
+    fn index(&self, id: BlockId) -> &Block {
+        &self.0[id.0]
+    }
+}
+
+impl IndexMut<BlockId> for Blocks {
+    fn index_mut(&mut self, id: BlockId) -> &mut Block {
+        &mut self.0[id.0]
+    }
+}
+
+impl BlockId {
+    /// The file as a whole.
+    pub(super) const GLOBAL: BlockId = BlockId(0);
+
+    /// Returns a number that stands for the block in the key of an unknown condition.
+    pub(super) fn number(self) -> usize {
+        self.0
+    }
+}
+
+impl Block {
+    fn scope(&self) -> Option<usize> {
+        match self.kind {
+            BlockKind::Subnet { scope } => Some(scope),
+            _ => None,
+        }
+    }
+}
+
+impl GuardedBlock {
+    fn always(block: BlockId) -> Self {
+        GuardedBlock { when: ALWAYS, block }
+    }
 }

@@ -4,9 +4,17 @@
 //! options are processed last. An option that matches without the tag of the client's range is the
 //! strongest, followed by one that needs that tag, and by one without tags. Among equals, the later
 //! line wins.
+//!
+//! [`read`] works in four steps, whose order matters:
+//!
+//! 1. It parses the settings that set tags, and defers those that test tags.
+//! 2. It assigns interfaces, whose names are tags too. No tag may be tested before this step,
+//!    because [`DnsmasqConf::tag`] caches the conditions of a tag on first use.
+//! 3. It applies the `tag-if` lines in file order, and then the other deferred settings.
+//! 4. It evaluates the rules. The result shows whether clients use this server for DNS.
 
 use super::options as code;
-use super::policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Setting};
+use super::policy::{ALWAYS, Condition, ConditionId, Layer, Policy, Pool, Rule, Setting};
 use crate::facts::{
     ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, OptionSyntax, Origin, OriginLevel,
 };
@@ -16,7 +24,7 @@ use crate::formats::text::fields::{address, is_among, starts_with_any};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::{Prefix, SortedMap, SortedSet};
 use winstorm_dhcp::model::DhcpSoftware;
 
 /// The address that means "the host running dnsmasq" in option values.
@@ -38,6 +46,33 @@ const HARMLESS: &str = "add-cpe-id add-mac add-subnet all-servers auth-peer auth
     quiet-* ra-param rebind-*-ok resolv-file script-arp script-on-renewal selfmx stop-dns-rebind \
     strict-order strip-mac strip-subnet tftp-* trust-anchor *-ttl txt-record use-stale-cache \
     user";
+/// The settings that set a tag by a test whose outcome the file does not show.
+const CLIENT_TESTS: &str = "dhcp-userclass dhcp-mac dhcp-match dhcp-name-match dhcp-circuitid \
+    dhcp-remoteid dhcp-subscrid";
+/// The settings that test tags, which a later line may set.
+const DEFERRED: &str = "tag-if dhcp-ignore dhcp-option dhcp-option-force";
+/// The prefix length that is assumed for a range without a mask, if the range fits.
+const ASSUMED_PREFIX_BITS: u32 = 24;
+/// The lease time of a range that states none.
+const DEFAULT_LEASE: &str = "1h";
+
+/// A line of the form `key=part,part,...`.
+struct ConfLine<'a> {
+    line: ExportLine<'a>,
+    key: &'a str,
+    parts: Vec<&'a str>,
+}
+
+impl<'a> ConfLine<'a> {
+    fn parse(line: ExportLine<'a>) -> Self {
+        // A comment needs a space before it, because `#` also negates a tag in old versions.
+        let comment = [" #", "\t#"].iter().filter_map(|start| line.text.find(start)).min();
+        let setting = &line.text[..comment.unwrap_or(line.text.len())];
+        let (key, value) = setting.split_once('=').unwrap_or((setting, ""));
+        let parts = value.split(',').map(|part| part.trim().trim_matches('"'));
+        ConfLine { line, key: key.trim(), parts: parts.filter(|part| !part.is_empty()).collect() }
+    }
+}
 
 /// The conditions under which a client has a tag, or matches a list of tags.
 #[derive(Copy, Clone)]
@@ -74,10 +109,11 @@ struct GuardedRange<'r> {
 
 /// A `dhcp-range` setting.
 struct Range<'a> {
+    /// The index into the server's scopes.
     scope: usize,
     /// The leased addresses, or `None` for a range that serves only reserved hosts.
     leased: Option<RangeInclusive<Ipv4Addr>>,
-    /// The tag that the range sets, prefixed with a space to tell it from the client's own tags.
+    /// The tag that the range sets, in the form of [`range_tag`], or an empty string.
     sets: String,
     /// The tags that a client must have.
     needs: Vec<&'a str>,
@@ -87,10 +123,19 @@ struct Range<'a> {
 
 /// A `dhcp-host` setting with an address.
 struct Host<'a> {
+    /// The index into the server's reservations.
+    reservation: usize,
+    address: Ipv4Addr,
     line: ExportLine<'a>,
     name: Option<&'a str>,
     tags: Vec<&'a str>,
     lease: Option<Rule>,
+}
+
+/// The options of each of the server's scopes, and of each [`Host`].
+struct EvaluatedOptions {
+    scopes: Vec<OptionFacts>,
+    hosts: Vec<OptionFacts>,
 }
 
 #[derive(Default)]
@@ -98,10 +143,10 @@ struct DnsmasqConf<'a> {
     server: DhcpServerFact,
     policy: Policy<'a>,
     ranges: Vec<Range<'a>>,
-    /// The settings of each of the server's reservations.
     hosts: Vec<Host<'a>>,
     /// The tags that the file defines, each with the tests of the client that set it.
     setters: SortedMap<&'a str, SortedSet<ConditionId>>,
+    /// The conditions of the tags that were tested so far. They miss later changes to `setters`.
     tags: SortedMap<&'a str, TagConditions>,
     /// The tags that select exactly one scope, each with that scope.
     scope_tags: SortedMap<String, Origin>,
@@ -123,44 +168,39 @@ pub(crate) fn is_typical(line: &str) -> bool {
 pub(crate) fn read(text: &str, export: &mut Export) {
     let server = DhcpServerFact::of_file(export, DhcpSoftware::Dnsmasq);
     let mut conf = DnsmasqConf { server, ..Default::default() };
-    // The settings that test tags, which a later line may set.
-    let mut later = Vec::new();
+    let mut deferred = Vec::new();
     export.each_line(text, &['#'], |line, export| {
-        // A comment needs a space before it, because `#` also negates a tag in old versions.
-        let comment = [" #", "\t#"].iter().filter_map(|start| line.text.find(start)).min();
-        let setting = &line.text[..comment.unwrap_or(line.text.len())];
-        let (key, value) = setting.split_once('=').unwrap_or((setting, ""));
-        let parts = value.split(',').map(|part| part.trim().trim_matches('"'));
-        let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
-        if !is_among(key.trim(), "tag-if dhcp-ignore dhcp-option dhcp-option-force") {
-            return conf.setting(line, key.trim(), &parts, export);
+        let setting = ConfLine::parse(line);
+        if !is_among(setting.key, DEFERRED) {
+            return conf.setting(line, setting.key, &setting.parts, export);
         }
-        later.push((line, key.trim(), parts));
+        deferred.push(setting);
         Ok(())
     });
+
     conf.assign_interfaces(export);
     conf.name_scopes();
-    let own = conf.own_address(export);
+    let local = conf.own_address(export);
+
     let mut levels = Levels::default();
+    // By default dnsmasq offers itself as the DNS server. Any option overrides this first rule.
     if !conf.has_no_dns {
-        let dns = OptionFacts { dns: Some(vec![own]), ..OptionFacts::default() };
+        let dns = OptionFacts { dns: Some(vec![local]), ..OptionFacts::default() };
         let dns = Setting::Option(code::DNS_SERVERS, dns);
         levels.untagged.push(conf.policy.rule(ExportLine::default(), ALWAYS, dns));
     }
     let mut ignored = Vec::new();
-    for (line, key, parts) in winstorm_base::sorted_by_key(later, |&(_, key, _)| key != "tag-if") {
+    let tag_ifs_first = winstorm_base::sorted_by_key(deferred, |setting| setting.key != "tag-if");
+    for ConfLine { line, key, parts } in tag_ifs_first {
         match key {
             "tag-if" => conf.tag_if(&parts),
             "dhcp-ignore" => ignored.push(conf.all_tags(&parts).without_range),
-            _ => _ = export.ok_or_warn(line, conf.option(line, &parts, own, &mut levels, export)),
+            _ => _ = export.ok_or_warn(line, conf.option(line, &parts, local, &mut levels, export)),
         }
     }
+
     conf.evaluate(&levels, ignored, export);
-    let mut dns_servers = conf.server.scopes.iter().flat_map(|scope| &scope.options.dns).flatten();
-    let is_own = |&server: &Ipv4Addr| {
-        server == own || conf.listen_addresses.iter().any(|&(_, address)| address == server)
-    };
-    let is_queried = !conf.has_no_dns && (conf.ranges.is_empty() || dns_servers.any(is_own));
+    let is_queried = conf.is_queried(local);
     if is_queried {
         conf.name_hosts();
     }
@@ -175,12 +215,18 @@ fn tag(part: &str) -> &str {
     ["set:", "tag:", "net:"].iter().find_map(|prefix| part.strip_prefix(prefix)).unwrap_or(part)
 }
 
+/// Returns the form that the tag `name` has when a range sets it. The leading space tells it from
+/// the same tag set by a host or a test, which gives options a higher precedence.
+fn range_tag(name: &str) -> String {
+    format!(" {name}")
+}
+
 fn is_lease(part: &str) -> bool {
     part == "infinite" || fields::duration(part).is_ok()
 }
 
-/// Normalizes the values of the option `code`. `own` is the address of the host that runs dnsmasq.
-fn option_values(code: u16, given: &[&str], own: Ipv4Addr) -> LineResult<Vec<String>> {
+/// Normalizes the values of the option `code`. `local` replaces [`THIS_MACHINE`].
+fn option_values(code: u16, given: &[&str], local: Ipv4Addr) -> LineResult<Vec<String>> {
     if let [hex] = given
         && hex.contains(':')
         && code::DNSMASQ_NAMES.iter().any(|&(_, known)| known == code)
@@ -190,13 +236,14 @@ fn option_values(code: u16, given: &[&str], own: Ipv4Addr) -> LineResult<Vec<Str
     // A number may end in a letter that gives its width.
     let values = given.iter().map(|&value| match value.strip_suffix(['i', 's', 'b']) {
         Some(digits) if digits.parse::<u32>().is_ok() => digits.to_string(),
-        _ if value == THIS_MACHINE => own.to_string(),
+        _ if value == THIS_MACHINE => local.to_string(),
         _ => value.to_string(),
     });
     Ok(values.collect())
 }
 
 impl<'a> DnsmasqConf<'a> {
+    /// Parses a setting that is not among [`DEFERRED`].
     fn setting(
         &mut self,
         line: ExportLine<'a>,
@@ -205,8 +252,6 @@ impl<'a> DnsmasqConf<'a> {
         export: &Export,
     ) -> LineResult {
         let is_foreign = |c: char| !c.is_ascii_alphanumeric() && c != '-';
-        let tests = "dhcp-userclass dhcp-mac dhcp-match dhcp-name-match dhcp-circuitid \
-                     dhcp-remoteid dhcp-subscrid";
         match (key, parts) {
             ("dhcp-range", _) if parts.iter().any(|part| part.contains("::")) => {
                 return Err(LineIssue::IRRELEVANT);
@@ -218,14 +263,14 @@ impl<'a> DnsmasqConf<'a> {
                 let test = self.policy.add(Condition::VendorContains(class.to_string()));
                 self.setters.entry(tag(set)).or_default().insert(test);
             }
-            (_, [set, ..]) if is_among(key, tests) => {
+            (_, [set, ..]) if is_among(key, CLIENT_TESTS) => {
                 self.setters.entry(tag(set)).or_default().insert(self.policy.unknown(tag(set)));
             }
             ("domain", [name, limits @ ..]) => self.domain(line, name, limits)?,
             ("listen-address", _) => {
-                for own in parts.iter().filter_map(|part| address(part).ok()) {
-                    if !own.is_loopback() && !own.is_unspecified() {
-                        self.listen_addresses.push((line, own));
+                for local in parts.iter().filter_map(|part| address(part).ok()) {
+                    if !local.is_loopback() && !local.is_unspecified() {
+                        self.listen_addresses.push((line, local));
                     }
                 }
             }
@@ -288,26 +333,17 @@ impl<'a> DnsmasqConf<'a> {
         let low = address(first)?;
         let mask = rest.first().filter(|mask| address(mask).is_ok());
         let high = if is_static { low } else { address(last)? };
-        let bits = (u32::from(low) ^ u32::from(high)).leading_zeros().min(24).to_string();
+        let common_bits = (u32::from(low) ^ u32::from(high)).leading_zeros();
+        let bits = common_bits.min(ASSUMED_PREFIX_BITS).to_string();
         let subnet = fields::subnet(low, mask.copied().unwrap_or(&bits))?;
-        let lease = rest.last().filter(|part| address(part).is_err()).unwrap_or(&"1h");
+        let lease = rest.last().filter(|part| address(part).is_err()).unwrap_or(&DEFAULT_LEASE);
         let lease = Setting::option(code::LEASE, &[lease])?;
-        // Overlapping ranges belong to two subnets. Keep them as separate scopes, so that merging
-        // reports them.
-        let is_apart =
-            |&(start, end): &(Ipv4Addr, Ipv4Addr)| is_static || end < low || high < start;
-        let mut scopes = self.server.scopes.iter();
-        let known =
-            scopes.position(|scope| scope.subnet == subnet && scope.ranges.iter().all(is_apart));
-        let place = known.unwrap_or(self.server.scopes.len());
-        if known.is_none() {
-            self.server.add_scope(export.cite(line), subnet)?;
-        }
-        let scope = &mut self.server.scopes[place];
+        let index = self.scope_for(line, subnet, (!is_static).then_some(low..=high), export)?;
+        let scope = &mut self.server.scopes[index];
         let leased = if is_static { None } else { Some(scope.range(first, last)?) };
         scope.ranges.extend(leased);
         let mut range = Range {
-            scope: place,
+            scope: index,
             leased: leased.map(|(first, last)| first..=last),
             sets: String::new(),
             needs: Vec::new(),
@@ -319,7 +355,7 @@ impl<'a> DnsmasqConf<'a> {
                 Some(("interface", name)) => range.interface = Some(name),
                 Some(("tag" | "net", _)) => range.needs.push(part),
                 _ => {
-                    range.sets = format!(" {}", tag(part));
+                    range.sets = range_tag(tag(part));
                     scope.name = Some(tag(part).to_string());
                     self.setters.entry(tag(part)).or_default();
                 }
@@ -329,9 +365,33 @@ impl<'a> DnsmasqConf<'a> {
         if mask.is_some() {
             return Ok(());
         }
+        // The range has been imported. This error only reports the guess.
         Err(LineIssue::guessed(
             "no subnet mask is given; assumed /24, or a shorter prefix if the range needs it",
         ))
+    }
+
+    /// Returns the index of a scope of `subnet` that can take a range with the `leased` addresses,
+    /// and adds the scope if there is none.
+    fn scope_for(
+        &mut self,
+        line: ExportLine,
+        subnet: Prefix,
+        leased: Option<RangeInclusive<Ipv4Addr>>,
+        export: &Export,
+    ) -> LineResult<usize> {
+        // Overlapping ranges belong to two subnets. Keep them as separate scopes, so that merging
+        // reports them.
+        let is_apart = |(first, last): &(Ipv4Addr, Ipv4Addr)| {
+            leased.as_ref().is_none_or(|leased| last < leased.start() || leased.end() < first)
+        };
+        for (index, scope) in self.server.scopes.iter().enumerate() {
+            if scope.subnet == subnet && scope.ranges.iter().all(is_apart) {
+                return Ok(index);
+            }
+        }
+        self.server.add_scope(export.cite(line), subnet)?;
+        Ok(self.server.scopes.len() - 1)
     }
 
     /// Parses a `dhcp-host` value: hardware addresses, tags, an address, a name and a lease time,
@@ -355,9 +415,12 @@ impl<'a> DnsmasqConf<'a> {
             return Err(LineIssue::left_out("the host has no fixed address"));
         };
         let lease = lease.map(|setting| self.policy.rule(line, ALWAYS, setting));
-        let name = parts.iter().rfind(|p| !p.contains(':') && address(p).is_err() && !is_lease(p));
-        self.server.reserve(export.cite(line), reserved, name.unwrap_or(&""));
-        self.hosts.push(Host { line, name: name.copied(), tags, lease });
+        let is_name =
+            |part: &&str| !part.contains(':') && address(part).is_err() && !is_lease(part);
+        let name = parts.iter().copied().rfind(is_name);
+        let reservation = self.server.reservations.len();
+        self.server.reserve(export.cite(line), reserved, name.unwrap_or_default());
+        self.hosts.push(Host { reservation, address: reserved, line, name, tags, lease });
         Ok(())
     }
 
@@ -371,7 +434,7 @@ impl<'a> DnsmasqConf<'a> {
                 .iter()
                 .filter(|name| **name != "lo" && !self.silent.contains_key(*name)),
         );
-        let only = match serving[..] {
+        let sole_interface = match serving[..] {
             [&name] if !name.ends_with('*') => Some(name),
             _ => None,
         };
@@ -383,7 +446,7 @@ impl<'a> DnsmasqConf<'a> {
             }
         }
         for range in &mut self.ranges {
-            range.interface = of_scope.get(&range.scope).copied().or(only);
+            range.interface = of_scope.get(&range.scope).copied().or(sole_interface);
             let is_silent = range.interface.is_some_and(|name| self.silent.contains_key(name));
             self.server.scopes[range.scope].active = !is_silent;
         }
@@ -440,7 +503,7 @@ impl<'a> DnsmasqConf<'a> {
         };
         self.server.server = Some(MachineRef::Address(first));
         if self.listen_addresses.len() > 1 {
-            let addresses = self.listen_addresses.iter().map(|&(_, own)| (own, None)).collect();
+            let addresses = self.listen_addresses.iter().map(|&(_, local)| (local, None)).collect();
             export
                 .clients
                 .push(ClientFact { addresses, ..ClientFact::new(export.cite(line), first) });
@@ -461,10 +524,10 @@ impl<'a> DnsmasqConf<'a> {
             (None, "bootp") => {}
             (None, _) => any.push(self.policy.unknown(name)),
         }
-        let own = self.policy.add(Condition::Any(any));
-        let of_range = self.policy.add(Condition::Tag(format!(" {name}")));
-        let with_range = self.policy.add(Condition::Any(vec![of_range, own]));
-        let both = TagConditions { without_range: own, with_range };
+        let without_range = self.policy.add(Condition::Any(any));
+        let of_range = self.policy.add(Condition::Tag(range_tag(name)));
+        let with_range = self.policy.add(Condition::Any(vec![of_range, without_range]));
+        let both = TagConditions { without_range, with_range };
         self.tags.insert(name, both);
         both
     }
@@ -512,7 +575,7 @@ impl<'a> DnsmasqConf<'a> {
         &mut self,
         line: ExportLine<'a>,
         parts: &[&'a str],
-        own: Ipv4Addr,
+        local: Ipv4Addr,
         levels: &mut Levels,
         export: &Export,
     ) -> LineResult {
@@ -527,32 +590,48 @@ impl<'a> DnsmasqConf<'a> {
         let is_vendor = |part: &&str| starts_with_any(part, &["vendor:", "encap:", "vi-encap:"]);
         let (vendors, tags): (Vec<&str>, Vec<&str>) =
             parts[..place].iter().copied().partition(is_vendor);
-        let values = option_values(code, &parts[place + 1..], own)?;
+        let values = option_values(code, &parts[place + 1..], local)?;
         let mut parsed = OptionFacts::default();
-        if !(values.is_empty()
+        // An option without a value sends nothing, which empty facts express for these two codes.
+        let is_cleared = values.is_empty()
             && vendors.is_empty()
-            && [code::DOMAIN, code::NODE_TYPE].contains(&code))
-        {
+            && [code::DOMAIN, code::NODE_TYPE].contains(&code);
+        if !is_cleared {
             let values = Vec::from_iter(values.iter().map(String::as_str));
             parsed.set(vendors.first().unwrap_or(&""), code, &values)?;
         }
         let is_forced = line.text.starts_with("dhcp-option-force");
         let syntax = if is_forced { OptionSyntax::Custom } else { OptionSyntax::Keyword };
         self.server.record_as(syntax, export.cite(line), &self.origin(&tags), &parsed);
-        let TagConditions { without_range, with_range: mut when } = self.all_tags(&tags);
-        if let Some(class) = vendors.first().and_then(|part| part.strip_prefix("vendor:")) {
+        let vendor_class = vendors.first().and_then(|part| part.strip_prefix("vendor:"));
+        self.add_rule(line, Setting::Option(code, parsed), &tags, vendor_class, levels);
+        Ok(())
+    }
+
+    /// Adds `setting` to `levels`, for the clients that match `tags` and `vendor_class`.
+    fn add_rule(
+        &mut self,
+        line: ExportLine<'a>,
+        setting: Setting,
+        tags: &[&'a str],
+        vendor_class: Option<&str>,
+        levels: &mut Levels,
+    ) {
+        let TagConditions { without_range, with_range: mut when } = self.all_tags(tags);
+        if let Some(class) = vendor_class {
             let vendor = self.policy.add(Condition::VendorContains(class.into()));
             when = self.policy.add(Condition::All(vec![when, vendor]));
         }
-        let mut rule = self.policy.rule(line, when, Setting::Option(code, parsed));
+        let mut rule = self.policy.rule(line, when, setting);
         if tags.is_empty() {
             levels.untagged.push(rule);
         } else {
+            // Whether the match needs the range's tag depends on the client, so the rule enters
+            // both levels.
             levels.with_range.push(rule);
             rule.when = self.policy.add(Condition::All(vec![when, without_range]));
             levels.without_range.push(rule);
         }
-        Ok(())
     }
 
     /// Returns the last `domain` setting whose limit contains `address`, or else the unlimited one.
@@ -564,13 +643,9 @@ impl<'a> DnsmasqConf<'a> {
     }
 
     /// Sets the options of all scopes and reservations. `ignored` holds the conditions under which
-    /// a client gets no answer. Returns `None` if the configuration is too complex to finish.
-    fn evaluate(
-        &mut self,
-        levels: &Levels,
-        ignored: Vec<ConditionId>,
-        export: &Export,
-    ) -> Option<()> {
+    /// a client gets no answer. Sets none if the configuration is too complex, of which
+    /// [`Policy::report`] warns.
+    fn evaluate(&mut self, levels: &Levels, ignored: Vec<ConditionId>, export: &Export) {
         let ignored = self.policy.add(Condition::Any(ignored));
         let is_answered = self.policy.add(Condition::Not(ignored));
         let mut admissions = Vec::new();
@@ -582,73 +657,101 @@ impl<'a> DnsmasqConf<'a> {
         for (range, admits) in self.ranges.iter().zip(admissions) {
             of_scope[range.scope].push(GuardedRange { range, admits });
         }
+        // The pools borrow from `self` while the policy changes.
         let mut policy = std::mem::take(&mut self.policy);
         let results = self.options_of_pools(&mut policy, levels, &of_scope, export);
         self.policy = policy;
-        let scopes = self.server.scopes.iter_mut().map(|scope| &mut scope.options);
-        let hosts = self.server.reservations.iter_mut().map(|host| &mut host.options);
-        for (options, result) in scopes.chain(hosts).zip(results?) {
-            *options = result;
+        let Some(results) = results else { return };
+        for (scope, options) in self.server.scopes.iter_mut().zip(results.scopes) {
+            scope.options = options;
         }
-        Some(())
+        for (host, options) in self.hosts.iter().zip(results.hosts) {
+            self.server.reservations[host.reservation].options = options;
+        }
     }
 
-    /// Returns the options of all scopes, followed by those of all reservations. `of_scope` lists
-    /// the ranges of each scope.
+    /// Evaluates all scopes and hosts, unless `policy` runs out of steps. `of_scope` lists the
+    /// ranges of each scope.
     fn options_of_pools(
         &self,
         policy: &mut Policy,
         levels: &Levels,
         of_scope: &[Vec<GuardedRange>],
         export: &Export,
-    ) -> Option<Vec<OptionFacts>> {
-        let mut all = Vec::new();
+    ) -> Option<EvaluatedOptions> {
+        let mut scopes = Vec::new();
         for (scope, ranges) in self.server.scopes.iter().zip(of_scope) {
             // A scope has no range if its only range was invalid.
-            if ranges.is_empty() {
-                all.push(policy.options([Pool::default()], export)?);
-                continue;
-            }
-            let is_dynamic = |guarded: &GuardedRange| guarded.range.leased.is_some();
-            let mut ranges = ranges.clone();
-            if ranges.iter().any(is_dynamic) {
-                ranges.retain(is_dynamic);
-            }
-            // dnsmasq prefers a range that requires tags.
-            let ranges =
-                winstorm_base::sorted_by_key(ranges, |guarded| guarded.range.needs.is_empty());
-            let pools = ranges.into_iter().map(|guarded| {
-                let address = match &guarded.range.leased {
-                    Some(leased) => *leased.start(),
-                    None => scope.subnet.network(),
-                };
-                self.pool(Some(guarded), address, levels)
-            });
-            all.push(policy.options(pools, export)?);
-        }
-        for (fact, host) in self.server.reservations.iter().zip(&self.hosts) {
-            let scope = self.server.scope_index(fact.address).ok();
-            let ranges = scope.into_iter().flat_map(|index| &of_scope[index]);
-            // The host uses the range that contains its address, or a static one, or any other.
-            let order = |guarded: &GuardedRange| match &guarded.range.leased {
-                Some(leased) if leased.contains(&fact.address) => 0,
-                None => 1,
-                Some(_) => 2,
+            let options = if ranges.is_empty() {
+                policy.options([Pool::default()], export)?
+            } else {
+                policy.options(self.scope_pools(scope.subnet, ranges, levels), export)?
             };
-            let mut pools = Vec::new();
-            for range in winstorm_base::sorted_by_key(ranges.copied(), order) {
-                pools.push(self.pool(Some(range), fact.address, levels));
-            }
-            if pools.is_empty() {
-                pools.push(self.pool(None, fact.address, levels));
-            }
-            for pool in &mut pools {
-                pool.tags.extend(&host.tags);
-                pool.layers.push((ALWAYS, host.lease.as_slice()));
-            }
-            all.push(policy.reserved_options(pools, scope.map(|index| &all[index]), export)?);
+            scopes.push(options);
         }
-        Some(all)
+        let mut hosts = Vec::new();
+        for host in &self.hosts {
+            let scope = self.server.scope_index(host.address).ok();
+            let ranges = scope.map(|index| of_scope[index].as_slice()).unwrap_or_default();
+            let pools = self.host_pools(host, ranges, levels);
+            hosts.push(policy.reserved_options(
+                pools,
+                scope.map(|index| &scopes[index]),
+                export,
+            )?);
+        }
+        Some(EvaluatedOptions { scopes, hosts })
+    }
+
+    /// Returns the pools for the clients of `subnet` that have no reservation, in order of
+    /// preference. Static ranges count only if there are no others.
+    fn scope_pools<'r>(
+        &'r self,
+        subnet: Prefix,
+        ranges: &[GuardedRange<'r>],
+        levels: &'r Levels,
+    ) -> impl Iterator<Item = Pool<'r>> {
+        let is_dynamic = |guarded: &GuardedRange| guarded.range.leased.is_some();
+        let mut ranges = ranges.to_vec();
+        if ranges.iter().any(is_dynamic) {
+            ranges.retain(is_dynamic);
+        }
+        // dnsmasq prefers a range that requires tags.
+        let ranges = winstorm_base::sorted_by_key(ranges, |guarded| guarded.range.needs.is_empty());
+        ranges.into_iter().map(move |guarded| {
+            let address = match &guarded.range.leased {
+                Some(leased) => *leased.start(),
+                None => subnet.network(),
+            };
+            self.pool(Some(guarded), address, levels)
+        })
+    }
+
+    /// Returns at least one pool for `host`, whose scope has `ranges`, in order of preference.
+    fn host_pools<'r>(
+        &'r self,
+        host: &'r Host,
+        ranges: &[GuardedRange<'r>],
+        levels: &'r Levels,
+    ) -> Vec<Pool<'r>> {
+        // The host uses the range that contains its address, or a static one, or any other.
+        let order = |guarded: &GuardedRange| match &guarded.range.leased {
+            Some(leased) if leased.contains(&host.address) => 0,
+            None => 1,
+            Some(_) => 2,
+        };
+        let mut pools = Vec::new();
+        for range in winstorm_base::sorted_by_key(ranges.iter().copied(), order) {
+            pools.push(self.pool(Some(range), host.address, levels));
+        }
+        if pools.is_empty() {
+            pools.push(self.pool(None, host.address, levels));
+        }
+        for pool in &mut pools {
+            pool.tags.extend(&host.tags);
+            pool.layers.push(Layer::always(host.lease.as_slice()));
+        }
+        pools
     }
 
     /// Returns the tags and rules of a client that receives `address` from `range`.
@@ -663,25 +766,35 @@ impl<'a> DnsmasqConf<'a> {
             pool.admits = admits;
             pool.tags.extend(range.interface);
             pool.tags.push(&range.sets);
-            pool.layers.push((ALWAYS, std::slice::from_ref(&range.lease)));
+            pool.layers.push(Layer::always(std::slice::from_ref(&range.lease)));
         }
         if let Some(domain) = self.domain_of(address) {
-            pool.layers.push((ALWAYS, std::slice::from_ref(&domain.rule)));
+            pool.layers.push(Layer::always(std::slice::from_ref(&domain.rule)));
         }
         for rules in [&levels.untagged, &levels.with_range, &levels.without_range] {
-            pool.layers.push((ALWAYS, rules));
+            pool.layers.push(Layer::always(rules));
         }
         pool
     }
 
+    /// Returns `true` if clients use this server for DNS: it serves only DNS, or a scope names it
+    /// as a DNS server. The scopes must have been evaluated.
+    fn is_queried(&self, local: Ipv4Addr) -> bool {
+        let is_local = |&server: &Ipv4Addr| {
+            server == local || self.listen_addresses.iter().any(|&(_, address)| address == server)
+        };
+        let mut offered = self.server.scopes.iter().flat_map(|scope| &scope.options.dns).flatten();
+        !self.has_no_dns && (self.ranges.is_empty() || offered.any(is_local))
+    }
+
     /// Adds the names of the reserved hosts to DNS.
     fn name_hosts(&mut self) {
-        for (fact, host) in self.server.reservations.iter().zip(&self.hosts) {
-            if let Some(domain) = self.domain_of(fact.address)
+        for host in &self.hosts {
+            if let Some(domain) = self.domain_of(host.address)
                 && let Some(label) = host.name.and_then(|name| name.split('.').next())
                 && let Ok(name) = fields::dns_name(&format!("{label}.{}", domain.name))
             {
-                self.names.add_host(host.line, name, fact.address);
+                self.names.add_host(host.line, name, host.address);
             }
         }
     }

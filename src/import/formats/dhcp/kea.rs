@@ -4,9 +4,13 @@
 //! precedence is reservation, pool, subnet, shared network, class, global. Of two classes, the one
 //! that the client joined first wins. Lines are cited but never quoted, because a line of JSON may
 //! also hold a password.
+//!
+//! [`to_json`] turns the text into standard JSON, from which [`KeaConf`] collects a [`Hierarchy`]
+//! of rules. Classes and option definitions must be read first, because all levels refer to them by
+//! name. [`Hierarchy::pool`] defines the precedence.
 
 use super::expression::Classes;
-use super::policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Setting};
+use super::policy::{ALWAYS, Condition, ConditionId, Layer, Policy, Pool, Rule, Setting};
 use super::{kea_keys, options as code};
 use crate::facts::{DhcpServerFact, Export, FailoverFact, Origin, OriginLevel};
 use crate::formats::text::fields;
@@ -23,9 +27,10 @@ pub(crate) const FORMAT: &str = "Kea configuration";
 pub(crate) const LINE: &str = "@line";
 /// The option space that option 43 carries.
 const VENDOR_SPACE: &str = "vendor-encapsulated-options-space";
+/// The number of [`VENDOR_SPACE`] in the policy. No other vendor option space is read.
+const VENDOR_SPACE_NUMBER: usize = 0;
 
 /// A shared network, subnet or pool.
-#[derive(Default)]
 struct Level<'j> {
     admits: ConditionId,
     rules: Vec<Rule>,
@@ -34,9 +39,12 @@ struct Level<'j> {
 }
 
 struct Subnet<'j> {
-    /// The index of the subnet's shared network.
-    network: usize,
-    own: Level<'j>,
+    /// The index into the server's scopes.
+    scope: usize,
+    /// The index into [`Hierarchy::networks`], if the subnet is in a shared network.
+    network: Option<usize>,
+    level: Level<'j>,
+    /// The pools, sorted by address.
     pools: Vec<AddressPool<'j>>,
 }
 
@@ -49,6 +57,8 @@ struct AddressPool<'j> {
 
 /// A reservation with an address.
 struct Host<'j> {
+    /// The index into the server's reservations.
+    reservation: usize,
     rules: Vec<Rule>,
     classes: Vec<&'j str>,
 }
@@ -81,25 +91,48 @@ struct Class {
     rules: Vec<Rule>,
 }
 
+/// A class that a client may join, and the phase in which it would.
+#[derive(Copy, Clone)]
+struct Candidate<'j> {
+    phase: Phase,
+    class: &'j str,
+}
+
+/// The rules at all levels of the configuration.
+#[derive(Default)]
+struct Hierarchy<'j> {
+    global: Vec<Rule>,
+    classes: SortedMap<&'j str, Class>,
+    /// The classes that need not be required, in the order of their definition.
+    automatic: Vec<Candidate<'j>>,
+    networks: Vec<Level<'j>>,
+    /// The subnet of each of the server's scopes, at the index of that scope.
+    subnets: Vec<Subnet<'j>>,
+    hosts: Vec<Host<'j>>,
+    dynamic: Vec<DynamicHost>,
+}
+
+/// The place of a client in the [`Hierarchy`].
+struct Placement<'r> {
+    subnet: Option<&'r Subnet<'r>>,
+    pool: Option<&'r AddressPool<'r>>,
+    host: Option<&'r Host<'r>>,
+}
+
+/// Stands for a level that a client lacks: it admits every client and sets nothing.
+static NO_LEVEL: Level = Level { admits: ALWAYS, rules: Vec::new(), required: Vec::new() };
+
 #[derive(Default)]
 struct KeaConf<'j> {
     server: DhcpServerFact,
     policy: Policy<'static>,
+    hierarchy: Hierarchy<'j>,
+    /// The membership condition of each class that has been read so far.
     members: Classes,
-    classes: SortedMap<&'j str, Class>,
-    /// The classes that need not be required, in the order of their definition.
-    automatic: Vec<(Phase, &'j str)>,
     /// The names that `option-def` gives to option 1 in [`VENDOR_SPACE`].
     netbios_names: SortedSet<&'j str>,
     /// The names of all options that `option-def` defines.
     defined_names: SortedSet<&'j str>,
-    /// The shared networks. The first stands for none.
-    networks: Vec<Level<'j>>,
-    /// The settings of each of the server's scopes.
-    subnets: Vec<Subnet<'j>>,
-    /// The rules and classes of each of the server's reservations.
-    hosts: Vec<Host<'j>>,
-    dynamic: Vec<DynamicHost>,
 }
 
 pub(crate) fn is_typical(line: &str) -> bool {
@@ -133,112 +166,134 @@ pub(crate) fn read(text: &str, export: &mut Export) {
         server: DhcpServerFact::of_file(export, DhcpSoftware::Kea),
         ..Default::default()
     };
+    conf.add_option_definitions(root);
     conf.add_classes(root, export);
-    let global = conf.rules(root, &Origin::new(OriginLevel::Server), export);
-    conf.networks.push(Level::default());
-    conf.add_subnets(root, export);
+    conf.hierarchy.global = conf.rules(root, &Origin::new(OriginLevel::Server), export);
+    conf.add_subnets(root, None, export);
     for network in list(root, "shared-networks") {
-        let origin = Origin::named(OriginLevel::Parent, string(network, "name"));
-        let first = conf.server.scopes.len();
-        let level = conf.level(network, &origin, export);
-        conf.networks.push(level);
-        conf.add_subnets(network, export);
-        match &mut conf.server.scopes[first..] {
-            [] => {}
-            [only] => only.name = network["name"].as_str().map(String::from),
-            _ => export.warn(line_of(network), code::SHARED_NETWORK_SPLIT),
-        }
+        conf.add_shared_network(network, export);
     }
     read_high_availability(root, export);
-    let levels = || [root].into_iter().chain(list(root, "shared-networks"));
-    let is_global = |level: &Value| {
-        level["reservations-global"] == true || level["reservation-mode"] == "global"
-    };
-    if levels().chain(levels().flat_map(|level| list(level, "subnet4"))).any(is_global) {
+    if enables_global_reservations(root) {
         conf.add_reservations(root, None, export);
     } else if let Some(first) = list(root, "reservations").first() {
         export.warn(line_of(first), LineIssue::left_out("global reservations are not enabled"));
     }
-    conf.evaluate(&global, export);
+    conf.evaluate(export);
     conf.policy.report(&mut conf.server, export);
     export.dhcp.push(conf.server);
+}
+
+/// Returns the objects that may list subnets: `root` and its shared networks.
+fn subnet_parents(root: &Value) -> impl Iterator<Item = &Value> {
+    [root].into_iter().chain(list(root, "shared-networks"))
+}
+
+/// Returns `true` if the server, any shared network or any subnet enables global reservations.
+fn enables_global_reservations(root: &Value) -> bool {
+    let enables = |level: &Value| {
+        level["reservations-global"] == true || level["reservation-mode"] == "global"
+    };
+    subnet_parents(root)
+        .any(|parent| enables(parent) || list(parent, "subnet4").iter().any(enables))
+}
+
+/// Joins tokens into JSON, and adds the [`LINE`] keys.
+#[derive(Default)]
+struct JsonWriter {
+    json: Vec<u8>,
+    /// The brackets that close the open objects and arrays, innermost last.
+    closers: Vec<u8>,
+    /// The length of `json` up to its last bracket.
+    complete_length: usize,
+    /// The first byte of the previous token.
+    previous: Option<u8>,
+}
+
+impl JsonWriter {
+    fn is_after_colon(&self) -> bool {
+        self.previous == Some(b':')
+    }
+
+    /// Appends `token`, with a comma before it if JSON needs one.
+    fn push(&mut self, token: &[u8], line_number: u64) {
+        let Some(&first) = token.first() else { return };
+        // A comma also follows `{`, because every object begins with its `LINE` member.
+        let follows_item = !matches!(self.previous, None | Some(b'[' | b':'));
+        if follows_item && !b"}]:".contains(&first) {
+            self.json.push(b',');
+        }
+        let is_key = first == b'"' && !self.is_after_colon() && self.closers.last() == Some(&b'}');
+        if is_key {
+            // On line 7, the key `"pool"` is preceded by `"@linepool":7,`.
+            self.json.extend(format!("\"{LINE}").bytes());
+            self.json.extend(&token[1..]);
+            self.json.extend(format!(":{line_number},").bytes());
+        }
+        self.json.extend(token);
+        self.previous = Some(first);
+        match first {
+            b'{' => {
+                self.json.extend(format!("\"{LINE}\":{line_number}").bytes());
+                self.closers.push(b'}');
+            }
+            b'[' => self.closers.push(b']'),
+            b'}' | b']' => _ = self.closers.pop(),
+            _ => {}
+        }
+        if b"{}[]".contains(&first) {
+            self.complete_length = self.json.len();
+        }
+    }
+
+    fn finish(mut self, export: &mut Export) -> Vec<u8> {
+        if !self.closers.is_empty() {
+            let why = "a bracket is not closed; the file may be truncated";
+            export.warn_on_file(LineIssue::warning(why));
+            self.json.truncate(self.complete_length);
+            self.json.extend(self.closers.iter().rev());
+        }
+        self.json
+    }
 }
 
 /// Converts Kea's syntax to JSON with the same line breaks, and adds the key [`LINE`] to every
 /// object. A truncated file is closed after its last bracket.
 fn to_json(text: &str, export: &mut Export) -> Vec<u8> {
     let bare = fields::without_comments(text).into_bytes();
-    let mut json = Vec::new();
-    // The brackets that close the open objects and arrays, innermost last.
-    let mut closers = Vec::new();
-    // The length of `json` up to its last bracket.
-    let mut complete = 0;
-    let mut at = 0;
-    let mut number = 1;
-    // The first byte of the previous token.
-    let mut previous = b'[';
-    // Kea allows extra commas, so all commas are dropped and the necessary ones are put back.
-    let mut needs_comma = false;
-    while let Some(&first) = bare.get(at) {
-        let rest = &bare[at..];
+    let mut writer = JsonWriter::default();
+    let mut rest = &bare[..];
+    let mut line_number = 1;
+    while let Some(&first) = rest.first() {
         let mut length = token_length(rest);
-        let normalized;
-        let token = match &rest[..length] {
-            _ if first.is_ascii_whitespace() || first == b',' => &[][..],
-            _ if first == b'<' => {
-                export.warn(line(number), LineIssue::INCLUDE);
-                if previous == b':' { b"null" } else { &[][..] }
-            }
-            token @ (b"true" | b"false" | b"null") => token,
-            token if b"\"{}[]:".contains(&first) => token,
-            token if b"+-.".contains(&first) || first.is_ascii_digit() => {
-                normalized = json_number(&String::from_utf8_lossy(token));
-                normalized.as_bytes()
-            }
-            _ => {
-                export.warn(line(number), "invalid JSON".into());
-                length = length_until(rest, |byte| *byte == b'\n');
-                &[]
-            }
-        };
-        if let Some(&first) = token.first() {
-            if needs_comma && !b"}]:".contains(&first) {
-                json.push(b',');
-            }
-            let is_key = first == b'"' && previous != b':' && closers.last() == Some(&b'}');
-            if is_key {
-                json.extend(format!("\"{LINE}").bytes());
-                json.extend(&token[1..]);
-                json.extend(format!(":{number},").bytes());
-            }
-            json.extend(token);
-            previous = first;
-            needs_comma = !b"[:".contains(&first);
-            match first {
-                b'{' => {
-                    json.extend(format!("\"{LINE}\":{number}").bytes());
-                    closers.push(b'}');
+        let token = &rest[..length];
+        match first {
+            _ if first.is_ascii_whitespace() => {}
+            // Kea allows extra commas, so all are dropped. The writer puts the necessary ones back.
+            b',' => {}
+            b'<' => {
+                export.warn(line(line_number), LineIssue::INCLUDE);
+                if writer.is_after_colon() {
+                    writer.push(b"null", line_number);
                 }
-                b'[' => closers.push(b']'),
-                b'}' | b']' => _ = closers.pop(),
-                _ => {}
             }
-            if b"{}[]".contains(&first) {
-                complete = json.len();
+            b'"' | b'{' | b'}' | b'[' | b']' | b':' => writer.push(token, line_number),
+            b'+' | b'-' | b'.' | b'0'..=b'9' => {
+                writer.push(json_number(&String::from_utf8_lossy(token)).as_bytes(), line_number);
+            }
+            _ if matches!(token, b"true" | b"false" | b"null") => writer.push(token, line_number),
+            _ => {
+                export.warn(line(line_number), "invalid JSON".into());
+                length = length_until(rest, |byte| *byte == b'\n');
             }
         }
+        // The line breaks make the errors of the JSON parser cite the right line.
         let breaks = rest[..length].iter().filter(|byte| **byte == b'\n').count();
-        json.extend(std::iter::repeat_n(b'\n', breaks));
-        at += length;
-        number += breaks as u64;
+        writer.json.extend(std::iter::repeat_n(b'\n', breaks));
+        line_number += breaks as u64;
+        rest = &rest[length..];
     }
-    if !closers.is_empty() {
-        export
-            .warn_on_file(LineIssue::warning("a bracket is not closed; the file may be truncated"));
-        json.truncate(complete);
-        json.extend(closers.iter().rev());
-    }
-    json
+    writer.finish(export)
 }
 
 /// Returns the length of the string, directive, word or single byte at the start of `text`.
@@ -300,8 +355,9 @@ fn string<'j>(object: &'j Value, key: &str) -> &'j str {
 /// Reads the relationships of the high availability hook.
 fn read_high_availability(root: &Value, export: &mut Export) {
     let hooks = list(root, "hooks-libraries").iter();
-    let all = Vec::from_iter(hooks.flat_map(|hook| list(&hook["parameters"], "high-availability")));
-    for relationship in &all {
+    let relationships =
+        Vec::from_iter(hooks.flat_map(|hook| list(&hook["parameters"], "high-availability")));
+    for relationship in &relationships {
         let fact = FailoverFact::of_kea(export.cite(line_of(relationship)), relationship);
         let Some(mut fact) = export.ok_or_warn(line_of(relationship), fact) else { continue };
         // If there are several relationships, a subnet or its network names a peer of its own one.
@@ -309,9 +365,9 @@ fn read_high_availability(root: &Value, export: &mut Export) {
             let name = &level["user-context"]["ha-server-name"];
             list(relationship, "peers").iter().any(|peer| peer["name"] == *name)
         };
-        for network in [root].into_iter().chain(list(root, "shared-networks")) {
+        for network in subnet_parents(root) {
             for subnet in list(network, "subnet4") {
-                if all.len() == 1 || names_peer(subnet) || names_peer(network) {
+                if relationships.len() == 1 || names_peer(subnet) || names_peer(network) {
                     fact.scopes.extend(pool_ends(string(subnet, "subnet")).map(|(first, _)| first));
                 }
             }
@@ -332,15 +388,20 @@ fn pool_ends(text: &str) -> LineResult<(Ipv4Addr, Ipv4Addr)> {
 }
 
 impl<'j> KeaConf<'j> {
-    fn add_classes(&mut self, root: &'j Value, export: &mut Export) {
-        let all = list(root, "client-classes");
-        let definitions = all.iter().chain([root]).flat_map(|level| list(level, "option-def"));
+    fn add_option_definitions(&mut self, root: &'j Value) {
+        let levels = list(root, "client-classes").iter().chain([root]);
+        let definitions = levels.flat_map(|level| list(level, "option-def"));
         self.defined_names = definitions.clone().map(|option| string(option, "name")).collect();
         let netbios =
             definitions.filter(|option| option["code"] == 1 && option["space"] == VENDOR_SPACE);
         self.netbios_names = netbios.map(|option| string(option, "name")).collect();
+    }
+
+    /// Reads the classes in file order, in which a test can refer to the classes before it.
+    fn add_classes(&mut self, root: &'j Value, export: &mut Export) {
+        // The classes that depend, even indirectly, on whether the client has a reservation.
         let mut late = SortedSet::from(["KNOWN", "UNKNOWN"]);
-        for class in all {
+        for class in list(root, "client-classes") {
             let name = string(class, "name");
             let text = string(class, "test");
             let is_built_in = name.starts_with("VENDOR_CLASS_") || name == "ALL";
@@ -356,25 +417,46 @@ impl<'j> KeaConf<'j> {
                 late.insert(name);
             }
             if class["only-if-required"] != true && class["only-in-additional-list"] != true {
-                let tested = if late.contains(name) { Phase::TestedLate } else { Phase::Tested };
-                self.automatic.push((if is_built_in { Phase::BuiltIn } else { tested }, name));
+                let phase = if is_built_in {
+                    Phase::BuiltIn
+                } else if late.contains(name) {
+                    Phase::TestedLate
+                } else {
+                    Phase::Tested
+                };
+                self.hierarchy.automatic.push(Candidate { phase, class: name });
             }
             let rules = self.rules(class, &Origin::named(OriginLevel::Class, name), export);
-            self.classes.insert(name, Class { test, rules });
+            self.hierarchy.classes.insert(name, Class { test, rules });
         }
     }
 
-    /// Adds the subnets of `parent` to the most recently added shared network.
-    fn add_subnets(&mut self, parent: &'j Value, export: &mut Export) {
+    fn add_shared_network(&mut self, network: &'j Value, export: &mut Export) {
+        let origin = Origin::named(OriginLevel::Parent, string(network, "name"));
+        let first_scope = self.server.scopes.len();
+        let index = self.hierarchy.networks.len();
+        let level = self.level(network, &origin, export);
+        self.hierarchy.networks.push(level);
+        self.add_subnets(network, Some(index), export);
+        match &mut self.server.scopes[first_scope..] {
+            [] => {}
+            [only] => only.name = network["name"].as_str().map(String::from),
+            _ => export.warn(line_of(network), code::SHARED_NETWORK_SPLIT),
+        }
+    }
+
+    /// Adds the subnets of `parent`, which is the shared network with the given index or the
+    /// server.
+    fn add_subnets(&mut self, parent: &'j Value, network: Option<usize>, export: &mut Export) {
         for subnet in list(parent, "subnet4") {
-            let (network, bits) = string(subnet, "subnet").split_once('/').unwrap_or_default();
-            let prefix = address(network).and_then(|network| fields::subnet(network, bits));
+            let (base, bits) = string(subnet, "subnet").split_once('/').unwrap_or_default();
+            let prefix = address(base).and_then(|base| fields::subnet(base, bits));
             let at = export.cite(line_of(subnet));
             let added = prefix.and_then(|prefix| self.server.add_scope(at, prefix).map(drop));
             if export.ok_or_warn(line_of(subnet), added).is_none() {
                 continue;
             }
-            let index = self.subnets.len();
+            let index = self.hierarchy.subnets.len();
             let mut pools = Vec::new();
             let origin = Origin::scope(self.server.scopes[index].subnet);
             for pool in list(subnet, "pools") {
@@ -392,10 +474,9 @@ impl<'j> KeaConf<'j> {
                     });
                 }
             }
-            let network = self.networks.len() - 1;
-            let own = self.level(subnet, &origin, export);
+            let level = self.level(subnet, &origin, export);
             let pools = winstorm_base::sorted_by_key(pools, |pool| (pool.first, pool.last));
-            self.subnets.push(Subnet { network, own, pools });
+            self.hierarchy.subnets.push(Subnet { scope: index, network, level, pools });
             self.add_reservations(subnet, Some(index), export);
         }
     }
@@ -410,15 +491,18 @@ impl<'j> KeaConf<'j> {
             let rules = self.rules(host, &origin, export);
             let Some(reserved) = host["ip-address"].as_str() else {
                 if !rules.is_empty() {
-                    let when = self.policy.unknown_if_dynamic(&format!(" {}", self.dynamic.len()));
-                    self.dynamic.push(DynamicHost { scope, when, rules });
+                    // Each host gets a condition of its own.
+                    let key = format!(" {}", self.hierarchy.dynamic.len());
+                    let when = self.policy.unknown_if_dynamic(&key);
+                    self.hierarchy.dynamic.push(DynamicHost { scope, when, rules });
                 }
                 continue;
             };
             if let Some(reserved) = export.ok_or_warn(line_of(host), address(reserved)) {
+                let reservation = self.server.reservations.len();
                 self.server.reserve(export.cite(line_of(host)), reserved, string(host, "hostname"));
                 let classes = strings(host, "client-classes").collect();
-                self.hosts.push(Host { rules, classes });
+                self.hierarchy.hosts.push(Host { reservation, rules, classes });
             }
         }
     }
@@ -456,23 +540,28 @@ impl<'j> KeaConf<'j> {
         rules
     }
 
-    fn option(&self, option: &Value) -> LineResult<Setting> {
+    /// Returns the code of an entry of `option-data`, within the entry's option space.
+    fn option_code(&self, option: &Value) -> LineResult<u16> {
         let name = string(option, "name");
-        let data = string(option, "data");
         let number = option["code"].as_u64().and_then(|code| u16::try_from(code).ok());
-        let is_vendor = option["space"] == VENDOR_SPACE;
-        let code = match string(option, "space") {
-            "" | "dhcp4" => number.filter(|code| *code > 0).or(code::by_name(name)),
-            _ if is_vendor && (number == Some(1) || self.netbios_names.contains(name)) => {
-                Some(code::NETBIOS)
+        match string(option, "space") {
+            "" | "dhcp4" => match number.filter(|code| *code > 0).or(code::by_name(name)) {
+                Some(code) => Ok(code),
+                None if self.defined_names.contains(name) => Err(LineIssue::IRRELEVANT),
+                None => Err(code::other_option(name)),
+            },
+            VENDOR_SPACE if number == Some(1) || self.netbios_names.contains(name) => {
+                Ok(code::NETBIOS)
             }
-            _ => None,
-        };
-        let Some(code) = code else {
-            let is_standard = matches!(string(option, "space"), "" | "dhcp4")
-                && !self.defined_names.contains(name);
-            return Err(if is_standard { code::other_option(name) } else { LineIssue::IRRELEVANT });
-        };
+            _ => Err(LineIssue::IRRELEVANT),
+        }
+    }
+
+    /// Parses an entry of `option-data`.
+    fn option(&self, option: &Value) -> LineResult<Setting> {
+        let code = self.option_code(option)?;
+        let data = string(option, "data");
+        let is_vendor = option["space"] == VENDOR_SPACE;
         let is_csv = option["csv-format"] != false && code != code::VENDOR_OPTIONS;
         let values = if is_csv {
             data.split(',').map(|value| value.trim().to_string()).collect()
@@ -483,73 +572,83 @@ impl<'j> KeaConf<'j> {
         };
         let values = Vec::from_iter(values.iter().map(String::as_str));
         match code {
-            _ if is_vendor => Setting::in_space(0, &values),
+            _ if is_vendor => Setting::in_space(VENDOR_SPACE_NUMBER, &values),
             _ if option["never-send"] == true => Ok(Setting::Withheld(code)),
-            code::VENDOR_OPTIONS if data.is_empty() => Ok(Setting::Space(0)),
+            code::VENDOR_OPTIONS if data.is_empty() => Ok(Setting::Space(VENDOR_SPACE_NUMBER)),
             _ => Setting::option(code, &values),
         }
     }
 
-    /// Sets the options of all scopes and reservations. Returns `None` if the configuration is too
-    /// complex to finish.
-    fn evaluate(&mut self, global: &[Rule], export: &Export) -> Option<()> {
-        let none = Level::default();
-        let pool = |policy: &mut Policy, scope: Option<usize>, pool, host: Option<usize>| {
-            let subnet = scope.map(|index| &self.subnets[index]);
-            let network = &self.networks[subnet.map_or(0, |subnet| subnet.network)];
-            let own = subnet.zip(pool).map(|(subnet, pool): (_, usize)| &subnet.pools[pool].level);
-            let levels =
-                [network, subnet.map_or(&none, |subnet| &subnet.own), own.unwrap_or(&none)];
-            let host = host.map(|index| &self.hosts[index]);
-            let tags = host.map(|host| host.classes.clone()).unwrap_or_default();
-            let is_shared = subnet.is_some_and(|subnet| subnet.network > 0);
-            let assigned = if is_shared { Phase::AssignedLate } else { Phase::Assigned };
-            let mut joined = self.automatic.clone();
-            for level in levels {
-                joined.extend(level.required.iter().map(|&name| (Phase::Required, name)));
+    /// Sets the options of all scopes and reservations. Stops early if the configuration is too
+    /// complex, of which [`Policy::report`] warns.
+    fn evaluate(&mut self, export: &Export) {
+        let KeaConf { server, policy, hierarchy, .. } = self;
+        for subnet in &hierarchy.subnets {
+            let client_of = |pool| Placement { subnet: Some(subnet), pool, host: None };
+            let mut pools = Vec::new();
+            for pool in &subnet.pools {
+                pools.push(hierarchy.pool(client_of(Some(pool)), policy));
             }
-            joined.extend(tags.iter().map(|&name| (assigned, name)));
-            let mut layers = Vec::new();
-            for (phase, name) in winstorm_base::sorted_by_key(joined, |&(phase, _)| phase) {
-                let Some(class) = self.classes.get(name) else { continue };
-                let when = if phase == assigned { ALWAYS } else { class.test };
-                layers.push((when, &*class.rules));
+            if pools.is_empty() {
+                pools.push(hierarchy.pool(client_of(None), policy));
             }
-            layers.push((ALWAYS, global));
-            // The class that the client joined first wins, and later layers override earlier ones.
-            layers.reverse();
-            layers.extend(levels.map(|level| (ALWAYS, &*level.rules)));
-            for dynamic in &self.dynamic {
-                if dynamic.scope.is_none() || dynamic.scope == scope {
-                    layers.push((dynamic.when, &dynamic.rules));
-                }
-            }
-            if let Some(host) = host {
-                layers.push((ALWAYS, &host.rules));
-            }
-            let admits = policy.add(Condition::All(levels.map(|level| level.admits).into()));
-            Pool { admits, tags, layers }
-        };
-        for (index, subnet) in self.subnets.iter().enumerate() {
-            let mut own = Vec::new();
-            for pool_index in 0..subnet.pools.len() {
-                own.push(pool(&mut self.policy, Some(index), Some(pool_index), None));
-            }
-            if own.is_empty() {
-                own.push(pool(&mut self.policy, Some(index), None, None));
-            }
-            self.server.scopes[index].options = self.policy.options(own, export)?;
+            let Some(options) = policy.options(pools, export) else { return };
+            server.scopes[subnet.scope].options = options;
         }
-        for host in 0..self.hosts.len() {
-            let reserved = self.server.reservations[host].address;
-            let scope = self.server.scope_index(reserved).ok();
-            let mut pools = scope.into_iter().flat_map(|index| &self.subnets[index].pools);
-            let within = pools.position(|pool| (pool.first..=pool.last).contains(&reserved));
-            let own = Pool { admits: ALWAYS, ..pool(&mut self.policy, scope, within, Some(host)) };
-            let scope = scope.map(|index| &self.server.scopes[index].options);
-            self.server.reservations[host].options =
-                self.policy.reserved_options(vec![own], scope, export)?;
+
+        // Reservations come second, because they store only how they differ from their scope.
+        for host in &hierarchy.hosts {
+            let reserved = server.reservations[host.reservation].address;
+            let scope = server.scope_index(reserved).ok();
+            let subnet = scope.map(|index| &hierarchy.subnets[index]);
+            let mut pools = subnet.into_iter().flat_map(|subnet| &subnet.pools);
+            let pool = pools.find(|pool| (pool.first..=pool.last).contains(&reserved));
+            let client = Placement { subnet, pool, host: Some(host) };
+            let pools = vec![Pool { admits: ALWAYS, ..hierarchy.pool(client, policy) }];
+            let inherited = scope.map(|index| &server.scopes[index].options);
+            let Some(options) = policy.reserved_options(pools, inherited, export) else { return };
+            server.reservations[host.reservation].options = options;
         }
-        Some(())
+    }
+}
+
+impl Hierarchy<'_> {
+    /// Returns the rules for `client`, weakest first, and the condition for its admission.
+    fn pool<'r>(&'r self, client: Placement<'r>, policy: &mut Policy) -> Pool<'r> {
+        let network = client.subnet.and_then(|subnet| subnet.network);
+        let levels = [
+            network.map_or(&NO_LEVEL, |index| &self.networks[index]),
+            client.subnet.map_or(&NO_LEVEL, |subnet| &subnet.level),
+            client.pool.map_or(&NO_LEVEL, |pool| &pool.level),
+        ];
+        let tags = client.host.map(|host| host.classes.clone()).unwrap_or_default();
+
+        let mut candidates = self.automatic.clone();
+        for &class in levels.iter().flat_map(|level| &level.required) {
+            candidates.push(Candidate { phase: Phase::Required, class });
+        }
+        let assigned = if network.is_some() { Phase::AssignedLate } else { Phase::Assigned };
+        candidates.extend(tags.iter().map(|&class| Candidate { phase: assigned, class }));
+        let joining_order = winstorm_base::sorted_by_key(candidates, |candidate| candidate.phase);
+
+        let mut layers = vec![Layer::always(&self.global)];
+        // The class that the client joined first wins, so it must come last.
+        for candidate in joining_order.iter().rev() {
+            let Some(class) = self.classes.get(candidate.class) else { continue };
+            let when = if candidate.phase == assigned { ALWAYS } else { class.test };
+            layers.push(Layer { when, rules: &class.rules });
+        }
+        layers.extend(levels.map(|level| Layer::always(&level.rules)));
+        let scope = client.subnet.map(|subnet| subnet.scope);
+        for dynamic in &self.dynamic {
+            if dynamic.scope.is_none() || dynamic.scope == scope {
+                layers.push(Layer { when: dynamic.when, rules: &dynamic.rules });
+            }
+        }
+        if let Some(host) = client.host {
+            layers.push(Layer::always(&host.rules));
+        }
+        let admits = policy.add(Condition::All(levels.map(|level| level.admits).into()));
+        Pool { admits, tags, layers }
     }
 }

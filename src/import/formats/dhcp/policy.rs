@@ -4,6 +4,15 @@
 //! precedence. This module evaluates the rules for a typical client: a Windows computer for which
 //! every condition that the file does not settle is false. It then evaluates them for the other
 //! plausible clients, and records each different result as an alternative.
+//!
+//! A change must keep these properties:
+//!
+//! - Rules are listed weakest first: for each option, the last rule that applies wins.
+//! - Evaluation short-circuits, and only the unknown conditions that it consults are varied, in the
+//!   order of their ids. The order in which a parser adds conditions thus shows in the order of the
+//!   alternatives.
+//! - The work is bounded for any input. Reaching a limit on cases, alternatives or steps is no
+//!   error: [`Policy::report`], which a parser calls last, warns of it.
 
 use super::options as code;
 use crate::facts::{AlternativeOptions, DhcpServerFact, Export, OptionFacts};
@@ -13,7 +22,7 @@ use winstorm_base::{SortedMap, SortedSet};
 use winstorm_wire::name_service::NodeType;
 
 /// The vendor classes of plausible clients: Windows 2000 and later, Windows 98, dhclient (which
-/// sends none), dhcpcd and BusyBox.
+/// sends none), dhcpcd and BusyBox. The typical client has the first class that a pool admits.
 const VENDORS: [&str; 5] = ["MSFT 5.0", "MSFT 98", "", "dhcpcd-9.4.1:Linux", "udhcp 1.35.0"];
 /// The maximum nesting depth of a condition. A deeper condition is treated as unknown.
 const DEPTH_MAX: usize = 100;
@@ -23,9 +32,8 @@ const CASES_MAX: usize = 64;
 const ALTERNATIVES_MAX: usize = 16;
 /// The maximum number of conditions evaluated per file, which bounds the time for any input.
 const STEPS_MAX: u64 = 100_000_000;
-/// The key of the setting that selects a vendor option space. The keys after it belong to the
-/// NetBIOS option of each space.
-const SPACE_KEY: usize = 1 << 16;
+/// The steps that are counted for a rule that applies, in addition to those for its condition.
+const STEPS_PER_APPLIED_RULE: u64 = 10;
 /// The tag of a client that has a reserved address.
 const RESERVED: &str = " reserved";
 
@@ -33,6 +41,9 @@ const RESERVED: &str = " reserved";
 pub(crate) type ConditionId = usize;
 /// The condition that holds for every client.
 pub(crate) const ALWAYS: ConditionId = 0;
+
+/// The index of a setting in a [`Policy`].
+type SettingId = usize;
 
 /// A condition on a DHCP client.
 pub(crate) enum Condition {
@@ -67,7 +78,7 @@ pub(crate) enum Setting {
 #[derive(Copy, Clone)]
 pub(crate) struct Rule {
     pub when: ConditionId,
-    setting: usize,
+    setting: SettingId,
 }
 
 /// An address pool or a reservation, with the rules for its clients.
@@ -77,8 +88,22 @@ pub(crate) struct Pool<'r> {
     pub admits: ConditionId,
     /// The tags that all clients of the pool have.
     pub tags: Vec<&'r str>,
-    /// Lists of rules, each with a condition for the whole list. Later rules override earlier ones.
-    pub layers: Vec<(ConditionId, &'r [Rule])>,
+    /// The rules, weakest first.
+    pub layers: Vec<Layer<'r>>,
+}
+
+/// The rules of one level of a configuration, such as a subnet or a class, weakest first.
+#[derive(Copy, Clone)]
+pub(crate) struct Layer<'r> {
+    /// The condition that a client must meet in addition to the condition of each rule.
+    pub when: ConditionId,
+    pub rules: &'r [Rule],
+}
+
+impl<'r> Layer<'r> {
+    pub(crate) fn always(rules: &'r [Rule]) -> Self {
+        Layer { when: ALWAYS, rules }
+    }
 }
 
 /// The conditions and settings of one DHCP server.
@@ -104,7 +129,7 @@ struct CitedSetting<'a> {
     reach: Reach,
 }
 
-/// The clients to which a setting was found to apply.
+/// The clients to which a setting was found to apply. A setting keeps the greatest reach found.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Reach {
     Unused,
@@ -125,7 +150,25 @@ struct Case {
     reads_vendor: bool,
     is_admitted: bool,
     /// The settings that apply, weakest first.
-    applied: Vec<usize>,
+    applied: Vec<SettingId>,
+}
+
+/// The subject of a setting. Settings with the same slot override each other.
+///
+/// The winners are merged in the order of their slots. If two state the same fact, the first wins.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Slot {
+    Option(u16),
+    SelectedSpace,
+    /// The NetBIOS option in the vendor option space with this number.
+    InSpace(usize),
+}
+
+/// The server's reply to the client of a [`Case`].
+struct Reply {
+    options: OptionFacts,
+    /// The strongest setting of each slot.
+    settings: SortedSet<SettingId>,
 }
 
 impl Default for Policy<'_> {
@@ -161,6 +204,7 @@ impl Setting {
 }
 
 impl<'a> Policy<'a> {
+    /// Adds `condition`. The limit on its depth bounds the recursion of [`Case::holds`].
     pub(crate) fn add(&mut self, condition: Condition) -> ConditionId {
         let parts = match &condition {
             Condition::Not(part) => std::slice::from_ref(part),
@@ -210,53 +254,31 @@ impl<'a> Policy<'a> {
         pools: impl IntoIterator<Item = Pool<'r>>,
         export: &Export,
     ) -> Option<OptionFacts> {
-        let mut cases = Vec::new();
-        for (index, pool) in pools.into_iter().enumerate() {
-            for vendor in 0..VENDORS.len() {
-                let found = self.explore(&pool, Case { pool: index, vendor, ..Case::default() })?;
-                let reads_vendor = found.iter().any(|case| case.reads_vendor);
-                cases.extend(found);
-                if !reads_vendor {
-                    break;
-                }
-            }
-        }
-        let rank = |case: &Case| (!case.is_admitted, case.vendor, case.assumed.len(), case.pool);
-        let cases = winstorm_base::sorted_by_key(cases, rank);
+        let cases = self.ranked_cases(pools)?;
         let (typical, others) = cases.split_first()?;
-        let (mut options, chosen) = self.received(typical, Reach::Typical);
+        let Reply { mut options, settings: typical_settings } = self.reply(typical, Reach::Typical);
         for case in others.iter().filter(|case| case.is_admitted) {
-            let (other, settings) = self.received(case, Reach::Others);
-            let mut changed = difference(&other, &options);
-            // Without a DNS domain, DNS resolves no short names.
-            if changed.domain.take_if(|domain| domain.is_empty()).is_some() {
-                changed.dns = Some(Vec::new());
-            }
-            // Only Windows 2000 and later obey the option that disables NetBIOS.
-            if case.vendor > 0 {
-                changed.netbios = None;
-            }
-            let known = &mut options.alternatives;
-            if changed == OptionFacts::default()
-                || known.iter().any(|other| other.options == changed)
-            {
+            let reply = self.reply(case, Reach::Others);
+            let changed = case.effective_difference(&reply.options, &options);
+            let is_listed = options.alternatives.iter().any(|listed| listed.options == changed);
+            if is_listed || changed == OptionFacts::default() {
                 continue;
-            } else if known.len() == ALTERNATIVES_MAX {
+            }
+            if options.alternatives.len() == ALTERNATIVES_MAX {
                 self.is_incomplete = true;
                 continue;
             }
-            let mut both = settings.iter().chain(&chosen);
-            let cause = both.find(|&index| settings.contains(index) != chosen.contains(index));
-            let at = export.cite(cause.map(|&index| self.settings[index].line).unwrap_or_default());
-            let unknown = if case.vendor != typical.vendor {
-                "which vendor class the DHCP clients send"
-            } else if case.pool != typical.pool {
-                "which DHCP pool the clients use"
-            } else {
-                "which clients meet a condition in the DHCP configuration"
-            };
-            let settled_by = "`ipconfig /all` on the clients, or their DHCP lease files";
-            known.push(AlternativeOptions { at, unknown, settled_by, options: changed });
+            // Cite a setting that wins for only one of the two clients, preferably for this one.
+            let mut both = reply.settings.iter().chain(&typical_settings);
+            let cause =
+                both.find(|&id| reply.settings.contains(id) != typical_settings.contains(id));
+            let line = cause.map(|&id| self.settings[id].line).unwrap_or_default();
+            options.alternatives.push(AlternativeOptions {
+                at: export.cite(line),
+                unknown: case.open_question(typical),
+                settled_by: "`ipconfig /all` on the clients, or their DHCP lease files",
+                options: changed,
+            });
         }
         Some(options)
     }
@@ -269,19 +291,20 @@ impl<'a> Policy<'a> {
         scope: Option<&OptionFacts>,
         export: &Export,
     ) -> Option<OptionFacts> {
-        let mut is_open = ALWAYS;
+        // The condition that all earlier pools have refused the host.
+        let mut is_unserved = ALWAYS;
         for pool in &mut pools {
             let is_refused = self.add(Condition::Not(pool.admits));
-            pool.admits = self.add(Condition::All(vec![is_open, pool.admits]));
-            is_open = self.add(Condition::All(vec![is_open, is_refused]));
+            pool.admits = self.add(Condition::All(vec![is_unserved, pool.admits]));
+            is_unserved = self.add(Condition::All(vec![is_unserved, is_refused]));
             pool.tags.push(RESERVED);
         }
-        let own = self.options(pools, export)?;
-        let Some(scope) = scope else { return Some(own) };
-        let changed = difference(&own, scope);
-        let lease = if own.lease == scope.lease { None } else { own.lease };
+        let host = self.options(pools, export)?;
+        let Some(scope) = scope else { return Some(host) };
+        let changed = difference(&host, scope);
+        let lease = if host.lease == scope.lease { None } else { host.lease };
         let is_inherited = changed == OptionFacts::default();
-        let mut alternatives = own.alternatives;
+        let mut alternatives = host.alternatives;
         if is_inherited {
             alternatives.retain(|alternative| !scope.alternatives.contains(alternative));
         }
@@ -320,31 +343,39 @@ impl<'a> Policy<'a> {
         }
     }
 
-    /// Evaluates `first`, and then each case in which one more unknown condition is true.
+    /// Evaluates the plausible clients of `pools`, and returns them with the most typical first.
+    fn ranked_cases<'r>(&mut self, pools: impl IntoIterator<Item = Pool<'r>>) -> Option<Vec<Case>> {
+        let mut cases = Vec::new();
+        for (index, pool) in pools.into_iter().enumerate() {
+            for vendor in 0..VENDORS.len() {
+                let first = Case { pool: index, vendor, ..Case::default() };
+                let explored = self.explore(&pool, first)?;
+                let reads_vendor = explored.iter().any(|case| case.reads_vendor);
+                cases.extend(explored);
+                // The other vendor classes would give the same results.
+                if !reads_vendor {
+                    break;
+                }
+            }
+        }
+        let rank = |case: &Case| (!case.is_admitted, case.vendor, case.assumed.len(), case.pool);
+        Some(winstorm_base::sorted_by_key(cases, rank))
+    }
+
+    /// Evaluates `first`, and then, breadth first, each case in which one more unknown condition is
+    /// true. Returns `None` if the file has used up [`STEPS_MAX`].
     fn explore(&mut self, pool: &Pool, first: Case) -> Option<Vec<Case>> {
         let mut done: Vec<Case> = Vec::new();
         // Each open case comes with the index in `done` of the case from which it was derived.
         let mut open = VecDeque::from([(first, None::<usize>)]);
         while let Some((mut case, parent)) = open.pop_front() {
-            case.is_admitted = self.holds(pool.admits, pool, &mut case);
-            let for_admission = (!case.is_admitted).then(|| case.consulted.clone());
-            for &(guard, rules) in &pool.layers {
-                if rules.is_empty() || !self.holds(guard, pool, &mut case) {
-                    self.steps += 1;
-                    continue;
-                }
-                for rule in rules {
-                    if self.holds(rule.when, pool, &mut case) {
-                        case.applied.push(rule.setting);
-                        self.steps += 10;
-                    }
-                }
-            }
+            self.evaluate(pool, &mut case);
             if self.steps > STEPS_MAX {
                 self.is_incomplete = true;
                 return None;
             }
-            case.consulted = for_admission.unwrap_or(case.consulted);
+            // A condition that the parent consulted has been varied already. Assumptions are thus
+            // combined only where one of them leads the evaluation to the other.
             let is_new = |id: &&ConditionId| {
                 parent.is_none_or(|parent| !done[parent].consulted.contains(*id))
             };
@@ -363,37 +394,61 @@ impl<'a> Policy<'a> {
         Some(done)
     }
 
+    /// Records in `case` whether `pool` admits the client, and which settings apply.
+    fn evaluate(&mut self, pool: &Pool, case: &mut Case) {
+        case.is_admitted = self.holds(pool.admits, pool, case);
+        let causes_of_refusal = (!case.is_admitted).then(|| case.consulted.clone());
+        // A refused client is evaluated too, because it is typical if no pool admits any client.
+        for layer in &pool.layers {
+            if layer.rules.is_empty() || !self.holds(layer.when, pool, case) {
+                self.steps += 1;
+                continue;
+            }
+            for rule in layer.rules {
+                if self.holds(rule.when, pool, case) {
+                    case.applied.push(rule.setting);
+                    self.steps += STEPS_PER_APPLIED_RULE;
+                }
+            }
+        }
+        // For a refused client, vary only the conditions that could admit it.
+        if let Some(causes) = causes_of_refusal {
+            case.consulted = causes;
+        }
+    }
+
     fn holds(&mut self, id: ConditionId, pool: &Pool, case: &mut Case) -> bool {
         case.holds(id, &self.conditions, &pool.tags, &mut self.steps)
     }
 
-    /// Returns the options that the client of `case` receives, and the settings that decide them.
-    fn received(&mut self, case: &Case, reach: Reach) -> (OptionFacts, SortedSet<usize>) {
+    /// Returns the reply to the client of `case`, and raises the reach of all settings that apply
+    /// to the client, even the overridden ones, to `reach`.
+    fn reply(&mut self, case: &Case, reach: Reach) -> Reply {
         let mut strongest = SortedMap::new();
         let mut requested = None;
-        let mut space = None;
+        let mut selected_space = None;
         let mut withheld = SortedSet::new();
         for &index in &case.applied {
             self.settings[index].reach = reach.max(self.settings[index].reach);
         }
         for &index in &case.applied {
-            let key = match &self.settings[index].setting {
-                Setting::Option(code, _) => usize::from(*code),
+            let slot = match &self.settings[index].setting {
+                Setting::Option(code, _) => Slot::Option(*code),
                 Setting::Withheld(code) => {
                     withheld.insert(*code);
-                    usize::from(*code)
+                    Slot::Option(*code)
                 }
-                Setting::InSpace(space, _) => SPACE_KEY + 1 + space,
+                Setting::InSpace(space, _) => Slot::InSpace(*space),
                 Setting::Requested(codes) => {
                     requested = Some(codes);
-                    usize::from(code::REQUEST_LIST)
+                    Slot::Option(code::REQUEST_LIST)
                 }
                 Setting::Space(selected) => {
-                    space = Some(*selected);
-                    SPACE_KEY
+                    selected_space = Some(*selected);
+                    Slot::SelectedSpace
                 }
             };
-            strongest.insert(key, index);
+            strongest.insert(slot, index);
         }
         let is_sent = |code: u16| {
             !withheld.contains(&code)
@@ -403,29 +458,56 @@ impl<'a> Policy<'a> {
         for &index in strongest.values() {
             match &self.settings[index].setting {
                 Setting::Option(code, value) if is_sent(*code) => options = options.or(value),
-                Setting::InSpace(own, value)
-                    if space == Some(*own) && is_sent(code::VENDOR_OPTIONS) =>
+                Setting::InSpace(space, value)
+                    if selected_space == Some(*space) && is_sent(code::VENDOR_OPTIONS) =>
                 {
                     options = options.or(value);
                 }
                 _ => {}
             }
         }
-        (options, strongest.into_values().collect())
+        Reply { options, settings: strongest.into_values().collect() }
     }
 }
 
 impl Case {
+    /// Returns the options in which `received` differs from `typical`, as they affect this client.
+    fn effective_difference(&self, received: &OptionFacts, typical: &OptionFacts) -> OptionFacts {
+        let mut changed = difference(received, typical);
+        // Without a DNS domain, DNS resolves no short names.
+        if changed.domain.take_if(|domain| domain.is_empty()).is_some() {
+            changed.dns = Some(Vec::new());
+        }
+        // Only Windows 2000 and later obey the option that disables NetBIOS.
+        if self.vendor > 0 {
+            changed.netbios = None;
+        }
+        changed
+    }
+
+    /// Describes what the user must find out to choose between this case and the `typical` one.
+    fn open_question(&self, typical: &Case) -> &'static str {
+        if self.vendor != typical.vendor {
+            "which vendor class the DHCP clients send"
+        } else if self.pool != typical.pool {
+            "which DHCP pool the clients use"
+        } else {
+            "which clients meet a condition in the DHCP configuration"
+        }
+    }
+
+    /// Evaluates the condition `id` for this client, and records what the result depended on. The
+    /// result is meaningless once `steps` exceeds [`STEPS_MAX`].
     fn holds(
         &mut self,
         id: ConditionId,
-        all: &[NestedCondition],
+        conditions: &[NestedCondition],
         tags: &[&str],
         steps: &mut u64,
     ) -> bool {
         *steps += 1;
         let vendor = VENDORS[self.vendor];
-        match &all[id].condition {
+        match &conditions[id].condition {
             _ if *steps > STEPS_MAX => false,
             Condition::VendorPart(start, length, text) => {
                 self.reads_vendor = true;
@@ -440,27 +522,32 @@ impl Case {
                 self.consulted.insert(id);
                 self.assumed.contains(&id)
             }
-            Condition::Not(part) => !self.holds(*part, all, tags, steps),
-            Condition::All(parts) => parts.iter().all(|&part| self.holds(part, all, tags, steps)),
-            Condition::Any(parts) => parts.iter().any(|&part| self.holds(part, all, tags, steps)),
+            Condition::Not(part) => !self.holds(*part, conditions, tags, steps),
+            Condition::All(parts) => {
+                parts.iter().all(|&part| self.holds(part, conditions, tags, steps))
+            }
+            Condition::Any(parts) => {
+                parts.iter().any(|&part| self.holds(part, conditions, tags, steps))
+            }
         }
     }
 }
 
-/// Returns the name resolution options in which `own` differs from `base`. An option that only
+/// Returns the name resolution options in which `options` differs from `base`. An option that only
 /// `base` has is set to the value that a client uses without the option.
-fn difference(own: &OptionFacts, base: &OptionFacts) -> OptionFacts {
-    fn of<T: Clone + PartialEq>(own: &Option<T>, base: &Option<T>, absent: T) -> Option<T> {
-        let [own, base] = [own, base].map(|option| option.as_ref().unwrap_or(&absent));
-        (own != base).then(|| own.clone())
+fn difference(options: &OptionFacts, base: &OptionFacts) -> OptionFacts {
+    fn of<T: Clone + PartialEq>(value: &Option<T>, base: &Option<T>, absent: T) -> Option<T> {
+        let value = value.as_ref().unwrap_or(&absent);
+        let base = base.as_ref().unwrap_or(&absent);
+        (value != base).then(|| value.clone())
     }
     OptionFacts {
-        wins: of(&own.wins, &base.wins, Vec::new()),
-        node_type: of(&own.node_type, &base.node_type, NodeType::H),
-        netbios_scope: of(&own.netbios_scope, &base.netbios_scope, Default::default()),
-        netbios: of(&own.netbios, &base.netbios, true),
-        dns: of(&own.dns, &base.dns, Vec::new()),
-        domain: of(&own.domain, &base.domain, String::new()),
+        wins: of(&options.wins, &base.wins, Vec::new()),
+        node_type: of(&options.node_type, &base.node_type, NodeType::H),
+        netbios_scope: of(&options.netbios_scope, &base.netbios_scope, Default::default()),
+        netbios: of(&options.netbios, &base.netbios, true),
+        dns: of(&options.dns, &base.dns, Vec::new()),
+        domain: of(&options.domain, &base.domain, String::new()),
         ..OptionFacts::default()
     }
 }

@@ -1,5 +1,10 @@
 //! Parses `show running-config` of Cisco IOS and Cisco ASA.
 //!
+//! [`sections`] splits the text into blocks, even if a terminal log has lost the indentation. Each
+//! `read_` function then looks up the settings of one feature. A lookup, even by [`Section::has`],
+//! marks a setting as read, and [`Router::finish`] reports the DHCP and DNS settings that are
+//! neither read nor [`HARMLESS`]. Adding or skipping a lookup can therefore change the warnings.
+//!
 //! Sources: Cisco's "IP Addressing: DHCP Configuration Guide" and "ASA Series Command Reference".
 
 use super::router::{
@@ -17,6 +22,8 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
 use winstorm_dhcp::model::DhcpSoftware;
 
+/// The index of the section that holds the commands outside all blocks.
+const GLOBAL: usize = 0;
 const DHCP_POOL: &str = "ip dhcp pool";
 const CLIENT_GROUP: &str = "crypto isakmp client configuration group";
 const IKEV2_POLICY: &str = "crypto ikev2 authorization policy";
@@ -97,64 +104,106 @@ fn is_host_name(line: &str) -> bool {
 
 /// Reads the commands of both systems, which do not conflict.
 fn read(text: &str, export: &mut Export, software: DhcpSoftware) {
-    let all = sections(text);
-    let global = &all[0];
+    let sections = sections(text);
+    let global = &sections[GLOBAL];
     let mut router = Router::new(export, software, global.text("hostname"));
-    let has_any = |keys: &[&str]| keys.iter().any(|key| global.has(key));
-    if has_any(&["current configuration", "asa version", "boot-start-marker"])
-        && !has_any(&["end", ": end"])
-        && !text.contains("Cryptochecksum:")
-    {
+    if is_truncated(text, global) {
         router.export.warn_on_file(TRUNCATED.into());
     }
-    let mut local_pools: SortedMap<&str, Vec<Range>> = SortedMap::new();
-    for (line, values) in global.all("ip local pool") {
-        let [name, first, rest @ ..] = &values[..] else { continue };
-        let last = rest.first().filter(|word| address(word).is_ok()).unwrap_or(&"");
-        local_pools.entry(*name).or_default().extend(router.range(line, first, last));
-    }
-    let ranges = |names: &[&str]| -> Vec<Range> {
-        let pools = names.iter().filter_map(|name| local_pools.get(name));
-        pools.flatten().copied().take(RANGES_MAX).collect()
-    };
-    read_interfaces(&mut router, &all);
-    read_dhcp_pools(&mut router, &all);
-    read_client_groups(&mut router, &all, &ranges);
-    read_ppp(&mut router, &all, &ranges);
-    read_group_policies(&mut router, &all, &ranges);
+    let local_pools = LocalPools::read(&mut router, global);
+    read_interfaces(&mut router, &sections);
+    read_dhcp_pools(&mut router, &sections);
+    read_client_groups(&mut router, &sections, &local_pools);
+    read_ppp(&mut router, &sections, &local_pools);
+    read_group_policies(&mut router, &sections, &local_pools);
     read_host_table(&mut router, global);
     for (line, _) in global.all("no service dhcp") {
-        if of_kind(&all, DHCP_POOL).next().is_some() {
+        if of_kind(&sections, DHCP_POOL).next().is_some() {
             let why = "the DHCP server is switched off, but its pools are assumed to be in use";
             router.export.warn(line, LineIssue::warning(why));
         }
     }
-    router.finish(text, &all, HARMLESS);
+    router.finish(text, &sections, HARMLESS);
 }
 
-/// Splits the configuration into blocks. The first section holds all other commands. Blocks with
-/// the same name add up, and the ASA's `dhcpd` commands form one section per interface.
+/// Returns `true` if the file begins like a complete configuration but does not end like one.
+fn is_truncated(text: &str, global: &Section) -> bool {
+    let has_any = |keys: &[&str]| keys.iter().any(|key| global.has(key));
+    has_any(&["current configuration", "asa version", "boot-start-marker"])
+        && !has_any(&["end", ": end"])
+        && !text.contains("Cryptochecksum:")
+}
+
+/// The ranges of each `ip local pool`, by name. VPN and PPP clients get their addresses from them.
+struct LocalPools<'s>(SortedMap<&'s str, Vec<Range>>);
+
+impl<'s> LocalPools<'s> {
+    fn read(router: &mut Router, global: &'s Section) -> Self {
+        let mut pools: SortedMap<&str, Vec<Range>> = SortedMap::new();
+        for (line, values) in global.all("ip local pool") {
+            let [name, first, rest @ ..] = &values[..] else { continue };
+            let last = rest.first().filter(|word| address(word).is_ok()).unwrap_or(&"");
+            pools.entry(*name).or_default().extend(router.range(line, first, last));
+        }
+        LocalPools(pools)
+    }
+
+    fn ranges(&self, names: &[&str]) -> Vec<Range> {
+        let pools = names.iter().filter_map(|name| self.0.get(name));
+        pools.flatten().copied().take(RANGES_MAX).collect()
+    }
+}
+
+/// Splits the configuration into blocks. The section [`GLOBAL`] holds the other commands. Blocks
+/// with the same name add up, and the ASA's `dhcpd` commands form one section per interface.
 fn sections(text: &str) -> Vec<Section<'_>> {
-    let mut all = vec![Section::default()];
-    let mut places = SortedMap::new();
-    let mut current = 0;
-    let mut is_indented = false;
-    let aliases = aliases(text);
-    // The preceding command, if it concerns DHCP or DNS and may open a block of an unknown kind.
-    let mut heading: Option<String> = None;
+    let mut splitter = Splitter {
+        sections: vec![Section::default()],
+        indices: SortedMap::new(),
+        aliases: aliases(text),
+        current: GLOBAL,
+        has_indentation: false,
+        possible_heading: None,
+    };
+    for line in lines_outside_banners(text) {
+        splitter.add(line);
+    }
+    splitter.sections
+}
+
+/// Omits the free text of banners, which IOS prints between two `^C`.
+fn lines_outside_banners(text: &str) -> impl Iterator<Item = ExportLine<'_>> {
     let delimiters =
         lines(text).filter(|line| line.text.contains("^C") || line.text.contains('\x03'));
     let last_delimiter = delimiters.last().map(|line| line.number);
     let mut is_in_banner = false;
-    for line in lines(text) {
-        // IOS prints the text of a banner between two `^C`.
+    lines(text).filter(move |line| {
         let is_banner = is_in_banner || line.text.starts_with("banner ");
         if is_banner && line.text.replace("^C", "\x03").matches('\x03').count() == 1 {
+            // A banner that is never closed must not swallow the rest of the file.
             is_in_banner = !is_in_banner && Some(line.number) < last_delimiter;
         }
-        if is_banner {
-            continue;
-        }
+        !is_banner
+    })
+}
+
+/// Assigns each command to its section.
+struct Splitter<'a> {
+    sections: Vec<Section<'a>>,
+    /// The index of each section of a known kind, by kind and name.
+    indices: SortedMap<(&'static str, String), usize>,
+    aliases: SortedMap<&'a str, &'a str>,
+    /// The index of the open block, or [`GLOBAL`].
+    current: usize,
+    /// Whether a line has been indented since the last heading of [`BLOCKS`]. If none has, the
+    /// indentation may be lost, so a command at the margin does not end the block.
+    has_indentation: bool,
+    /// The preceding command, if it concerns DHCP or DNS and may open a block of an unknown kind.
+    possible_heading: Option<String>,
+}
+
+impl<'a> Splitter<'a> {
+    fn add(&mut self, line: ExportLine<'a>) {
         // A terminal log has the pager's prompt in front of a line, whose indentation is then lost.
         let paged = line.text.split_once("--More--").or(line.text.split_once("<--- More --->"));
         let command = paged.map_or(line.text, |(_, rest)| rest).replace('\x08', " ");
@@ -162,40 +211,45 @@ fn sections(text: &str) -> Vec<Section<'_>> {
             command.split_whitespace().take_while(|word| !word.starts_with(['!', '#'])),
         );
         let command = words.join(" ");
-        let is_outside = !line.is_indented && paged.is_none() && (is_indented || words.is_empty());
+
+        let possible_heading = self.possible_heading.take();
+        let is_at_margin = !line.is_indented && paged.is_none();
+        let is_outside = is_at_margin && (self.has_indentation || words.is_empty());
         if is_outside || command == "exit" || starts_with_any(&command, &GLOBAL_COMMANDS) {
-            current = 0;
-        } else if let Some(kind) = heading.take()
+            self.current = GLOBAL;
+        } else if let Some(kind) = possible_heading
             && line.is_indented
         {
-            current = all.len();
-            all.push(Section::new(line, &kind, ""));
+            self.current = self.sections.len();
+            self.sections.push(Section::new(line, &kind, ""));
         }
-        heading = None;
-        let mut place = |kind: &'static str, name: &str| {
-            *places.entry((kind, name.to_string())).or_insert_with(|| {
-                all.push(Section::new(line, kind, name));
-                all.len() - 1
-            })
-        };
         if let Some((kind, name)) = block_heading(&command) {
-            current = place(kind, name);
-            is_indented = false;
-            continue;
+            self.current = self.section(line, kind, name);
+            self.has_indentation = false;
+            return;
         }
-        is_indented |= line.is_indented;
-        if current == 0 && !line.is_indented && has_dhcp_or_dns_keyword(&words) {
-            heading = Some(command.clone());
+        self.has_indentation |= line.is_indented;
+        if self.current == GLOBAL && !line.is_indented && has_dhcp_or_dns_keyword(&words) {
+            self.possible_heading = Some(command);
         }
+
+        let mut dhcpd = |interface: &str| self.section(line, "dhcpd", interface);
         let (target, words) = match &words[..] {
-            ["dhcpd", rest @ .., "interface", name] => (place("dhcpd", name), rest),
-            ["dhcpd", "address" | "enable", .., name] => (place("dhcpd", name), &words[1..]),
-            ["dhcpd", rest @ ..] => (place("dhcpd", ""), rest),
-            _ => (current, &words[..]),
+            ["dhcpd", rest @ .., "interface", name] => (dhcpd(name), rest),
+            ["dhcpd", "address" | "enable", .., name] => (dhcpd(name), &words[1..]),
+            ["dhcpd", rest @ ..] => (dhcpd(""), rest),
+            _ => (self.current, &words[..]),
         };
-        all[target].push(line, with_addresses(words, &aliases));
+        self.sections[target].push(line, with_addresses(words, &self.aliases));
     }
-    all
+
+    /// Returns the index of a section, which is created at `line` if it is new.
+    fn section(&mut self, line: ExportLine<'a>, kind: &'static str, name: &str) -> usize {
+        *self.indices.entry((kind, name.to_string())).or_insert_with(|| {
+            self.sections.push(Section::new(line, kind, name));
+            self.sections.len() - 1
+        })
+    }
 }
 
 /// Returns the kind and the name of the block that `command` opens, if it is one of [`BLOCKS`].
@@ -279,17 +333,17 @@ fn read_host_table(router: &mut Router, global: &Section) {
 }
 
 /// Reads the addresses of the interfaces, and the ASA's DHCP server for each of them.
-fn read_interfaces(router: &mut Router, all: &[Section]) {
+fn read_interfaces(router: &mut Router, sections: &[Section]) {
     let is_forwarding = !["netbios-ns", "137"]
         .iter()
-        .any(|port| all[0].has(&format!("no ip forward-protocol udp {port}")));
+        .any(|port| sections[GLOBAL].has(&format!("no ip forward-protocol udp {port}")));
     let mut named = SortedMap::new();
-    for section in of_kind(all, "interface").filter(|section| !section.has("shutdown")) {
+    for section in of_kind(sections, "interface").filter(|section| !section.has("shutdown")) {
         let name = section.list("nameif").pop().unwrap_or(&section.name);
         for (line, values) in section.all("ip address") {
             if !is_listed(&values, "dhcp negotiated pool pppoe") {
-                let own = values.first().and_then(|value| value.split('/').next());
-                router.export.ok_or_warn(line, address(own.unwrap_or_default()));
+                let local = values.first().and_then(|value| value.split('/').next());
+                router.export.ok_or_warn(line, address(local.unwrap_or_default()));
             }
             if let Some(interface) = router.interface(line, name, &values) {
                 named.insert(name, interface);
@@ -304,13 +358,13 @@ fn read_interfaces(router: &mut Router, all: &[Section]) {
             router.export.warn(line, LineIssue::warning(why));
         }
     }
-    read_asa_servers(router, all, &named);
+    read_asa_servers(router, sections, &named);
 }
 
 /// Reads the ASA's `dhcpd` commands. `named` holds the address and subnet of each interface.
 fn read_asa_servers(
     router: &mut Router,
-    all: &[Section],
+    sections: &[Section],
     named: &SortedMap<&str, (Ipv4Addr, Prefix)>,
 ) {
     let origin_of = |section: &Section| match &*section.name {
@@ -325,7 +379,7 @@ fn read_asa_servers(
         numbered_options(router, section, &origin).or(&router.options_at(&origin, section, &keys))
     };
     let servers =
-        Vec::from_iter(of_kind(all, "dhcpd").map(|section| (section, options_of(section))));
+        Vec::from_iter(of_kind(sections, "dhcpd").map(|section| (section, options_of(section))));
     let shared = servers.iter().find(|(section, _)| section.name.is_empty());
     let shared = shared.map(|(_, options)| options.clone()).unwrap_or_default();
     for (section, options) in servers {
@@ -335,8 +389,8 @@ fn read_asa_servers(
             router.export.warn(line, LineIssue::guessed(why));
         }
         let mut pool = Pool::new(section, origin_of(section), options.or(&shared));
-        if let Some(&(own, subnet)) = named.get(&*section.name) {
-            pool.options.router.get_or_insert(own);
+        if let Some(&(local, subnet)) = named.get(&*section.name) {
+            pool.options.router.get_or_insert(local);
             pool.subnet = Some(subnet);
         }
         pool.ranges.extend(router.range(line, values.first().unwrap_or(&""), ""));
@@ -407,10 +461,10 @@ fn pool_options(router: &mut Router, section: &Section, origin: &Origin) -> Opti
 
 /// Reads the DHCP pools of IOS. A pool inherits all options but the lease time from the pools
 /// whose networks contain its own.
-fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
-    let excluded = excluded_ranges(router, &all[0]);
+fn read_dhcp_pools(router: &mut Router, sections: &[Section]) {
+    let excluded = excluded_ranges(router, &sections[GLOBAL]);
     let mut pools = Vec::new();
-    for section in of_kind(all, DHCP_POOL) {
+    for section in of_kind(sections, DHCP_POOL) {
         let level = if section.has("host") { OriginLevel::Reservation } else { OriginLevel::Scope };
         let origin = Origin::named(level, &section.name);
         let options = pool_options(router, section, &origin);
@@ -485,6 +539,7 @@ fn inherit_and_exclude(pools: &mut [Pool], excluded: &SortedMap<&str, Vec<Range>
     let mut is_parent = vec![false; pools.len()];
     for index in 0..pools.len() {
         let Pool { realm, subnet: Some(subnet), .. } = pools[index] else { continue };
+        // The narrowest parent comes first, so that its options win.
         let wider = (8..subnet.bits()).rev().filter_map(|bits| Prefix::new(subnet.network(), bits));
         for &parent in wider.filter_map(|outer| places.get(&key(realm, outer))) {
             let inherited = OptionFacts { lease: None, ..pools[parent].options.clone() };
@@ -492,21 +547,20 @@ fn inherit_and_exclude(pools: &mut [Pool], excluded: &SortedMap<&str, Vec<Range>
             is_parent[parent] = true;
         }
         let holes = excluded.get(realm).map_or(&[][..], Vec::as_slice);
-        let later =
-            holes[holes.partition_point(|&(_, last)| last < subnet.network())..].iter().copied();
-        pools[index].excluded =
-            later.take_while(|&(first, _)| first <= subnet.broadcast()).collect();
+        pools[index].excluded = overlapping(holes, subnet);
     }
     is_parent
 }
 
+/// Returns those of `ranges` that overlap `subnet`. The ranges must be sorted and merged.
+fn overlapping(ranges: &[Range], subnet: Prefix) -> Vec<Range> {
+    let start = ranges.partition_point(|&(_, last)| last < subnet.network());
+    ranges[start..].iter().copied().take_while(|&(first, _)| first <= subnet.broadcast()).collect()
+}
+
 /// Reads the VPN client groups of IOS.
-fn read_client_groups(
-    router: &mut Router,
-    all: &[Section],
-    ranges: &dyn Fn(&[&str]) -> Vec<Range>,
-) {
-    for section in of_kind(all, CLIENT_GROUP).chain(of_kind(all, IKEV2_POLICY)) {
+fn read_client_groups(router: &mut Router, sections: &[Section], local_pools: &LocalPools) {
+    for section in of_kind(sections, CLIENT_GROUP).chain(of_kind(sections, IKEV2_POLICY)) {
         let keys = [
             ("wins", WINS_SERVERS),
             ("dns", DNS_SERVERS),
@@ -518,19 +572,19 @@ fn read_client_groups(
         let options = router.options_at(&origin, section, &keys);
         let pool = Pool::new(section, origin, options);
         if section.has("pool") || pool.options.wins.is_some() {
-            router.add_vpn_pool(Pool { ranges: ranges(&section.list("pool")), ..pool });
+            router.add_vpn_pool(Pool { ranges: local_pools.ranges(&section.list("pool")), ..pool });
         }
     }
 }
 
 /// Reads the PPP interfaces of IOS, and the `async-bootp` options that they share.
-fn read_ppp(router: &mut Router, all: &[Section], ranges: &dyn Fn(&[&str]) -> Vec<Range>) {
+fn read_ppp(router: &mut Router, sections: &[Section], local_pools: &LocalPools) {
     let wins_key = "async-bootp nbns-server";
     let global_keys = [(wins_key, WINS_SERVERS), ("async-bootp dns-server", DNS_SERVERS)];
     let global = Origin::vpn(VpnKind::Ppp, "");
-    let shared = router.options_at(&global, &all[0], &global_keys);
-    let mut is_used = false;
-    for section in of_kind(all, "interface") {
+    let shared = router.options_at(&global, &sections[GLOBAL], &global_keys);
+    let mut is_shared_wins_used = false;
+    for section in of_kind(sections, "interface") {
         let mut options = OptionFacts::default();
         let mut syntax = OptionSyntax::Keyword;
         for (key, code) in [("ppp ipcp wins", WINS_SERVERS), ("ppp ipcp dns", DNS_SERVERS)] {
@@ -548,13 +602,14 @@ fn read_ppp(router: &mut Router, all: &[Section], ranges: &dyn Fn(&[&str]) -> Ve
         let origin = Origin::vpn(VpnKind::Ppp, &section.name);
         router.record(syntax, section.line, &origin, &options);
         if section.has("peer default ip address") || options.wins.is_some() {
-            is_used |= options.wins.is_none();
-            let ranges = ranges(&section.list("peer default ip address pool"));
+            is_shared_wins_used |= options.wins.is_none();
+            let ranges = local_pools.ranges(&section.list("peer default ip address pool"));
             router.add_vpn_pool(Pool { ranges, ..Pool::new(section, origin, options.or(&shared)) });
         }
     }
-    if let Some((line, _)) = all[0].all(wins_key).pop()
-        && !is_used
+    // The shared WINS servers get a pool of their own if no interface inherits them.
+    if let Some((line, _)) = sections[GLOBAL].all(wins_key).pop()
+        && !is_shared_wins_used
     {
         router.add_vpn_pool(Pool {
             line,
@@ -568,47 +623,55 @@ fn read_ppp(router: &mut Router, all: &[Section], ranges: &dyn Fn(&[&str]) -> Ve
 
 /// Reads the group policies of an ASA. The address pools of a policy take precedence over those of
 /// the tunnel groups that use it.
-fn read_group_policies(
-    router: &mut Router,
-    all: &[Section],
-    ranges: &dyn Fn(&[&str]) -> Vec<Range>,
-) {
-    let mut policies = by_name(of_kind(all, "group-policy"));
+fn read_group_policies(router: &mut Router, sections: &[Section], local_pools: &LocalPools) {
+    let mut policies = by_name(of_kind(sections, "group-policy"));
     let mut of_tunnels: SortedMap<&str, Vec<&str>> = SortedMap::new();
-    for tunnel in of_kind(all, "tunnel-group").filter(|tunnel| tunnel.has("address-pool")) {
-        let line = tunnel.all("default-group-policy").pop().map(|(line, _)| line.text);
-        let value = line.and_then(|text| text.split_once("default-group-policy"));
-        let name = value.map_or(DEFAULT_POLICY, |(_, name)| leading_name(name.trim()));
+    for tunnel in of_kind(sections, "tunnel-group").filter(|tunnel| tunnel.has("address-pool")) {
+        let name = policy_name(tunnel);
+        // The tunnel group stands in for a policy that the file does not define.
         policies.entry(name).or_insert(tunnel);
         of_tunnels.entry(name).or_default().extend(tunnel.list("address-pool"));
     }
-    let mut options_of = |policy: &Section| {
-        let keys = [
-            ("wins-server value", WINS_SERVERS),
-            ("dns-server value", DNS_SERVERS),
-            ("default-domain value", DOMAIN),
-        ];
-        let none = |key| policy.has(key).then(Vec::new);
-        let (wins, dns) = (none("wins-server none"), none("dns-server none"));
-        router.options(policy, &keys).or(&OptionFacts { wins, dns, ..Default::default() })
-    };
-    let options =
-        SortedMap::from_iter(policies.iter().map(|(name, policy)| (*name, options_of(policy))));
+    let mut options = SortedMap::new();
+    for (&name, policy) in &policies {
+        options.insert(name, policy_options(router, policy));
+    }
     let inherited = options.get(DEFAULT_POLICY).cloned().unwrap_or_default();
-    let own_ranges = |policy: &Section| ranges(&policy.list("address-pools value"));
+    let own_ranges = |policy: &Section| local_pools.ranges(&policy.list("address-pools value"));
     let default_ranges =
         policies.get(DEFAULT_POLICY).map(|policy| own_ranges(policy)).unwrap_or_default();
     for (name, policy) in policies {
-        let of_tunnels = of_tunnels.get(name).map(|names| ranges(names)).unwrap_or_default();
+        let of_tunnels =
+            of_tunnels.get(name).map(|names| local_pools.ranges(names)).unwrap_or_default();
         let sources = [own_ranges(policy), default_ranges.clone(), of_tunnels];
         let ranges = sources.into_iter().find(|ranges| !ranges.is_empty()).unwrap_or_default();
         let origin = Origin::vpn(VpnKind::GroupPolicy, name);
         router.record(OptionSyntax::Keyword, policy.line, &origin, &options[name]);
         let pool = Pool { name, ranges, ..Pool::new(policy, origin, options[name].or(&inherited)) };
-        if !pool.ranges.is_empty()
-            || pool.options.wins.as_ref().is_some_and(|wins| !wins.is_empty())
-        {
+        let has_wins = pool.options.wins.as_ref().is_some_and(|wins| !wins.is_empty());
+        if has_wins || !pool.ranges.is_empty() {
             router.add_vpn_pool(pool);
         }
     }
+}
+
+/// Returns the name of the group policy that a tunnel group uses.
+fn policy_name<'s>(tunnel: &'s Section) -> &'s str {
+    // The name is taken from the text of the line, because a quoted name may have spaces.
+    let line = tunnel.all("default-group-policy").pop().map(|(line, _)| line.text);
+    let value = line.and_then(|text| text.split_once("default-group-policy"));
+    value.map_or(DEFAULT_POLICY, |(_, name)| leading_name(name.trim()))
+}
+
+/// Reads the options that a group policy states itself.
+fn policy_options(router: &mut Router, policy: &Section) -> OptionFacts {
+    let keys = [
+        ("wins-server value", WINS_SERVERS),
+        ("dns-server value", DNS_SERVERS),
+        ("default-domain value", DOMAIN),
+    ];
+    // An empty list, unlike a missing one, keeps the policy from inheriting servers.
+    let wins = policy.has("wins-server none").then(Vec::new);
+    let dns = policy.has("dns-server none").then(Vec::new);
+    router.options(policy, &keys).or(&OptionFacts { wins, dns, ..Default::default() })
 }

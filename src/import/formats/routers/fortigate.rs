@@ -1,5 +1,9 @@
 //! Parses a FortiGate configuration: DHCP servers, SSL VPN and IPsec VPN, in all virtual domains.
 //!
+//! [`sections`] flattens the nested `config` and `edit` blocks, and each `read_` function looks up
+//! one feature. Address objects and SSL settings apply only within their virtual domain. Looking a
+//! setting up marks it as read, so adding or skipping a lookup can change the warnings.
+//!
 //! Source: Fortinet's "FortiOS CLI Reference".
 
 use super::router::{
@@ -18,8 +22,18 @@ use crate::formats::text::lines::{LineIssue, lines};
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_dhcp::model::DhcpSoftware;
 
+/// The lease time of a DHCP server that sets none.
+const LEASE_HOURS: u64 = 7 * 24;
+
 /// A section, and the name of the virtual domain that contains it.
 type InDomain<'s> = (&'s Section<'s>, &'s str);
+
+/// The SSL VPN settings of a virtual domain, which its portals inherit.
+#[derive(Clone, Default)]
+struct SslSettings {
+    options: OptionFacts,
+    ranges: Vec<Range>,
+}
 
 /// A `config` block that has not ended yet. Both fields are indexes of sections.
 struct OpenBlock {
@@ -129,7 +143,7 @@ fn read_dhcp_servers(router: &mut Router, all: &[Section], domains: &[String]) {
         let interface = interfaces.get(name);
         match section.text("dns-service") {
             "default" => pool.options.dns = system_dns.clone(),
-            "local" => pool.options.dns = interface.map(|&(own, _)| vec![own]),
+            "local" => pool.options.dns = interface.map(|&(local, _)| vec![local]),
             _ => {}
         }
         if matches!(section.text("dns-service"), "default" | "local") {
@@ -140,17 +154,8 @@ fn read_dhcp_servers(router: &mut Router, all: &[Section], domains: &[String]) {
         if section.text("lease-time") == "0" {
             pool.options.lease = Some(SimDuration::MAX);
         }
-        for (kind, ranges) in
-            [("ip-range", &mut pool.ranges), ("exclude-range", &mut pool.excluded)]
-        {
-            for entry in section.nested(all, kind).filter(|entry| entry.has("start-ip")) {
-                ranges.extend(router.range(
-                    entry.line,
-                    entry.text("start-ip"),
-                    entry.text("end-ip"),
-                ));
-            }
-        }
+        pool.ranges.extend(read_ranges(router, section, all, "ip-range"));
+        pool.excluded.extend(read_ranges(router, section, all, "exclude-range"));
         let first = pool.ranges.first().map(|(first, _)| first.to_string()).unwrap_or_default();
         pool.subnet = network(&[&first, section.text("netmask")])
             .ok()
@@ -161,9 +166,18 @@ fn read_dhcp_servers(router: &mut Router, all: &[Section], domains: &[String]) {
         }
         match section.text("server-type") {
             "ipsec" => router.add_vpn_pool(pool),
-            _ => router.add_dhcp_pool(pool, 7 * 24),
+            _ => router.add_dhcp_pool(pool, LEASE_HOURS),
         }
     }
+}
+
+/// Reads the table `kind` of a DHCP server, whose entries are address ranges.
+fn read_ranges(router: &mut Router, server: &Section, all: &[Section], kind: &str) -> Vec<Range> {
+    let mut ranges = Vec::new();
+    for entry in server.nested(all, kind).filter(|entry| entry.has("start-ip")) {
+        ranges.extend(router.range(entry.line, entry.text("start-ip"), entry.text("end-ip")));
+    }
+    ranges
 }
 
 /// Reads the address pools of the SSL VPN, its portals and the IPsec tunnels.
@@ -180,20 +194,20 @@ fn read_vpns(router: &mut Router, all: &[Section], domains: &[String]) {
         let origin = in_domain(domain, Origin::vpn(VpnKind::Ssl, ""));
         let shared = options(router, section, &origin, "");
         let ranges = ranges((section, domain), "tunnel-ip-pools");
-        ssl.insert(domain, (shared.clone(), ranges.clone()));
+        ssl.insert(domain, SslSettings { options: shared.clone(), ranges: ranges.clone() });
         if section.text("status") != "disable" && (!ranges.is_empty() || shared.wins.is_some()) {
             router.add_vpn_pool(Pool { name: "ssl", ranges, ..Pool::new(section, origin, shared) });
         }
     }
     for (section, domain) in with_domain(all, domains, &["vpn ssl web portal"]) {
-        let (shared, shared_ranges) = ssl.get(domain).cloned().unwrap_or_default();
+        let shared = ssl.get(domain).cloned().unwrap_or_default();
         let origin = in_domain(domain, Origin::vpn(VpnKind::SslPortal, &section.name));
-        let own = options(router, section, &origin, "").or(&shared);
-        let ranges =
-            Some(ranges((section, domain), "ip-pools")).filter(|ranges| !ranges.is_empty());
-        let ranges = ranges.unwrap_or(shared_ranges.clone());
-        if own != shared || ranges != shared_ranges && own.wins.is_some() {
-            router.add_vpn_pool(Pool { ranges, ..Pool::new(section, origin, own) });
+        let options = options(router, section, &origin, "").or(&shared.options);
+        let stated = ranges((section, domain), "ip-pools");
+        let ranges = if stated.is_empty() { shared.ranges.clone() } else { stated };
+        let has_other_wins_clients = ranges != shared.ranges && options.wins.is_some();
+        if options != shared.options || has_other_wins_clients {
+            router.add_vpn_pool(Pool { ranges, ..Pool::new(section, origin, options) });
         }
     }
     for (section, domain) in
@@ -207,8 +221,8 @@ fn read_vpns(router: &mut Router, all: &[Section], domains: &[String]) {
         let origin = in_domain(domain, Origin::vpn(kind, &section.name));
         let options = options(router, section, &origin, "ipv4-");
         let mut pool = Pool::new(section, origin, options);
-        let own = range(section.text("ipv4-start-ip"), section.text("ipv4-end-ip"));
-        pool.ranges.extend(own.ok().filter(|(first, _)| !first.is_unspecified()));
+        let stated = range(section.text("ipv4-start-ip"), section.text("ipv4-end-ip"));
+        pool.ranges.extend(stated.ok().filter(|(first, _)| !first.is_unspecified()));
         pool.ranges.extend(ranges((section, domain), "ipv4-name"));
         if !pool.ranges.is_empty() || pool.options.wins.is_some() {
             router.add_vpn_pool(pool);

@@ -1,5 +1,9 @@
 //! Parses the output of `/export` of MikroTik RouterOS 6 and 7, also with `terse` or `verbose`.
 //!
+//! Each `add` or `set` command becomes a [`Section`]. RouterOS spreads a scope over three menus: a
+//! network has the options, a pool has the ranges, and a server names a pool. Only their addresses
+//! tie a network to a pool. Looking a setting up marks it as read, so that it is not reported.
+//!
 //! Source: the pages "DHCP", "IP Pools", "PPP AAA" and "DNS" of MikroTik's RouterOS manual.
 
 use super::router::{Pool, RANGES_MAX, Range, Router, TRUNCATED, each_device, network, range};
@@ -9,6 +13,7 @@ use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKi
 use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
 use crate::formats::text::fields::{is_among, number, starts_with_any};
 use crate::formats::text::lines::{LineIssue, lines};
+use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 use winstorm_dhcp::model::DhcpSoftware;
 
@@ -18,6 +23,19 @@ const OPTIONS: [(&str, u16); 4] = [
     ("gateway", ROUTERS),
     ("domain", DOMAIN),
 ];
+
+/// The lease time that is assumed for a server that sets none.
+const LEASE_HOURS: u64 = 1;
+
+/// The ranges of each `ip pool`, by name.
+type AddressPools<'s> = SortedMap<&'s str, Vec<Range>>;
+
+/// A range, with the name and the options of the DHCP server that leases it.
+struct LeasedRange<'s> {
+    range: Range,
+    server: &'s str,
+    options: OptionFacts,
+}
 
 /// The DHCP options and option sets that other sections refer to by name.
 struct CustomOptions<'s> {
@@ -74,14 +92,13 @@ fn read_device(text: &str, export: &mut Export) {
     for section in all.iter().filter(|section| section.text("disabled") == "yes") {
         section.disable(&all);
     }
-    let enabled = |kind| of_kind(&all, kind).filter(|section| !section.is_disabled.get());
-    let name = enabled("system identity").last().map_or("", |identity| &identity.name);
+    let name = enabled(&all, "system identity").last().map_or("", |identity| &identity.name);
     let mut router = Router::new(export, DhcpSoftware::Mikrotik, name);
     let custom = CustomOptions {
-        options: by_name(enabled("ip dhcp-server option")),
-        sets: by_name(enabled("ip dhcp-server option sets")),
+        options: by_name(enabled(&all, "ip dhcp-server option")),
+        sets: by_name(enabled(&all, "ip dhcp-server option sets")),
     };
-    for section in enabled("ip address") {
+    for section in enabled(&all, "ip address") {
         router.interface(section.line, section.text("interface"), &section.list("address"));
     }
     let ranges_of = |pool: &Section| -> Vec<Range> {
@@ -91,31 +108,61 @@ fn read_device(text: &str, export: &mut Export) {
             .take(RANGES_MAX)
             .collect()
     };
-    let pools = SortedMap::from_iter(enabled("ip pool").map(|pool| (&*pool.name, ranges_of(pool))));
-    // The ranges of the DHCP servers by their first address, each with its server's name and options.
+    let pools =
+        SortedMap::from_iter(enabled(&all, "ip pool").map(|pool| (&*pool.name, ranges_of(pool))));
+    let leased = read_servers(&mut router, &all, &pools, &custom);
+    read_networks(&mut router, &all, &leased, &custom);
+    warn_of_pools_without_network(&mut router, &all, &pools);
+    read_static_leases(&mut router, &all, &pools, &custom);
+    read_ppp_profiles(&mut router, &all, &pools);
+    read_static_dns(&mut router, &all);
+    router.finish(text, &all, HARMLESS);
+}
+
+fn enabled<'s, 'a>(all: &'s [Section<'a>], kind: &'s str) -> impl Iterator<Item = &'s Section<'a>> {
+    of_kind(all, kind).filter(|section| !section.is_disabled.get())
+}
+
+/// Returns the ranges of the DHCP servers, by their first address.
+fn read_servers<'s>(
+    router: &mut Router,
+    all: &'s [Section],
+    pools: &AddressPools,
+    custom: &CustomOptions,
+) -> SortedMap<Ipv4Addr, LeasedRange<'s>> {
     let mut leased = SortedMap::new();
-    for server in enabled("ip dhcp-server") {
+    for server in enabled(all, "ip dhcp-server") {
         let origin = Origin::named(OriginLevel::Parent, &server.name);
-        let options =
-            lease_time(&mut router, server).or(&custom.read(&mut router, server, &origin));
-        for range in pools.get(server.text("address-pool")).into_iter().flatten() {
-            leased.insert(range.0, (*range, &*server.name, options.clone()));
+        let options = lease_time(router, server).or(&custom.read(router, server, &origin));
+        for &range @ (first, _) in pools.get(server.text("address-pool")).into_iter().flatten() {
+            let options = options.clone();
+            leased.insert(first, LeasedRange { range, server: &server.name, options });
         }
     }
-    let dns = enabled("ip dns").last();
+    leased
+}
+
+/// Adds a scope for each DHCP network, or a reservation if the network is a single address.
+fn read_networks(
+    router: &mut Router,
+    all: &[Section],
+    leased: &SortedMap<Ipv4Addr, LeasedRange>,
+    custom: &CustomOptions,
+) {
+    let dns = enabled(all, "ip dns").last();
     let is_resolver = dns.is_some_and(|dns| dns.text("allow-remote-requests") == "yes");
     if is_resolver && let Some(resolver) = dns {
         router.report_forwarders(resolver, "servers");
     }
     let upstream = dns.and_then(|dns| router.options(dns, &[("servers", DNS_SERVERS)]).dns);
-    for section in enabled("ip dhcp-server network") {
+    for section in enabled(all, "ip dhcp-server network") {
         let origin = match section.text("address").strip_suffix("/32") {
             Some(host) => Origin::reservation("", host.parse().ok()),
             None => network(&section.list("address"))
                 .map_or(Origin::new(OriginLevel::Scope), |(_, subnet)| Origin::scope(subnet)),
         };
         let options = custom
-            .read(&mut router, section, &origin)
+            .read(router, section, &origin)
             .or(&router.options_at(&origin, section, &OPTIONS));
         if let Some(host) = section.text("address").strip_suffix("/32") {
             router.reserve(section.line, host, "", options);
@@ -128,31 +175,50 @@ fn read_device(text: &str, export: &mut Export) {
             .subnet
             .into_iter()
             .flat_map(|subnet| leased.range(subnet.network()..subnet.broadcast()));
-        for (_, (range, name, options)) in within.take(RANGES_MAX) {
+        for (_, LeasedRange { range, server, options }) in within.take(RANGES_MAX) {
             pool.ranges.push(*range);
-            (pool.name, pool.options) = (name, pool.options.or(options));
+            pool.name = server;
+            pool.options = pool.options.or(options);
         }
+        // By default clients get the router if it answers queries, or else its own DNS servers.
         if pool.options.dns.is_none() && section.text("dns-none") != "yes" {
-            let own = if is_resolver { pool.options.router } else { None };
-            pool.options.dns = own.map(|own| vec![own]).or(upstream.clone());
+            let gateway = if is_resolver { pool.options.router } else { None };
+            pool.options.dns = gateway.map(|gateway| vec![gateway]).or(upstream.clone());
         }
-        router.add_dhcp_pool(pool, 1);
+        router.add_dhcp_pool(pool, LEASE_HOURS);
     }
-    for server in enabled("ip dhcp-server") {
+}
+
+/// Warns of the servers with a range outside all scopes. [`read_networks`] must have run.
+fn warn_of_pools_without_network(router: &mut Router, all: &[Section], pools: &AddressPools) {
+    for server in enabled(all, "ip dhcp-server") {
         let mut ranges = pools.get(server.text("address-pool")).into_iter().flatten();
         if ranges.any(|(first, _)| router.server.scope_index(*first).is_err()) {
             let why = "the server's pool is not imported, because no DHCP network contains it";
             router.export.warn(server.line, LineIssue::warning(why));
         }
     }
-    for lease in
-        enabled("ip dhcp-server lease").filter(|lease| !pools.contains_key(lease.text("address")))
-    {
+}
+
+fn read_static_leases(
+    router: &mut Router,
+    all: &[Section],
+    pools: &AddressPools,
+    custom: &CustomOptions,
+) {
+    for lease in enabled(all, "ip dhcp-server lease") {
+        // A lease that names a pool reserves no address.
+        if pools.contains_key(lease.text("address")) {
+            continue;
+        }
         let origin = Origin::reservation("", lease.text("address").parse().ok());
-        let options = lease_time(&mut router, lease).or(&custom.read(&mut router, lease, &origin));
+        let options = lease_time(router, lease).or(&custom.read(router, lease, &origin));
         router.reserve(lease.line, lease.text("address"), "", options);
     }
-    for profile in enabled("ppp profile") {
+}
+
+fn read_ppp_profiles(router: &mut Router, all: &[Section], pools: &AddressPools) {
+    for profile in enabled(all, "ppp profile") {
         let origin = Origin::vpn(VpnKind::Ppp, &profile.name);
         let options = router.options_at(&origin, profile, &OPTIONS);
         let mut pool = Pool::new(profile, origin, options);
@@ -162,13 +228,15 @@ fn read_device(text: &str, export: &mut Export) {
             router.add_vpn_pool(pool);
         }
     }
-    for entry in enabled("ip dns static") {
+}
+
+fn read_static_dns(router: &mut Router, all: &[Section]) {
+    for entry in enabled(all, "ip dns static") {
         match entry.text("type") {
             "CNAME" => router.add_dns_alias(entry.line, &entry.name, entry.text("cname")),
             _ => router.add_dns_record(entry.line, &entry.name, entry.text("address")),
         }
     }
-    router.finish(text, &all, HARMLESS);
 }
 
 /// Reads `lease-time`, which is written as `1d2h` or as `1d02:00:00`.
