@@ -1,6 +1,7 @@
 //! The configurations and lease files of DHCP servers.
 
 pub(crate) mod dhcpd;
+mod dhcpd_blocks;
 pub(crate) mod dnsmasq;
 pub(crate) mod expression;
 pub(crate) mod failover;
