@@ -314,10 +314,10 @@ impl<'a> Parser<'a, '_> {
                 self.conf.policy.expression(&format!("{data} = \"{value}\""), &Classes::new())
             }
             // Subclasses without options of their own are equivalent, and there may be thousands.
-            None => self
-                .conf
-                .policy
-                .unknown(&format!("subclass {name} {:?}", block.map(BlockId::number))),
+            None => {
+                let key = format!("subclass {name} {:?}", block.map(BlockId::number));
+                self.conf.policy.unknown(&key)
+            }
         };
         subclasses.insert(GuardedBlock { when, block: block.unwrap_or(class) });
     }
@@ -383,9 +383,8 @@ impl<'a> Parser<'a, '_> {
                     let name = &self.conf.blocks[context.block].name;
                     let reservation = self.conf.server.reservations.len();
                     self.conf.server.reserve(self.export.cite(line), reserved, name);
-                    self.conf
-                        .fixed_addresses
-                        .push(FixedAddress { reservation, host: context.block });
+                    let fixed = FixedAddress { reservation, host: context.block };
+                    self.conf.fixed_addresses.push(fixed);
                 }
             }
             ("server-identifier" | "local-address", [server]) => {

@@ -694,11 +694,8 @@ impl<'a> DnsmasqConf<'a> {
             let scope = self.server.scope_index(host.address).ok();
             let ranges = scope.map(|index| of_scope[index].as_slice()).unwrap_or_default();
             let pools = self.host_pools(host, ranges, levels);
-            hosts.push(policy.reserved_options(
-                pools,
-                scope.map(|index| &scopes[index]),
-                export,
-            )?);
+            let inherited = scope.map(|index| &scopes[index]);
+            hosts.push(policy.reserved_options(pools, inherited, export)?);
         }
         Some(EvaluatedOptions { scopes, hosts })
     }
