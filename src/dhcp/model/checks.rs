@@ -1,5 +1,9 @@
 //! Validation of DHCP across the whole plan, such as clients that no server serves and settings
 //! that apply to no host.
+//!
+//! The readers in `keywords` attach a fact to each client, relay agent and server. A fact belongs
+//! to a scenario entry, and so to all hosts of that entry. Each rule here is a function from facts
+//! to diagnostics. `check` lists the rules, and decides which give errors and which warnings.
 
 use super::keys::ScopeKeys;
 use crate::{ConfigError, Options, ScopeConfig, ScopeSubnet};
@@ -28,16 +32,23 @@ pub(super) struct RelayFact {
     pub servers: Vec<Ipv4Addr>,
 }
 
-/// A marker in the plan that records that a host is a DHCP server. Each of the server's scopes is
-/// stored with the location of its address range in the scenario file.
+/// A marker in the plan that records that a host is a DHCP server.
 pub(super) struct ServerFact {
     pub span: Span,
     /// The location of the `clustered` setting, if the server is a cluster resource.
     pub clustered: Option<Span>,
-    pub scopes: Vec<(Span, ScopeConfig)>,
+    pub scopes: Vec<ScopeFact>,
+}
+
+/// A valid scope of a server.
+pub(super) struct ScopeFact {
+    /// The location of the scope's address range in the scenario file.
+    pub range_span: Span,
+    pub config: ScopeConfig,
 }
 
 /// A marker on a step that records which options the step changes.
+#[derive(Clone)]
 pub(super) struct OptionChange {
     pub servers: Vec<HostId>,
     /// The scope that is changed, or `None` for all.
@@ -57,9 +68,10 @@ impl ServerFact {
     }
 }
 
+/// Returns the facts of type `T`, each with the hosts of the service that it is attached to.
 pub(super) fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostId], &T)> {
     let installed = plan.installed.iter();
-    installed.flat_map(|one| one.what.facts.of().map(|fact| (&*one.hosts, fact)))
+    installed.flat_map(|service| service.what.facts.of().map(|fact| (&*service.hosts, fact)))
 }
 
 /// Returns the diagnostic for `error`, which was found in the scope that `keys` define.
@@ -105,9 +117,9 @@ pub(super) fn diagnose(error: &ConfigError, scope: Span, keys: &ScopeKeys<'_>) -
 fn check(builder: &mut PlanBuilder<'_>) {
     let servers = by_host::<ServerFact>(&builder.plan);
     let targets = relay_targets(&builder.plan);
-    let mut diagnostics = static_address_conflicts(builder, &servers);
-    diagnostics.extend(relays_to_non_servers(&builder.plan, &servers, &targets));
-    diagnostics.extend(cluster_mismatches(&builder.plan));
+    let mut errors = static_address_conflicts(builder, &servers);
+    errors.extend(relays_to_non_servers(&builder.plan, &servers, &targets));
+    errors.extend(cluster_mismatches(&builder.plan));
     let mut warnings = overlapping_ranges(&builder.plan);
     warnings.extend(unused_reservations(&builder.plan));
     // An external program may serve any subnet.
@@ -116,8 +128,8 @@ fn check(builder: &mut PlanBuilder<'_>) {
     }
     warnings.extend(relay_port_conflicts(&builder.plan));
     warnings.extend(ineffective_settings(&builder.plan, &targets));
-    for diagnostic in diagnostics {
-        builder.out.add(diagnostic);
+    for error in errors {
+        builder.out.add(error);
     }
     for warning in warnings {
         builder.out.warn(warning);
@@ -128,24 +140,26 @@ fn check(builder: &mut PlanBuilder<'_>) {
 type ByHost<'a, T> = SortedMap<HostId, &'a T>;
 
 fn by_host<T: Any>(plan: &Plan) -> ByHost<'_, T> {
-    let mut all = ByHost::new();
+    let mut first_facts = ByHost::new();
     for (hosts, fact) in facts(plan) {
         for &host in hosts {
-            all.entry(host).or_insert(fact);
+            first_facts.entry(host).or_insert(fact);
         }
     }
-    all
+    first_facts
 }
 
 /// The addresses to which relay agents forward, each with the first host that has it.
+///
+/// Every address in a [`RelayFact`] is a key, so the rules can index the map with it.
 type RelayTargets = SortedMap<Ipv4Addr, Option<HostId>>;
 
 fn relay_targets(plan: &Plan) -> RelayTargets {
     let addresses = facts::<RelayFact>(plan).flat_map(|(_, relay)| &relay.servers);
     let mut targets = RelayTargets::from_iter(addresses.map(|&address| (address, None)));
-    for (host, own) in plan.host_refs().zip(&plan.hosts) {
+    for (host, planned) in plan.host_refs().zip(&plan.hosts) {
         let addresses =
-            own.interfaces.iter().map(|interface| interface.address).chain([own.address]);
+            planned.interfaces.iter().map(|interface| interface.address).chain([planned.address]);
         for address in addresses.filter(|address| !address.is_unspecified()) {
             targets.entry(address).and_modify(|first| *first = first.or(Some(host)));
         }
@@ -158,7 +172,7 @@ fn static_address_conflicts(
     builder: &PlanBuilder<'_>,
     servers: &ByHost<'_, ServerFact>,
 ) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
+    let mut diagnostics = Vec::new();
     let clients = by_host::<ClientFact>(&builder.plan);
     for (host, table) in builder.first_hosts() {
         let Some(ClientFact(span)) = clients.get(&host) else { continue };
@@ -166,7 +180,7 @@ fn static_address_conflicts(
         if let Some(node) = address {
             let diagnostic =
                 Diagnostic::new(node.span, "a host cannot have both `address` and `dhcp`");
-            found.push(
+            diagnostics.push(
                 diagnostic.hint("remove one of them, or reserve the address on the DHCP server"),
             );
         }
@@ -175,14 +189,14 @@ fn static_address_conflicts(
             || builder.plan.failover_set_of(host).is_some();
         if is_server {
             let diagnostic = Diagnostic::new(*span, "a server cannot get its address from DHCP");
-            found.push(
+            diagnostics.push(
                 diagnostic.hint(
                     "other hosts refer to a server by its address; give it a static `address`",
                 ),
             );
         }
     }
-    found
+    diagnostics
 }
 
 /// Reports DHCP servers whose `clustered` setting contradicts their cluster. Either the setting is
@@ -191,10 +205,14 @@ fn static_address_conflicts(
 fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
     let has_resource =
         |host| plan.failover_set_of(host).is_some_and(|set| set.services.contains(&dhcp::SERVICE));
-    let diagnostic = |(hosts, server): (&[HostId], &ServerFact)| {
-        let odd = hosts.iter().find(|&&host| has_resource(host) != server.clustered.is_some())?;
-        let name = plan.name_of(*odd);
-        Some(match server.clustered {
+    let mut diagnostics = Vec::new();
+    for (hosts, server) in ServerFact::of(plan) {
+        let is_clustered = server.clustered.is_some();
+        let Some(&host) = hosts.iter().find(|&&host| has_resource(host) != is_clustered) else {
+            continue;
+        };
+        let name = plan.name_of(host);
+        diagnostics.push(match server.clustered {
             Some(span) => Diagnostic::new(
                 span,
                 format!("`{name}` is not in a cluster that has a DHCP resource"),
@@ -207,42 +225,47 @@ fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
                          node owns the resource",
                     )
             }
-        })
-    };
-    ServerFact::of(plan).filter_map(diagnostic).collect()
+        });
+    }
+    diagnostics
 }
 
 /// Reports fully excluded scopes, and relay agents that forward to an address that no host has.
 fn ineffective_settings(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
-    for (span, scope) in ServerFact::of(plan).flat_map(|(_, server)| &server.scopes) {
+    let mut diagnostics = Vec::new();
+    for ScopeFact { range_span: span, config: scope } in
+        ServerFact::of(plan).flat_map(|(_, server)| &server.scopes)
+    {
+        // A scope shares every address that it can lease with itself.
         if scope.is_active && shared_address(scope, scope).is_none() {
             let warning = Diagnostic::new(*span, "every address in this range is excluded");
-            found.push(warning.hint("exclude fewer addresses"));
+            diagnostics.push(warning.hint("exclude fewer addresses"));
         }
     }
     let is_virtual = |at| plan.failover_sets().iter().any(|set| set.addresses.contains(&at));
     for (_, RelayFact { span, servers }) in facts(plan) {
         for at in servers.iter().filter(|&&at| targets[&at].is_none() && !is_virtual(at)) {
             let warning = Diagnostic::new(*span, format!("no host has the address {at}"));
-            found.push(warning.hint("specify a host that has `dhcp_server`"));
+            diagnostics.push(warning.hint("specify a host that has `dhcp_server`"));
         }
     }
-    found
+    diagnostics
 }
 
 /// Reports relay agents that run on the same host as a DHCP server. The agent takes UDP port 67, so
 /// the server receives nothing (Q180557).
 fn relay_port_conflicts(plan: &Plan) -> Vec<Diagnostic> {
-    let agents = facts::<RelayFact>(plan)
-        .filter(|(agents, _)| ServerFact::of(plan).any(|(servers, _)| servers[0] == agents[0]));
-    let warning = |(_, relay): (_, &RelayFact)| {
-        let message =
-            "the DHCP server on the same host as this relay agent receives no requests (Q180557)";
-        Diagnostic::new(relay.span, message)
-            .hint("move the relay agent to another host, or remove it")
-    };
-    agents.map(warning).collect()
+    let message =
+        "the DHCP server on the same host as this relay agent receives no requests (Q180557)";
+    let hint = "move the relay agent to another host, or remove it";
+    let mut diagnostics = Vec::new();
+    for (agents, relay) in facts::<RelayFact>(plan) {
+        // The first host identifies the entry.
+        if ServerFact::of(plan).any(|(servers, _)| servers[0] == agents[0]) {
+            diagnostics.push(Diagnostic::new(relay.span, message).hint(hint));
+        }
+    }
+    diagnostics
 }
 
 /// Reports relay agents that forward to a host without a DHCP server. Unknown addresses are
@@ -252,7 +275,7 @@ fn relays_to_non_servers(
     servers: &ByHost<'_, ServerFact>,
     targets: &RelayTargets,
 ) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
+    let mut diagnostics = Vec::new();
     for (_, relay) in facts::<RelayFact>(plan) {
         for &server in &relay.servers {
             let Some(host) = targets[&server] else { continue };
@@ -260,47 +283,56 @@ fn relays_to_non_servers(
                 let name = plan.name_of(host);
                 let diagnostic =
                     Diagnostic::new(relay.span, format!("`{name}` is not a DHCP server"));
-                found.push(
+                diagnostics.push(
                     diagnostic.hint("add `dhcp_server` to that host, or specify another host"),
                 );
             }
         }
     }
-    found
+    diagnostics
 }
 
 /// Reports pairs of DHCP servers whose address ranges overlap. Neither server knows the other's
 /// leases, so both can give out the same address.
 fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
-    // Two hosts from each entry suffice to detect an overlap within the entry.
-    let each = ServerFact::of(plan)
-        .flat_map(|(hosts, fact)| hosts.iter().take(2).map(move |&host| (host, fact)));
-    let mut servers: Vec<_> = each.collect();
-    // The nodes of a cluster are one server.
-    let mut seen = SortedSet::new();
-    servers.retain(|(host, server)| {
-        let cluster = server.clustered.map(|_| plan.failover_set_of(*host).map(|set| &set.name));
-        cluster.is_none_or(|cluster| seen.insert(cluster))
-    });
-    let mut found = Vec::new();
+    let servers = independent_servers(plan);
+    let mut diagnostics = Vec::new();
     let mut earlier: SortedMap<ScopeSubnet, Vec<_>> = SortedMap::new();
     for (host, server) in &servers {
-        for (span, scope) in &server.scopes {
+        for ScopeFact { range_span: span, config: scope } in &server.scopes {
             // A server has one scope per subnet, so the others belong to other servers.
             let others = earlier.entry(scope.subnet).or_default();
             for &(other_host, other) in &*others {
                 let Some(address) = shared_address(scope, other) else { continue };
-                let [one, two] = [other_host, *host].map(|h| &plan.hosts[h.index()].name);
+                let [one, two] = [other_host, *host].map(|host| &plan.hosts[host.index()].name);
                 let message = format!("`{one}` and `{two}` can both lease {address}");
                 let hint = "split the range with `exclude`";
                 let note = "the servers do not share their leases, so a client may find its new \
                             address in use and have to request another";
-                found.push(Diagnostic::new(*span, message).hint(hint).note(note));
+                diagnostics.push(Diagnostic::new(*span, message).hint(hint).note(note));
             }
             others.push((*host, scope));
         }
     }
-    found
+    diagnostics
+}
+
+/// Returns the servers whose ranges must be compared, because each has its own leases.
+fn independent_servers(plan: &Plan) -> Vec<(HostId, &ServerFact)> {
+    let mut servers = Vec::new();
+    let mut seen_clusters = SortedSet::new();
+    for (hosts, server) in ServerFact::of(plan) {
+        // Two hosts from each entry suffice to detect an overlap within the entry.
+        for &host in hosts.iter().take(2) {
+            // The nodes of a cluster are one server.
+            if server.clustered.is_none()
+                || seen_clusters.insert(plan.failover_set_of(host).map(|set| &set.name))
+            {
+                servers.push((host, server));
+            }
+        }
+    }
+    servers
 }
 
 /// Returns the lowest address that both scopes lease, if any.
@@ -313,24 +345,26 @@ fn shared_address(one: &ScopeConfig, two: &ScopeConfig) -> Option<Ipv4Addr> {
     let exclusions = || one.exclusions.iter().chain(&two.exclusions);
     // The lowest candidate is either the first common address or the first address after an
     // exclusion.
-    let behind = exclusions().map(|exclusion| Ipv4Addr::from(u32::from(exclusion.last) + 1));
-    let free = std::iter::once(first).chain(behind).filter(|address| {
-        (first..=last).contains(address) && !exclusions().any(|e| e.contains(*address))
+    let after_exclusions =
+        exclusions().map(|exclusion| Ipv4Addr::from(u32::from(exclusion.last) + 1));
+    let free = std::iter::once(first).chain(after_exclusions).filter(|address| {
+        (first..=last).contains(address) && !exclusions().any(|range| range.contains(*address))
     });
     free.min()
 }
 
 /// Reports reservations for hosts that do not use DHCP.
 fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
-    let asking: SortedSet<_> = facts::<ClientFact>(plan)
+    let clients: SortedSet<_> = facts::<ClientFact>(plan)
         .flat_map(|(hosts, _)| hosts)
         .map(|host| super::addressing::client_of(host.0))
         .collect();
-    let mut found = Vec::new();
+    let mut diagnostics = Vec::new();
     for (_, server) in ServerFact::of(plan) {
-        for (span, scope) in &server.scopes {
-            let idle = scope.reservations.iter().filter(|r| !asking.contains(&r.client));
-            found.extend(idle.map(|reservation| {
+        for ScopeFact { range_span: span, config: scope } in &server.scopes {
+            let idle =
+                scope.reservations.iter().filter(|reserved| !clients.contains(&reserved.client));
+            diagnostics.extend(idle.map(|reservation| {
                 let message = format!(
                     "{} is reserved for a host that does not use DHCP",
                     reservation.address
@@ -339,59 +373,80 @@ fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
             }));
         }
     }
-    found
+    diagnostics
 }
 
-/// Reports subnets with clients whose broadcasts no server answers.
-fn unserved_subnets(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
-    let is_on = |hosts: &[HostId], subnet: SubnetId| {
-        hosts.iter().any(|host| plan.hosts[host.index()].address_on(subnet).is_some())
-    };
-    let mut relayed: SortedSet<(SubnetId, Option<HostId>)> = SortedSet::new();
-    for (hosts, relay) in facts::<RelayFact>(plan) {
-        for (subnet, _) in hosts.iter().flat_map(|host| plan.hosts[host.index()].adapters()) {
-            relayed.extend(relay.servers.iter().map(|to| (subnet, targets[to])));
+/// The ways in which the requests of clients can leave their subnets.
+struct RequestRoutes {
+    /// The hosts to which each subnet's relay agents forward. `None` is an address without a host.
+    relayed: SortedSet<(SubnetId, Option<HostId>)>,
+    /// The subnets with a router that forwards broadcasts.
+    forwarded: SortedSet<SubnetId>,
+}
+
+impl RequestRoutes {
+    fn new(plan: &Plan, targets: &RelayTargets) -> RequestRoutes {
+        let mut relayed = SortedSet::new();
+        for (hosts, relay) in facts::<RelayFact>(plan) {
+            for (subnet, _) in hosts.iter().flat_map(|host| plan.hosts[host.index()].adapters()) {
+                relayed.extend(relay.servers.iter().map(|to| (subnet, targets[to])));
+            }
         }
+        let forwarding = plan.routers.iter().filter(|router| router.config.forward_broadcasts);
+        let attached = forwarding.flat_map(|router| &router.attached);
+        RequestRoutes { relayed, forwarded: attached.map(|&(subnet, _)| subnet).collect() }
     }
+
+    /// Returns `false` if requests from `subnet` certainly reach none of `servers`.
+    fn may_reach(&self, plan: &Plan, subnet: SubnetId, servers: &[HostId]) -> bool {
+        // An address that no host has may belong to a cluster.
+        if self.forwarded.contains(&subnet) || self.relayed.contains(&(subnet, None)) {
+            return true;
+        }
+        servers.iter().any(|&server| {
+            self.relayed.contains(&(subnet, Some(server)))
+                || plan.hosts[server.index()].address_on(subnet).is_some()
+        })
+    }
+}
+
+/// Reports subnets with clients whose broadcasts no server answers, each at its first client.
+fn unserved_subnets(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
+    let routes = RequestRoutes::new(plan, targets);
     let mut serving: SortedMap<ScopeSubnet, Vec<&[HostId]>> = SortedMap::new();
     for (hosts, server) in ServerFact::of(plan) {
-        for (_, scope) in server.scopes.iter().filter(|(_, scope)| scope.is_active) {
-            serving.entry(scope.served_subnet()).or_default().push(hosts);
+        for scope in server.scopes.iter().filter(|scope| scope.config.is_active) {
+            serving.entry(scope.config.served_subnet()).or_default().push(hosts);
         }
     }
-    let forwarding = plan.routers.iter().filter(|router| router.config.forward_broadcasts);
-    let attached = forwarding.flat_map(|router| &router.attached);
-    let forwarded = SortedSet::from_iter(attached.map(|&(subnet, _)| subnet));
     let mut seen = SortedSet::new();
-    let mut found = Vec::new();
+    let mut diagnostics = Vec::new();
     for (hosts, ClientFact(span)) in facts::<ClientFact>(plan) {
         let subnet = plan.hosts[hosts[0].index()].subnet;
         if !seen.insert(subnet) {
             continue;
         }
-        let own = &plan.subnets[subnet.index()];
-        let scope = ScopeSubnet::new(own.prefix.network(), own.prefix.bits());
+        let planned = &plan.subnets[subnet.index()];
+        let scope = ScopeSubnet::new(planned.prefix.network(), planned.prefix.bits());
         let serving = serving.get(&scope).map_or(&[][..], Vec::as_slice);
-        // An address that no host has may belong to a cluster.
-        let is_relayed = |hosts: &[HostId]| {
-            let mut targets = hosts.iter().copied().map(Some).chain([None]);
-            targets.any(|target| relayed.contains(&(subnet, target)))
-        };
+
         let (message, hint) = if serving.is_empty() {
-            let message = format!("no DHCP server has addresses for subnet `{}`", own.name);
+            let message = format!("no DHCP server has addresses for subnet `{}`", planned.name);
             (message, "add a scope for the subnet to a `dhcp_server`")
-        } else if !forwarded.contains(&subnet)
-            && !serving.iter().any(|hosts| is_relayed(hosts) || is_on(hosts, subnet))
-        {
-            let message = format!("requests from subnet `{}` cannot reach a DHCP server", own.name);
+        } else if !serving.iter().any(|servers| routes.may_reach(plan, subnet, servers)) {
+            let message =
+                format!("requests from subnet `{}` cannot reach a DHCP server", planned.name);
             (message, "routers do not forward broadcasts; add `dhcp_relay` to the subnet's router")
         } else {
             continue;
         };
-        found.push(Diagnostic::new(*span, message).hint(hint));
+        diagnostics.push(Diagnostic::new(*span, message).hint(hint));
     }
-    found
+    diagnostics
 }
+
+/// The estimated memory use of a DHCP client.
+const BYTES_PER_CLIENT: u64 = 700;
 
 /// The DHCP hooks for scenario setup.
 pub(super) struct DhcpSetup;
@@ -417,7 +472,7 @@ impl Setup for DhcpSetup {
 
     fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
         let clients = plan.sum_over_hosts(|host| plan.hosts[host.index()].obtains_address.into());
-        vec![MemoryUse::new("DHCP clients", clients, 700)]
+        vec![MemoryUse::new("DHCP clients", clients, BYTES_PER_CLIENT)]
     }
 
     fn idle_services(&self, plan: &WorldPlan, host: HostId) -> Vec<IdleService> {
@@ -432,7 +487,7 @@ impl Setup for DhcpSetup {
 /// which an offer is reserved, which is published only for NT 3.5 and 3.51, or on the DHCP client
 /// of a Linux host.
 pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
-    let on = |applies: fn(HostProfile) -> bool, reason, metrics: &[&str]| {
+    let about_servers = |applies: fn(HostProfile) -> bool, reason, metrics: &[&str]| {
         let servers = ServerFact::of(plan).flat_map(|(hosts, _)| hosts).copied();
         let hosts = servers.filter(|&host| applies(plan.group_of(host).profile)).collect();
         let metrics = metrics.iter().map(ToString::to_string).collect();
@@ -449,12 +504,12 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
             metrics: vec!["dhcp.".into()],
             conditions: &[],
         },
-        on(
+        about_servers(
             |profile| matches!(profile, HostProfile::Later(_)),
             "DHCP modeled as Server 2003",
             &["dhcp.requests_", "dhcp.conflicts"],
         ),
-        on(
+        about_servers(
             |profile| !matches!(profile, HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. }),
             "offer lifetime assumed",
             &["dhcp.requests_without_free_address"],

@@ -1,6 +1,13 @@
 //! The DHCP keywords of scenario files.
+//!
+//! Each keyword has a function that reads its entry into a service or a step. Errors go to the
+//! builder, and reading continues where it can, so that one pass reports several. A reader also
+//! attaches facts to its result, from which `checks` validates what involves several hosts.
+//!
+//! `is_client` and `ranges` have no builder. They skip invalid values and leave the errors to the
+//! readers, with which they must agree.
 
-use super::checks::{ClientFact, OptionChange, RelayFact, ServerFact, diagnose};
+use super::checks::{ClientFact, OptionChange, RelayFact, ScopeFact, ServerFact, diagnose};
 use super::client::install_client;
 use super::keys::{OptionKeys, SERVER_KEY, ScopeKeys, ServerKeys};
 use super::origins;
@@ -31,6 +38,9 @@ keyword_enum! { DhcpClientInjectedBug {
 
 pub(super) const CLIENT_KEY: &str = "dhcp";
 pub(super) const RELAY_KEY: &str = "dhcp_relay";
+
+/// The values of option 46 for B, P, M and H nodes (RFC 2132 section 8.7).
+const NODE_TYPE_NUMBERS: [u8; 4] = [1, 2, 4, 8];
 
 /// The DHCP keywords of a host entry.
 pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
@@ -111,19 +121,21 @@ const RELAY: Keyword<InstalledService> = keyword(
     ),
     "Routers do not forward broadcasts, so a relay agent (\"IP helper\") passes requests from a \
      branch office to the central server and returns the responses.",
-    |builder, entry| {
-        let servers = builder.addresses_of(entry.node.items());
-        if servers.is_empty() {
-            builder.report_error(entry.node.span, "a relay agent needs at least one DHCP server");
-            return None;
-        }
-        let texts: Vec<String> = servers.iter().map(Ipv4Addr::to_string).collect();
-        let mut installed = relay(format!("relays DHCP to {}", texts.join(", ")), servers.clone());
-        installed.facts.add(RelayFact { span: entry.node.span, servers });
-        installed.facts.add(RelaysRequests);
-        Some(installed)
-    },
+    relay_agent,
 );
+
+fn relay_agent(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledService> {
+    let servers = builder.addresses_of(entry.node.items());
+    if servers.is_empty() {
+        builder.report_error(entry.node.span, "a relay agent needs at least one DHCP server");
+        return None;
+    }
+    let texts: Vec<String> = servers.iter().map(Ipv4Addr::to_string).collect();
+    let mut installed = relay(format!("relays DHCP to {}", texts.join(", ")), servers.clone());
+    installed.facts.add(RelayFact { span: entry.node.span, servers });
+    installed.facts.add(RelaysRequests);
+    Some(installed)
+}
 
 /// The steps for administrator actions on DHCP servers.
 pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
@@ -155,7 +167,7 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let keys = ChangeKeys::read(table);
     let on = keys.on?;
     let host = builder.host(on)?;
-    let options = options(builder, &keys.options);
+    let options = read_options(builder, &keys.options);
     let name = builder.plan.name_of(host).to_string();
     if builder.plan.part_of_group::<ExternalServer>(host).is_some() {
         let message = format!("a step cannot change the options of the program on `{name}`");
@@ -170,14 +182,16 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let cluster = server.clustered.and(builder.plan.failover_set_of(host));
     let is_clustered = cluster.is_some();
     let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
-    let scopes =
-        Vec::from_iter(server.scopes.iter().map(|(_, scope)| (scope.served_subnet(), scope.lease)));
+    // The scopes are copied because `server` borrows from the builder.
+    let mut changed = Vec::from_iter(server.scopes.iter().map(|scope| scope.config.clone()));
     let subnet = keys.subnet.item().and_then(|node| builder.subnet(node));
     let scope = subnet.map(|subnet| scope_subnet(builder, subnet));
-    let changed = scopes.iter().filter(|(own, _)| scope.is_none_or(|scope| scope == *own));
+    if let Some(scope) = scope {
+        changed.retain(|config| config.served_subnet() == scope);
+    }
     // Clients renew, and so learn of the change, after half of their lease.
-    let renewal = changed.clone().filter_map(|(_, lease)| *lease).max().unwrap_or_default() / 2;
-    if scope.is_some() && changed.count() == 0 {
+    let renewal = changed.iter().filter_map(|config| config.lease).max().unwrap_or_default() / 2;
+    if scope.is_some() && changed.is_empty() {
         let message = format!("`{name}` has no scope for this subnet");
         builder.report_error(keys.subnet.span(), message);
     } else if scope.is_some() && is_clustered {
@@ -197,18 +211,27 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
         builder.report_error(entry.key_span, error.to_string());
         return None;
     }
-    let there = keys.subnet.value.map_or(String::new(), |subnet| format!(" on {subnet}"));
-    let description = format!("{name}: DHCP options{there} set to {}", describe_options(table));
-    let change = OptionChange { servers: hosts.clone(), scope, options: options.clone() };
-    let step = Step::new(description, move |context| {
+
+    let place = keys.subnet.value.map_or(String::new(), |subnet| format!(" on {subnet}"));
+    let description = format!("{name}: DHCP options{place} set to {}", describe_options(table));
+    let change = OptionChange { servers: hosts, scope, options };
+    Some(option_step(description, &change).with_fact(PropagationDelay(renewal)).with_fact(change))
+}
+
+/// Returns the step that applies `change` on the first of its hosts on which the server runs.
+fn option_step(description: String, change: &OptionChange) -> Step {
+    let OptionChange { servers, scope, options } = change.clone();
+    Step::new(description, move |context| {
         let set = |server: &mut ServerService, cx: &mut HostContext<'_>| {
             server.set_options(&options, scope, cx)
         };
-        if !hosts.iter().any(|on| context.world.with(*on, context.sched, set) == Some(true)) {
-            context.note("no effect: the DHCP server is not running");
+        for &host in &servers {
+            if context.world.with(host, context.sched, set) == Some(true) {
+                return;
+            }
         }
-    });
-    Some(step.with_fact(PropagationDelay(renewal)).with_fact(change))
+        context.note("no effect: the DHCP server is not running");
+    })
 }
 
 /// Returns a server configuration with the given server-wide options and no scopes.
@@ -243,28 +266,16 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
         return None;
     }
     let keys = ServerKeys::read(table);
-    let names_other_software =
-        keys.software.is_present() && keys.software.value != DhcpSoftware::Windows;
-    let profile = match builder.plan.group_of(host).profile {
-        HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => DhcpProfile::nt351(),
-        HostProfile::Nt40 { sp } => DhcpProfile::nt40_sp(sp),
-        HostProfile::W2k => DhcpProfile::w2k(),
-        HostProfile::W2k3 => DhcpProfile::w2k3(),
-        HostProfile::Later(later) if later.is_server() => DhcpProfile::w2k3(),
-        // `software` does not change how the server behaves.
-        HostProfile::Samba if names_other_software => DhcpProfile::w2k3(),
-        other => {
-            builder.report_error(entry.key_span, other.why_unsupported("DHCP server")?);
-            return None;
-        }
+    let version = builder.plan.group_of(host).profile;
+    let Some(profile) = server_profile(version, &keys) else {
+        builder.report_error(entry.key_span, version.why_unsupported("DHCP server")?);
+        return None;
     };
-    let CheckedConfig { config, range_spans } = server_config(builder, &keys, profile);
+    let CheckedConfig { config, scopes } = server_config(builder, &keys, profile);
     let ranges = config.scopes.iter().map(|scope| scope.range);
-    let description =
-        Vec::from_iter(ranges.map(|range| format!("{} to {}", range.first, range.last)));
+    let ranges = Vec::from_iter(ranges.map(|range| format!("{} to {}", range.first, range.last)));
     let clustered = keys.clustered.value.then_some(keys.clustered.span());
-    let scopes = range_spans.into_iter().zip(config.scopes.clone()).collect();
-    let mut description = format!("DHCP server for {}", description.join(" and "));
+    let mut description = format!("DHCP server for {}", ranges.join(" and "));
     if !config.options.is_empty() {
         description += &format!(", with {}", describe_options(table));
     }
@@ -273,11 +284,27 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
     Some(installed)
 }
 
+/// Returns the behavior of the DHCP server of `version`, or `None` if that version has no server.
+fn server_profile(version: HostProfile, keys: &ServerKeys<'_>) -> Option<DhcpProfile> {
+    let names_other_software =
+        keys.software.is_present() && keys.software.value != DhcpSoftware::Windows;
+    Some(match version {
+        HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => DhcpProfile::nt351(),
+        HostProfile::Nt40 { sp } => DhcpProfile::nt40_sp(sp),
+        HostProfile::W2k => DhcpProfile::w2k(),
+        HostProfile::W2k3 => DhcpProfile::w2k3(),
+        HostProfile::Later(later) if later.is_server() => DhcpProfile::w2k3(),
+        // `software` does not change how the server behaves.
+        HostProfile::Samba if names_other_software => DhcpProfile::w2k3(),
+        _ => return None,
+    })
+}
+
 /// The configuration of a server, without the scopes that have errors.
 struct CheckedConfig {
     config: DhcpConfig,
-    /// The location of the range of each scope in `config`.
-    range_spans: Vec<Span>,
+    /// The scopes of `config`, with their locations.
+    scopes: Vec<ScopeFact>,
 }
 
 fn server_config(
@@ -288,30 +315,32 @@ fn server_config(
     profile.lease = keys.lease.unwrap_or(profile.lease);
     profile.injected_bugs.clone_from(&keys.injected_bugs);
     profile.probes = keys.conflict_detection;
-    let mut config = without_scopes(profile, &options(builder, &keys.options));
-    let mut range_spans = Vec::new();
+    let mut config = without_scopes(profile, &read_options(builder, &keys.options));
+    let mut scopes = Vec::new();
     let mut subnets = SortedSet::new();
     for node in keys.scopes {
         let scope_keys = ScopeKeys::read(node.keys());
         subnets.insert(scope_keys.subnet.and_then(Item::text));
-        let Some(scope) = scope(builder, &scope_keys, &config) else { continue };
-        config.scopes.push(scope);
+        let Some(scope) = read_scope(builder, &scope_keys, &config) else { continue };
+        config.scopes.push(scope.clone());
         let errors = config.check_last_scope();
         for error in &errors {
             builder.out.add(diagnose(error, node.span, &scope_keys));
         }
         if errors.is_empty() {
-            range_spans.push(scope_keys.range.unwrap_or(node).span);
+            let range_span = scope_keys.range.unwrap_or(node).span;
+            scopes.push(ScopeFact { range_span, config: scope });
         } else {
             // An invalid scope would cause further errors in the scopes that follow.
             config.scopes.pop();
         }
     }
     origins::check(builder, keys.origins, &subnets);
-    CheckedConfig { config, range_spans }
+    CheckedConfig { config, scopes }
 }
 
-fn scope(
+/// Reads a scope of the server with `config`. The caller checks it against the other scopes.
+fn read_scope(
     builder: &mut PlanBuilder<'_>,
     keys: &ScopeKeys<'_>,
     config: &DhcpConfig,
@@ -319,16 +348,17 @@ fn scope(
     let subnet_name = keys.subnet?;
     let subnet = builder.subnet(subnet_name)?;
     let served = scope_subnet(builder, subnet);
-    let own = match keys.foreign_network.item() {
+    // A rogue scope serves one subnet with the addresses of another network.
+    let network = match keys.foreign_network.item() {
         Some(node) => foreign_network(builder, keys.foreign_network.value?, node.span)?,
         None => served,
     };
-    let range = range(builder, keys.range?)?;
-    let mut scope = ScopeConfig::new(own, range, &config.profile);
-    scope.rogue_on = (own != served).then_some(served);
+    let range = read_range(builder, keys.range?)?;
+    let mut scope = ScopeConfig::new(network, range, &config.profile);
+    scope.rogue_on = (network != served).then_some(served);
     scope.exclusions =
-        keys.exclude.value.iter().filter_map(|node| self::range(builder, node)).collect();
-    scope.options = options(builder, &keys.options);
+        keys.exclude.value.iter().filter_map(|node| read_range(builder, node)).collect();
+    scope.options = read_options(builder, &keys.options);
     if scope.options.iter().any(|(_, value)| value.is_empty()) {
         let hint = "remove the option here and from the server, and set it only in the scopes \
                     that need it";
@@ -338,19 +368,32 @@ fn scope(
     scope.lease = keys.lease.or(scope.lease);
     scope.is_active = keys.active;
     let mut routers = builder.plan.routers.iter().flat_map(|router| &router.attached);
-    let usual = routers.find(|(on, _)| *on == subnet).map(|(_, address)| *address);
+    let subnet_router = routers.find(|(on, _)| *on == subnet).map(|(_, address)| *address);
     let router = match keys.router {
         Some(node) => builder.address_of(node).map(|(address, _)| address),
-        None => usual.filter(|&router| own.contains(router)),
+        None => subnet_router.filter(|&router| network.contains(router)),
     };
     if let Some(router) = router {
         scope.options.set_addresses(OptionCode::Router, &[router]);
     }
-    for entry in &keys.reserve.value.entries {
+    scope.reservations.extend(read_reservations(builder, keys.reserve.value, network, range));
+    Some(scope)
+}
+
+/// Reads the `reserve` table of the scope that leases `range` in `network`.
+fn read_reservations(
+    builder: &mut PlanBuilder<'_>,
+    reserve: &Table,
+    network: ScopeSubnet,
+    range: AddressRange,
+) -> Vec<Reservation> {
+    let mut reservations = Vec::new();
+    for entry in &reserve.entries {
         let Some(hosts) = builder.select(&entry.key, entry.key_span) else { continue };
         let addresses = builder.addresses_for_hosts(&entry.node, hosts.len(), false);
         for (host, address) in hosts.iter().zip(addresses) {
-            if own.contains(address) && !range.contains(address) {
+            // An address outside the network is left to `check_last_scope`.
+            if network.contains(address) && !range.contains(address) {
                 let message = format!("the reserved address {address} is not in the range {range}");
                 builder.out.refuse(
                     entry.node.span,
@@ -360,10 +403,10 @@ fn scope(
                 break;
             }
             let hardware = crate::HardwareAddress::ethernet(super::addressing::adapter_of(host.0));
-            scope.reservations.push(Reservation::new(address, hardware));
+            reservations.push(Reservation::new(address, hardware));
         }
     }
-    Some(scope)
+    reservations
 }
 
 /// Checks the network of a rogue scope. It must not overlap a subnet, because an address
@@ -373,7 +416,8 @@ fn foreign_network(
     network: Prefix,
     span: Span,
 ) -> Option<ScopeSubnet> {
-    if let Some(subnet) = builder.plan.subnets.iter().find(|own| own.prefix.overlaps(network)) {
+    if let Some(subnet) = builder.plan.subnets.iter().find(|subnet| subnet.prefix.overlaps(network))
+    {
         let message = format!("the foreign network {network} overlaps subnet `{}`", subnet.name);
         builder.out.refuse(span, message, "choose a network that no subnet uses");
         return None;
@@ -386,7 +430,7 @@ fn scope_subnet(builder: &PlanBuilder<'_>, subnet: winstorm_sim::net::SubnetId) 
     ScopeSubnet::new(prefix.network(), prefix.bits())
 }
 
-fn range(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<AddressRange> {
+fn read_range(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<AddressRange> {
     let text = node.text()?;
     let Some((first, last)) = values::address_range(text) else {
         let message = format!("`{text}` is not a range of addresses");
@@ -396,7 +440,8 @@ fn range(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<AddressRange> {
     Some(AddressRange::new(first, last))
 }
 
-fn options(builder: &mut PlanBuilder<'_>, keys: &OptionKeys<'_>) -> Options {
+/// Reads the options that `keys` set, for a server, a scope or a step.
+fn read_options(builder: &mut PlanBuilder<'_>, keys: &OptionKeys<'_>) -> Options {
     let mut options = Options::default();
     for (servers, code) in
         [(keys.wins, OptionCode::NetBiosNameServers), (keys.dns, OptionCode::DomainNameServer)]
@@ -409,7 +454,7 @@ fn options(builder: &mut PlanBuilder<'_>, keys: &OptionKeys<'_>) -> Options {
         }
     }
     let is_meant = |&number: &u8| NodeType::from_number(number.into()) == keys.node_type;
-    if let Some(number) = [1, 2, 4, 8].into_iter().find(is_meant) {
+    if let Some(number) = NODE_TYPE_NUMBERS.into_iter().find(is_meant) {
         options.set(OptionCode::NetBiosNodeType, &[number]);
     }
     if let Some(domain) = keys.domain {
@@ -422,6 +467,7 @@ fn options(builder: &mut PlanBuilder<'_>, keys: &OptionKeys<'_>) -> Options {
         options.set_netbios(on);
     }
     if let Some(node) = keys.netbios_scope.item() {
+        // Called only for its diagnostics.
         builder.netbios_scope(node, false);
     }
     options

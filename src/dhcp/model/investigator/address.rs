@@ -1,4 +1,14 @@
 //! Follows a client's request through a relay agent to a scope, and explains where it stopped.
+//!
+//! `explain_wait` looks for causes in this order, and stops after the first stage that finds one:
+//!
+//! 1. The client: it has moved without noticing, or lost its address to a conflict or a DHCPNAK.
+//! 2. Each scope for the client's subnet, separately: first an `Obstacle`, and otherwise a failure
+//!    of the server, the relay agent or the network.
+//! 3. The client's timers, if the client is still waiting.
+//!
+//! Settings and leases are read as they are at the time of the inquiry. Only the history knows
+//! about earlier events, so an entry in it may be older than the wait that is being explained.
 
 use super::case::{Case, Scope};
 use crate::model::addressing::host_of;
@@ -9,7 +19,7 @@ use crate::model::keys::{ScopeKeys, ServerKeys, server_key};
 use crate::model::keywords::{CLIENT_KEY, RELAY_KEY};
 use crate::model::relay;
 use crate::model::server::server_of;
-use crate::{LossReason, Refusal, SERVER_PORT, ScopeSubnet};
+use crate::{AddressRange, LossReason, Refusal, SERVER_PORT, ScopeSubnet};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
@@ -19,7 +29,7 @@ use winstorm_registry::services::dhcp::SERVICE;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{
-    CrashedService, HostUnavailable, Port, Unreachable, host_at, host_name_at,
+    CrashedService, HostUnavailable, Port, RouterPlan, Unreachable, host_at, host_name_at,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -42,18 +52,43 @@ struct Hop {
     to: Ipv4Addr,
 }
 
-/// The leases of a scope, without those of reserved addresses.
+/// How a client's broadcast gets to one server.
+#[derive(Copy, Clone)]
+enum Route {
+    /// The server is on the client's subnet, or a router there forwards broadcasts.
+    Direct,
+    Relayed(Hop),
+    Missing,
+}
+
+/// A reason why a scope leases no address to a client, even if all hosts and links work.
+enum Obstacle {
+    /// The scope has been deactivated.
+    ScopeInactive,
+    /// A relay agent on the server's host has taken the server's port.
+    PortTaken,
+    /// The subnet's relay agents, of which this is the first, forward only to other servers.
+    RelayedElsewhere(Relay),
+    /// The subnet has a router with this name, but no relay agent.
+    NoRelay { router: String },
+    /// The scope had no free address when the client asked.
+    ScopeExhausted,
+}
+
+/// What the addresses in a scope's range are used for, apart from reservations and offers.
 #[derive(Default)]
-struct LeaseUsage {
+struct RangeUsage {
     /// The clients that use their leased addresses.
     users: Vec<HostId>,
     /// The number of leases of hosts that are off or have left.
     absent: usize,
     /// The number of addresses that were found to be in use by other hosts.
     bad: usize,
+    /// The number of excluded addresses.
+    excluded: usize,
 }
 
-impl Case<'_, '_> {
+impl<'a> Case<'_, 'a> {
     /// Explains why a client had no address during `wait`.
     pub(super) fn explain_wait(&mut self, wait: &Wait) {
         let client = wait.client;
@@ -81,20 +116,22 @@ impl Case<'_, '_> {
             );
         }
         // A lost address explains the wait until the client has tried in vain to get another.
-        match wait.loss {
-            _ if wait.gave_up.is_some() => {}
-            Some((address, LossReason::InUse))
-                if self.history.servers.conflicts.contains_key(&address) =>
+        if wait.gave_up.is_none()
+            && let Some((address, reason)) = wait.loss
+        {
+            let servers = &self.history.servers;
+            if reason == LossReason::InUse
+                && let Some(conflict) = servers.conflicts.get(&address)
             {
-                return self.conflict(&self.history.servers.conflicts[&address]);
+                return self.conflict(conflict);
             }
-            Some((_, LossReason::Refused))
-                if self.history.servers.refusals.contains_key(&client) =>
+            if reason == LossReason::Refused
+                && let Some(refusal) = servers.refusals.get(&client)
             {
-                return self.refused(&self.history.servers.refusals[&client]);
+                return self.refused(refusal);
             }
-            _ => {}
         }
+
         let scopes = self.scopes(subnet.prefix.network());
         if scopes.is_empty() {
             return self.no_scope(wait);
@@ -102,11 +139,17 @@ impl Case<'_, '_> {
         // Each server of a split scope has failed for a reason of its own.
         let mut is_explained = false;
         for scope in scopes {
-            is_explained |= self.stopped_before(scope, wait);
+            is_explained |= self.explain_scope(scope, wait);
         }
-        if is_explained || is_over {
-            return;
+        if !is_explained && !is_over {
+            self.still_trying(wait);
         }
+    }
+
+    /// Reports that nothing but time keeps the client of `wait` from getting an address.
+    fn still_trying(&mut self, wait: &Wait) {
+        let client = wait.client;
+        let who = self.inquiry.name(client);
         let (code, summary) = match wait.gave_up {
             Some(at) => (
                 "dhcp.retry-not-due",
@@ -127,11 +170,11 @@ impl Case<'_, '_> {
         self.inquiry.stopped(client, CauseKind::Timer, code, summary);
     }
 
-    /// Reports that `client` uses an address from a rogue server. Returns `None` if it does not.
-    pub(super) fn explain_foreign_lease(&mut self, client: HostId) -> Option<()> {
-        let network = self.world.unrouted_network(client)?;
+    /// Reports that `client` uses an address from a rogue server, if it does.
+    pub(super) fn explain_foreign_lease(&mut self, client: HostId) {
+        let Some(network) = self.world.unrouted_network(client) else { return };
         let host = self.world.host(client);
-        let lease = lease_of(host)?;
+        let Some(lease) = lease_of(host) else { return };
         let subnet = &self.plan.subnets[host.subnet().index()];
         let summary = format!(
             "{} took {} from the rogue DHCP server {}. The subnet {} is {}, so the client reaches \
@@ -143,10 +186,7 @@ impl Case<'_, '_> {
             subnet.prefix
         );
         let code = "dhcp.rogue-server";
-        let mut scopes = self.scopes(lease.address).into_iter();
-        if let Some(scope) =
-            scopes.find(|scope| self.addresses_of(scope.server).contains(&lease.server))
-        {
+        if let Some(scope) = self.scope_of_lessor(lease.server, lease.address) {
             let setting = self
                 .inquiry
                 .setting_in_file(self.path(scope.server, &scope.key(ScopeKeys::FOREIGN_NETWORK)));
@@ -157,7 +197,12 @@ impl Case<'_, '_> {
             // The scopes of an external program are not known.
             self.inquiry.stopped(client, CauseKind::Event, code, summary);
         }
-        Some(())
+    }
+
+    /// Returns the scope for `address` of the server whose own address is `lessor`.
+    fn scope_of_lessor(&self, lessor: Ipv4Addr, address: Ipv4Addr) -> Option<Scope<'a>> {
+        let mut scopes = self.scopes(address).into_iter();
+        scopes.find(|scope| self.addresses_of(scope.server).contains(&lessor))
     }
 
     /// Returns the relay agents on `subnet`.
@@ -187,8 +232,8 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Returns the free addresses of `subnet` that directly follow `after`, as first and last.
-    fn free_range(&self, subnet: SubnetId, after: Ipv4Addr) -> Option<(Ipv4Addr, Ipv4Addr)> {
+    /// Returns the first run of free addresses of `subnet` above `after`.
+    fn free_range(&self, subnet: SubnetId, after: Ipv4Addr) -> Option<AddressRange> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let is_free = |address: &Ipv4Addr| {
             self.world.net.is_free(*address)
@@ -197,9 +242,11 @@ impl Case<'_, '_> {
         let above = (after..prefix.broadcast()).skip(1).take(SUGGESTED_MAX);
         let mut free = above.skip_while(|address| !is_free(address)).take_while(is_free);
         let first = free.next()?;
-        Some((first, free.last().unwrap_or(first)))
+        Some(AddressRange { first, last: free.last().unwrap_or(first) })
     }
 
+    /// Reports that no server has a scope for the client's subnet. A server that receives the
+    /// client's requests is blamed in preference to the others.
     fn no_scope(&mut self, wait: &Wait) {
         let who = self.inquiry.name(wait.client);
         let subnet = &self.plan.subnets[wait.subnet.index()];
@@ -232,103 +279,141 @@ impl Case<'_, '_> {
             subnet.prefix
         );
         let path = self.path(server, &server_key(ServerKeys::SCOPES));
+        // The suggested range lies in the upper half of the subnet.
         let middle = u32::from(subnet.prefix.network()).midpoint(subnet.prefix.broadcast().into());
-        let scope = self.free_range(wait.subnet, middle.into()).map(|(first, last)| {
-            self.appended(
-                &path,
-                format!("{{ subnet = {}, range = \"{first}..{last}\" }}", quoted(&subnet.name)),
-            )
-        });
+        let scope =
+            self.free_range(wait.subnet, middle.into()).map(|AddressRange { first, last }| {
+                self.appended(
+                    &path,
+                    format!("{{ subnet = {}, range = \"{first}..{last}\" }}", quoted(&subnet.name)),
+                )
+            });
         self.inquiry.blame(server, "dhcp.no-scope", summary, path, scope);
     }
 
     /// Reports why the client got no lease from `scope`. Returns `false` if there is no reason.
-    fn stopped_before(&mut self, scope: Scope<'_>, wait: &Wait) -> bool {
-        let client = wait.client;
-        let server = scope.server;
-        let who = self.inquiry.name(client);
-        let whom = self.inquiry.name(server);
-        let subnet = &self.plan.subnets[wait.subnet.index()].name;
-        let relays = self.relays(wait.subnet);
-        let addresses = self.addresses_of(server);
-        let routers = || {
-            self.plan
-                .routers
-                .iter()
-                .filter(|router| router.attached.iter().any(|(on, _)| *on == wait.subnet))
-        };
-        let is_direct = self.is_on(server, wait.subnet)
-            || routers().any(|router| router.config.forward_broadcasts);
-        let hop = relays.iter().find_map(|relay| {
-            let &to = relay.servers.iter().find(|address| addresses.contains(address))?;
-            Some(Hop { agent: relay.agent, to })
-        });
-        let is_cut_off = !is_direct && hop.is_none();
-        let exhaustion = self.history.servers.exhausted.get(&(server, scope.config.subnet));
-        let target = quoted(&if self.service(server).is_clustered {
-            addresses[0].to_string()
-        } else {
-            whom.into()
-        });
-        let last = wait.until.unwrap_or(self.inquiry.at);
-        let is_recent = |&(first, latest): &(SimTime, SimTime)| {
-            first <= last
-                && latest >= wait.since
-                && wait.gave_up.is_none_or(|at| latest + ATTEMPT >= at)
-        };
-        if !scope.config.is_active {
-            let summary = format!(
-                "The scope of {whom} for the subnet {subnet} is not active, so it leases no \
-                 address to {who}."
-            );
-            self.inquiry.blame(
-                server,
-                "dhcp.scope-inactive",
-                summary,
-                self.path(server, &scope.key(ScopeKeys::ACTIVE)),
-                Some("true".into()),
-            );
-        } else if facts::<RelayFact>(self.plan).any(|(hosts, _)| hosts.contains(&server)) {
-            let summary = format!(
-                "{whom} also runs a relay agent, which takes UDP port 67, so its DHCP server \
-                 receives no requests."
-            );
-            self.inquiry.blame(
-                server,
-                "dhcp.relay-takes-port",
-                summary,
-                self.path(server, RELAY_KEY),
-                None,
-            );
-        } else if is_cut_off && let Some(Relay { agent, servers }) = relays.first() {
-            let all =
-                abbreviate_list(servers.iter().map(|&to| host_name_at(self.plan, self.world, to)));
-            let summary = format!(
-                "{} relays the requests from {subnet} to {all} but not to {whom}, which has the \
-                 scope for that subnet.",
-                self.inquiry.name(*agent)
-            );
-            let path = self.path(*agent, RELAY_KEY);
-            let wanted = self.appended(&path, target);
-            self.inquiry.blame(*agent, "dhcp.relay-to-other-server", summary, path, Some(wanted));
-        } else if is_cut_off && let Some(router) = routers().next() {
-            let summary = format!(
-                "The subnet {subnet} has no DHCP relay agent, so the broadcasts of {who} end at \
-                 the router and never reach {whom}."
-            );
-            let path = format!("router.{}.{RELAY_KEY}", quoted_key(&router.name));
-            self.inquiry.blame(client, "dhcp.no-relay", summary, path, Some(format!("[{target}]")));
-        } else if exhaustion.is_some_and(is_recent) {
-            self.exhausted(server, scope.config.subnet);
-        } else {
-            return self.unanswered(scope, wait, if is_direct { None } else { hop });
+    fn explain_scope(&mut self, scope: Scope<'_>, wait: &Wait) -> bool {
+        let route = self.route(wait.subnet, scope.server);
+        match self.obstacle(scope, wait, route) {
+            Some(obstacle) => {
+                self.report_obstacle(obstacle, scope, wait);
+                true
+            }
+            None => self.unanswered(scope, wait, route),
         }
-        true
     }
 
-    /// Reports a failure of the server, of the relay agent or of the network between them. `hop`
-    /// is `None` if the request needs no relay agent.
-    fn unanswered(&mut self, scope: Scope<'_>, wait: &Wait, hop: Option<Hop>) -> bool {
+    /// Returns the route from `subnet` to `server`, preferring one that needs no relay agent.
+    fn route(&self, subnet: SubnetId, server: HostId) -> Route {
+        if self.is_on(server, subnet)
+            || self.routers(subnet).any(|router| router.config.forward_broadcasts)
+        {
+            return Route::Direct;
+        }
+        let addresses = self.addresses_of(server);
+        for Relay { agent, servers } in self.relays(subnet) {
+            if let Some(&to) = servers.iter().find(|address| addresses.contains(address)) {
+                return Route::Relayed(Hop { agent, to });
+            }
+        }
+        Route::Missing
+    }
+
+    fn routers(&self, subnet: SubnetId) -> impl Iterator<Item = &RouterPlan> {
+        let routers = self.plan.routers.iter();
+        routers.filter(move |router| router.attached.iter().any(|(on, _)| *on == subnet))
+    }
+
+    /// Returns the first obstacle that applies, in the order of the variants.
+    fn obstacle(&self, scope: Scope<'_>, wait: &Wait, route: Route) -> Option<Obstacle> {
+        if !scope.config.is_active {
+            return Some(Obstacle::ScopeInactive);
+        }
+        if facts::<RelayFact>(self.plan).any(|(hosts, _)| hosts.contains(&scope.server)) {
+            return Some(Obstacle::PortTaken);
+        }
+        if let Route::Missing = route {
+            if let Some(relay) = self.relays(wait.subnet).into_iter().next() {
+                return Some(Obstacle::RelayedElsewhere(relay));
+            }
+            if let Some(router) = self.routers(wait.subnet).next() {
+                return Some(Obstacle::NoRelay { router: router.name.clone() });
+            }
+        }
+        self.was_exhausted_during(scope, wait).then_some(Obstacle::ScopeExhausted)
+    }
+
+    fn was_exhausted_during(&self, scope: Scope<'_>, wait: &Wait) -> bool {
+        let shortage = self.history.servers.exhausted.get(&(scope.server, scope.config.subnet));
+        let Some(&(first, latest)) = shortage else { return false };
+        let overlaps_wait = first <= wait.until.unwrap_or(self.inquiry.at) && latest >= wait.since;
+        // A shortage that ended before the client's last failed attempt does not explain it.
+        overlaps_wait && wait.gave_up.is_none_or(|at| latest + ATTEMPT >= at)
+    }
+
+    fn report_obstacle(&mut self, obstacle: Obstacle, scope: Scope<'_>, wait: &Wait) {
+        let server = scope.server;
+        let who = self.inquiry.name(wait.client);
+        let whom = self.inquiry.name(server);
+        let subnet = &self.plan.subnets[wait.subnet.index()].name;
+        match obstacle {
+            Obstacle::ScopeInactive => {
+                let summary = format!(
+                    "The scope of {whom} for the subnet {subnet} is not active, so it leases no \
+                     address to {who}."
+                );
+                self.blame_inactive(scope, summary);
+            }
+            Obstacle::PortTaken => {
+                let summary = format!(
+                    "{whom} also runs a relay agent, which takes UDP port 67, so its DHCP server \
+                     receives no requests."
+                );
+                let path = self.path(server, RELAY_KEY);
+                self.inquiry.blame(server, "dhcp.relay-takes-port", summary, path, None);
+            }
+            Obstacle::RelayedElsewhere(Relay { agent, servers }) => {
+                let targets = servers.iter().map(|&to| host_name_at(self.plan, self.world, to));
+                let summary = format!(
+                    "{} relays the requests from {subnet} to {} but not to {whom}, which has the \
+                     scope for that subnet.",
+                    self.inquiry.name(agent),
+                    abbreviate_list(targets)
+                );
+                let path = self.path(agent, RELAY_KEY);
+                let wanted = Some(self.appended(&path, self.relay_target(server)));
+                self.inquiry.blame(agent, "dhcp.relay-to-other-server", summary, path, wanted);
+            }
+            Obstacle::NoRelay { router } => {
+                let summary = format!(
+                    "The subnet {subnet} has no DHCP relay agent, so the broadcasts of {who} end \
+                     at the router and never reach {whom}."
+                );
+                let path = format!("router.{}.{RELAY_KEY}", quoted_key(&router));
+                let wanted = Some(format!("[{}]", self.relay_target(server)));
+                self.inquiry.blame(wait.client, "dhcp.no-relay", summary, path, wanted);
+            }
+            Obstacle::ScopeExhausted => self.exhausted(server, scope.config.subnet),
+        }
+    }
+
+    fn blame_inactive(&mut self, scope: Scope<'_>, summary: String) {
+        let path = self.path(scope.server, &scope.key(ScopeKeys::ACTIVE));
+        self.inquiry.blame(scope.server, "dhcp.scope-inactive", summary, path, Some("true".into()));
+    }
+
+    /// Returns the item of `dhcp_relay` that stands for `server`, in scenario syntax.
+    fn relay_target(&self, server: HostId) -> String {
+        if self.service(server).is_clustered {
+            quoted(&self.addresses_of(server)[0].to_string())
+        } else {
+            quoted(self.inquiry.name(server))
+        }
+    }
+
+    /// Reports a failure of the server, of the relay agent or of the network between them.
+    /// Returns `false` if there was none.
+    fn unanswered(&mut self, scope: Scope<'_>, wait: &Wait, route: Route) -> bool {
         let client = wait.client;
         let server = scope.server;
         let who = self.inquiry.name(wait.client);
@@ -350,8 +435,12 @@ impl Case<'_, '_> {
         } else {
             format!("{who} got no response from a DHCP server.")
         };
-        let own = self.plan.hosts[server.index()].address;
-        let (from, to) = hop.map_or((server, own), |hop| (hop.agent, hop.to));
+
+        let (from, to) = match route {
+            Route::Relayed(hop) => (hop.agent, hop.to),
+            // Without a relay agent, the unicast question covers only the server itself.
+            Route::Direct | Route::Missing => (server, self.plan.hosts[server.index()].address),
+        };
         let packets =
             |from, to| Unreachable { from, to, port: Port::Udp(SERVER_PORT), since, until };
         let unicast = packets(from, to);
@@ -360,10 +449,13 @@ impl Case<'_, '_> {
         let unavailable = HostUnavailable(server);
         let service = CrashedService::new(server, SERVICE, (since, until));
         let agent = CrashedService::new(from, relay::SERVICE, (since, until));
+        // The first question with an answer gives the cause. `HostUnavailable` is about the
+        // present, so it cannot explain a wait that has ended.
         let mut questions: Vec<&dyn std::any::Any> = vec![&unicast, &broadcast, &service, &agent];
         if is_waiting {
             questions.push(&unavailable);
         }
+        // Whatever has failed, a lease that outlasts the run would not have expired.
         let lease = has_expired.then(|| self.lease_time(scope));
         let fix = lease.as_ref().map(|lease| {
             vec![format!("{}={}", lease.path, (self.plan.duration * 2).to_exact_string())]
@@ -400,9 +492,48 @@ impl Case<'_, '_> {
     pub(super) fn exhausted(&mut self, server: HostId, subnet: ScopeSubnet) {
         let scope = self.scope(server, subnet.address).expect("the server has reported this scope");
         let config = scope.config;
+        let usage = self.range_usage(scope, subnet);
+        let summary = self.describe_exhaustion(scope, subnet, &usage);
+
+        let free = self
+            .world
+            .net
+            .subnet_of(subnet.address)
+            .and_then(|id| self.free_range(id, config.range.last));
+        let [range, exclude] =
+            [ScopeKeys::RANGE, ScopeKeys::EXCLUDE].map(|key| self.path(server, &scope.key(key)));
+        let mut fixes = Vec::new();
+        if usage.excluded > 0 {
+            let narrowed = quoted_list(self.narrowed_exclusions(scope, subnet));
+            fixes.push(vec![format!("{exclude}={narrowed}")]);
+        }
+        if let Some(AddressRange { last, .. }) = free {
+            fixes.push(vec![format!("{range}={}..{last}", config.range.first)]);
+        }
+        let mut settings = vec![self.inquiry.setting_in_file(range)];
+        if usage.excluded > 0 {
+            fixes.push(vec![format!("{exclude}=[]")]);
+            settings.push(self.inquiry.setting_in_file(exclude));
+        }
+        if usage.absent > 0 {
+            settings.push(self.lease_time(scope));
+        }
+        let cause =
+            self.inquiry.stopped(server, CauseKind::Setting, "dhcp.scope-exhausted", summary);
+        cause.settings = settings;
+        cause.candidates.extend(fixes);
+    }
+
+    /// Returns a sentence that says what the addresses of the exhausted `scope` are used for.
+    fn describe_exhaustion(
+        &self,
+        scope: Scope<'_>,
+        subnet: ScopeSubnet,
+        usage: &RangeUsage,
+    ) -> String {
+        let Scope { server, config, .. } = scope;
+        let &RangeUsage { ref users, absent, bad, excluded } = usage;
         let host = self.world.host(server);
-        let LeaseUsage { users, absent, bad } = self.lease_usage(scope, server, subnet);
-        let excluded = config.exclusions.iter().map(|range| range.len() as usize).sum();
         let names = users.iter().map(|&user| self.inquiry.name(user));
         let leased = format!("leased to {}", abbreviate_list(names));
         let offers = server_of(host).map_or(0, |running| running.offered_in(subnet.address));
@@ -427,39 +558,13 @@ impl Case<'_, '_> {
             }
         }
         summary.push('.');
-
-        let free = self
-            .world
-            .net
-            .subnet_of(subnet.address)
-            .and_then(|id| self.free_range(id, config.range.last));
-        let [range, exclude] =
-            [ScopeKeys::RANGE, ScopeKeys::EXCLUDE].map(|key| self.path(server, &scope.key(key)));
-        let mut fixes = Vec::new();
-        if excluded > 0 {
-            let narrowed = quoted_list(self.narrowed_exclusions(scope, subnet));
-            fixes.push(vec![format!("{exclude}={narrowed}")]);
-        }
-        if let Some((_, last)) = free {
-            fixes.push(vec![format!("{range}={}..{last}", config.range.first)]);
-        }
-        let mut settings = vec![self.inquiry.setting_in_file(range)];
-        if excluded > 0 {
-            fixes.push(vec![format!("{exclude}=[]")]);
-            settings.push(self.inquiry.setting_in_file(exclude));
-        }
-        if absent > 0 {
-            settings.push(self.lease_time(scope));
-        }
-        let cause =
-            self.inquiry.stopped(server, CauseKind::Setting, "dhcp.scope-exhausted", summary);
-        cause.settings = settings;
-        cause.candidates.extend(fixes);
+        summary
     }
 
-    fn lease_usage(&self, scope: Scope<'_>, server: HostId, subnet: ScopeSubnet) -> LeaseUsage {
-        let mut usage = LeaseUsage::default();
-        let Some(running) = server_of(self.world.host(server)) else { return usage };
+    fn range_usage(&self, scope: Scope<'_>, subnet: ScopeSubnet) -> RangeUsage {
+        let excluded = scope.config.exclusions.iter().map(|range| range.len() as usize).sum();
+        let mut usage = RangeUsage { excluded, ..RangeUsage::default() };
+        let Some(running) = server_of(self.world.host(scope.server)) else { return usage };
         let reservations = &scope.config.reservations;
         for (address, lease) in running.leases() {
             let is_reserved = reservations.iter().any(|reservation| reservation.address == address);
@@ -495,17 +600,14 @@ impl Case<'_, '_> {
         narrowed
     }
 
+    /// Explains why a server offered an address that was in use. The cause depends on where the
+    /// user got the address: from another server, from this one, or from no known scope.
     pub(super) fn conflict(&mut self, &Conflict { server, address, user, lessor }: &Conflict) {
         let scope = self.scope(server, address).expect("the server has offered the address");
         let whom = self.inquiry.name(server);
         let user = user.map_or("a router", |host| self.inquiry.name(host));
         let path = self.path(server, &scope.key(ScopeKeys::EXCLUDE));
-        let other = lessor.and_then(|lessor| {
-            self.scopes(address)
-                .into_iter()
-                .find(|other| self.addresses_of(other.server).contains(&lessor))
-        });
-        match other {
+        match lessor.and_then(|lessor| self.scope_of_lessor(lessor, address)) {
             Some(other) if other.server != server => self.overlap(scope, other, address),
             Some(_) => {
                 let summary = format!(
@@ -526,18 +628,7 @@ impl Case<'_, '_> {
                      ({}) and not excluded.",
                     scope.config.range
                 );
-                let is_static = |address: &Ipv4Addr| {
-                    let is_excluded =
-                        scope.config.exclusions.iter().any(|range| range.contains(*address));
-                    scope.config.range.contains(*address) && !is_excluded
-                };
-                let adapters = self.plan.hosts.iter().flat_map(|host| host.adapters());
-                let in_use = adapters.map(|(_, own)| own).chain([address]);
-                let all = SortedSet::from_iter(in_use.filter(is_static));
-                let wanted = self.appended(
-                    &path,
-                    Vec::from_iter(all.iter().map(|address| format!("\"{address}\""))).join(", "),
-                );
+                let wanted = self.appended(&path, self.missing_exclusions(scope, address));
                 self.inquiry.blame(
                     server,
                     "dhcp.static-address-in-range",
@@ -547,6 +638,19 @@ impl Case<'_, '_> {
                 );
             }
         }
+    }
+
+    /// Returns the addresses that `scope` should exclude, as array items in scenario syntax. Apart
+    /// from `conflicting`, these are all static addresses that the scope could lease.
+    fn missing_exclusions(&self, scope: Scope<'_>, conflicting: Ipv4Addr) -> String {
+        let can_be_leased = |address: &Ipv4Addr| {
+            let is_excluded = scope.config.exclusions.iter().any(|range| range.contains(*address));
+            scope.config.range.contains(*address) && !is_excluded
+        };
+        let adapters = self.plan.hosts.iter().flat_map(|host| host.adapters());
+        let in_use = adapters.map(|(_, address)| address).chain([conflicting]);
+        let missing = SortedSet::from_iter(in_use.filter(can_be_leased));
+        Vec::from_iter(missing.iter().map(|address| format!("\"{address}\""))).join(", ")
     }
 
     /// Reports that two servers can both lease `address`.
@@ -562,7 +666,7 @@ impl Case<'_, '_> {
         let subnet = self.world.net.subnet_of(address);
         let free = subnet
             .and_then(|id| self.free_range(id, one.config.range.last.max(other.config.range.last)));
-        let wanted = free.map(|(first, last)| format!("{first}..{last}"));
+        let wanted = free.map(|AddressRange { first, last }| format!("{first}..{last}"));
         self.inquiry.blame(
             one.server,
             "dhcp.scopes-overlap",
@@ -579,36 +683,32 @@ impl Case<'_, '_> {
             self.inquiry.name(server),
             self.inquiry.name(client)
         );
-        let own = self.scope(server, address);
-        let other = self
+        let scope = self.scope(server, address);
+        // The scope of another server whose range has the address.
+        let rival = self
             .scopes(address)
             .into_iter()
             .find(|scope| scope.server != server && scope.config.range.contains(address));
-        let (code, why) = match (reason, own, other) {
-            (Refusal::NotGivenOut, Some(own), _) if !own.config.is_active => {
+        // The arms that can blame a setting must precede the general ones, which report an event.
+        let (code, why) = match (reason, scope, rival) {
+            (Refusal::NotGivenOut, Some(scope), _) if !scope.config.is_active => {
                 let summary = format!("{refusal}, because its scope is not active.");
-                return self.inquiry.blame(
-                    server,
-                    "dhcp.scope-inactive",
-                    summary,
-                    self.path(server, &own.key(ScopeKeys::ACTIVE)),
-                    Some("true".into()),
-                );
+                return self.blame_inactive(scope, summary);
             }
-            (Refusal::Taken, Some(own), Some(other)) if own.config.range.contains(address) => {
-                return self.overlap(own, other, address);
+            (Refusal::Taken, Some(scope), Some(rival)) if scope.config.range.contains(address) => {
+                return self.overlap(scope, rival, address);
             }
-            (Refusal::NotGivenOut, Some(own), Some(other)) => {
+            (Refusal::NotGivenOut, Some(scope), Some(rival)) => {
                 let summary = format!(
                     "{refusal}, because the address is outside its range; it belongs to {}, \
                      which serves the same subnet.",
-                    self.inquiry.name(other.server)
+                    self.inquiry.name(rival.server)
                 );
                 return self.inquiry.blame(
                     server,
                     "dhcp.refused-by-other-server",
                     summary,
-                    self.path(server, &own.key(ScopeKeys::RANGE)),
+                    self.path(server, &scope.key(ScopeKeys::RANGE)),
                     None,
                 );
             }
