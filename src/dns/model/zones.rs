@@ -1,4 +1,12 @@
 //! Reads DNS servers and their zones from the scenario file, and implements the `set_zone` step.
+//!
+//! The readers report errors to the builder and continue. GlobalNames is not among a server's
+//! zones: wherever a zone's name is optional, `None` stands for GlobalNames. The names of records
+//! are fully qualified in a zone, and single labels in GlobalNames.
+//!
+//! Every change of a server's zones must end with `DnsServerConfig::load_zones`, which applies the
+//! rules of the server's software. `AliasTargets` tells the checks of lookups which answers the
+//! records make correct.
 
 use super::plan::DnsPlanExt;
 use super::resolver_config::{dns_addresses, dns_name};
@@ -79,6 +87,7 @@ pub(super) struct ServerKeys<'a> {
     block_updates: Spanned<'a, bool>,
 }
 
+/// Reads the `dns_server` table of `host`.
 pub(super) fn dns_server(
     builder: &mut PlanBuilder<'_>,
     host: HostId,
@@ -95,9 +104,9 @@ pub(super) fn dns_server(
     {
         builder.report_error(node.span, "a DNS server needs a static address");
     }
-    let usual =
+    let default_software =
         if version == HostProfile::Samba { DnsSoftware::Other } else { DnsSoftware::Windows };
-    let software = keys.software.unwrap_or(usual);
+    let software = keys.software.unwrap_or(default_software);
     if let Some(span) = keys.global_names.key_span() {
         needs_global_names(builder, host, software, span);
     }
@@ -108,17 +117,7 @@ pub(super) fn dns_server(
         builder
             .warn_no_effect(keys.reaches_internet.entry, "the server asks only its `forwarders`");
     }
-    let mut zones = ZoneList::default();
-    let mut names = SortedSet::new();
-    for node in keys.zones.value {
-        match read_zone(builder, host, software, &ZoneKeys::read(node.keys())) {
-            Some(zone) if !names.insert(zone.name.clone()) => {
-                builder
-                    .report_error(node.span, format!("the zone `{}` is listed twice", zone.name));
-            }
-            zone => zones.extend(zone),
-        }
-    }
+    let zones = read_zones(builder, host, software, keys.zones.value);
     if keys.zones.value.is_empty() {
         let why = "GlobalNames is searched only for names in the server's own zones";
         builder.warn_no_effect(keys.global_names.entry, why);
@@ -169,6 +168,7 @@ fn needs_windows(
     }
 }
 
+/// Reports the setting at `span` if the software or version of `host` has no GlobalNames zone.
 fn needs_global_names(
     builder: &mut PlanBuilder<'_>,
     host: HostId,
@@ -229,6 +229,26 @@ pub(super) struct ContentKeys<'a> {
     wins: Spanned<'a, &'a [Item]>,
 }
 
+fn read_zones(
+    builder: &mut PlanBuilder<'_>,
+    host: HostId,
+    software: DnsSoftware,
+    nodes: &[Item],
+) -> ZoneList {
+    let mut zones = ZoneList::default();
+    let mut names = SortedSet::new();
+    for node in nodes {
+        let keys = ZoneKeys::read(node.keys());
+        let Some(zone) = read_zone(builder, host, software, &keys) else { continue };
+        if names.insert(zone.name.clone()) {
+            zones.push(zone);
+        } else {
+            builder.report_error(node.span, format!("the zone `{}` is listed twice", zone.name));
+        }
+    }
+    zones
+}
+
 fn read_zone(
     builder: &mut PlanBuilder<'_>,
     host: HostId,
@@ -251,8 +271,9 @@ fn read_zone(
         builder.report_error(keys.dynamic_update.span(), "dnsmasq does not support dynamic update");
     }
     needs_windows(builder, software, "WINS lookup", keys.content.wins.key_span());
-    let is_usual = takes_updates && matches!(software, DnsSoftware::Windows | DnsSoftware::Samba);
-    zone.dynamic_update = keys.dynamic_update.value.unwrap_or(is_usual);
+    let updates_by_default =
+        takes_updates && matches!(software, DnsSoftware::Windows | DnsSoftware::Samba);
+    zone.dynamic_update = keys.dynamic_update.value.unwrap_or(updates_by_default);
     zone.records =
         without_deleted(read_records(builder, keys.content.records.value, Some(&zone.name)));
     zone.ttl = keys.ttl.value;
@@ -261,6 +282,11 @@ fn read_zone(
     zone.wins.timeout = keys.wins_timeout.value;
     zone.wins.cache = keys.wins_cache.value;
     zone.wins.is_local = keys.wins_local.value;
+    warn_of_unused_keys(builder, keys, &zone);
+    Some(zone)
+}
+
+fn warn_of_unused_keys(builder: &mut PlanBuilder<'_>, keys: &ZoneKeys<'_>, zone: &Zone) {
     if !keys.content.wins.is_present() {
         for entry in [keys.wins_timeout.entry, keys.wins_cache.entry, keys.wins_local.entry] {
             builder.warn_no_effect(entry, "the zone has no `wins`");
@@ -276,7 +302,6 @@ fn read_zone(
             builder.warn_no_effect(entry, "the zone is forwarded to its `forwarders`");
         }
     }
-    Some(zone)
 }
 
 /// Reads the records of `zone`, or of GlobalNames if `zone` is `None`. An alias target without a
@@ -286,36 +311,47 @@ fn read_records(
     table: &Table,
     zone: Option<&DnsName>,
 ) -> ZoneRecords {
-    let qualify = |name: DnsName| {
-        let suffix = zone.filter(|zone| !name.is_in(zone));
-        suffix.and_then(|suffix| name.with_suffix(suffix)).unwrap_or(name)
-    };
     let mut records = ZoneRecords::new();
     for entry in &table.entries {
         let Some(name) = dns_name(builder, &entry.key, entry.key_span) else { continue };
         if zone.is_none() && !name.is_short() {
             builder.report_error(entry.key_span, "names in GlobalNames must be single labels");
         }
-        let node = &entry.node;
-        let data = match node.text().filter(|text| text.parse::<Ipv4Addr>().is_err()) {
-            None => ZoneData::Addresses(
-                node.items().iter().filter_map(|item| item.text()?.parse().ok()).collect(),
-            ),
-            Some(text) => {
-                let Some(to) = dns_name(builder, text, node.span) else { continue };
-                if !text.contains(char::is_alphabetic) || zone.is_none() && to.is_short() {
-                    let message =
-                        format!("`{text}` is neither an address nor a fully qualified name");
-                    builder.report_error(node.span, message);
-                }
-                ZoneData::Alias(if to.is_short() { qualify(to) } else { to })
-            }
-        };
-        if records.insert(qualify(name), data).is_some() {
+        let Some(data) = read_record_data(builder, &entry.node, zone) else { continue };
+        if records.insert(qualify(name, zone), data).is_some() {
             builder.report_error(entry.key_span, "this name already has a record");
         }
     }
     records
+}
+
+/// Reads an address, a list of addresses, or the target of an alias.
+fn read_record_data(
+    builder: &mut PlanBuilder<'_>,
+    node: &Item,
+    zone: Option<&DnsName>,
+) -> Option<ZoneData> {
+    let Some(text) = node.text().filter(|text| text.parse::<Ipv4Addr>().is_err()) else {
+        let addresses = node.items().iter().filter_map(|item| item.text()?.parse().ok());
+        return Some(ZoneData::Addresses(addresses.collect()));
+    };
+    let target = dns_name(builder, text, node.span)?;
+    let is_malformed_address = !text.contains(char::is_alphabetic);
+    // GlobalNames has no suffix with which to complete a target.
+    let lacks_suffix = zone.is_none() && target.is_short();
+    if is_malformed_address || lacks_suffix {
+        let message = format!("`{text}` is neither an address nor a fully qualified name");
+        builder.report_error(node.span, message);
+    }
+    Some(ZoneData::Alias(if target.is_short() { qualify(target, zone) } else { target }))
+}
+
+/// Appends the name of `zone` to `name`, unless `name` is already in that zone.
+fn qualify(name: DnsName, zone: Option<&DnsName>) -> DnsName {
+    match zone {
+        Some(zone) if !name.is_in(zone) => name.with_suffix(zone).unwrap_or(name),
+        _ => name,
+    }
 }
 
 fn is_global(zone: &DnsName) -> bool {
@@ -324,7 +360,7 @@ fn is_global(zone: &DnsName) -> bool {
 
 /// Returns `true` for a record without addresses, which is how a scenario deletes a record.
 fn is_deleted(data: &ZoneData) -> bool {
-    matches!(data, ZoneData::Addresses(all) if all.is_empty())
+    matches!(data, ZoneData::Addresses(addresses) if addresses.is_empty())
 }
 
 fn without_deleted(mut records: ZoneRecords) -> ZoneRecords {
@@ -345,6 +381,78 @@ struct ChangeKeys<'a> {
     content: ContentKeys<'a>,
 }
 
+/// What a `set_zone` step does to each of its servers.
+struct ZoneEdit {
+    /// The name of the zone, or `None` for GlobalNames.
+    zone: Option<DnsName>,
+    /// The records to set or, if they have no addresses, to delete.
+    records: ZoneRecords,
+    /// The new WINS servers, or `None` to keep them. An empty list removes the WINS record.
+    wins: Option<Vec<Ipv4Addr>>,
+}
+
+impl ZoneEdit {
+    fn apply(&self, config: &mut DnsServerConfig) {
+        let zone = config.zones.iter_mut().find(|zone| Some(&zone.name) == self.zone.as_ref());
+        let records = match zone {
+            Some(zone) => {
+                if let Some(wins) = &self.wins {
+                    zone.wins.servers.clone_from(wins);
+                }
+                &mut zone.records
+            }
+            // `check_has_zone` has made sure that a named zone exists.
+            None => &mut config.global_names,
+        };
+        for (name, data) in &self.records {
+            if is_deleted(data) {
+                records.remove(name);
+            } else {
+                records.insert(name.clone(), data.clone());
+            }
+        }
+        config.load_zones();
+    }
+
+    fn describe(&self, builder: &PlanBuilder<'_>) -> String {
+        let describe = |(name, data)| format!("{name} {}", describe_record(data));
+        let mut changes = Vec::from_iter(self.records.iter().map(describe));
+        if self.zone.is_some()
+            && let Some(wins) = &self.wins
+        {
+            changes.push(if wins.is_empty() {
+                "the WINS record is removed".into()
+            } else {
+                format!("the WINS record is set to {}", builder.describer().addresses(wins))
+            });
+        }
+        abbreviate_list(changes.iter())
+    }
+
+    /// Warns of the parts of the edit that the software of `server` ignores or rejects.
+    fn check_software(
+        &self,
+        builder: &mut PlanBuilder<'_>,
+        server: HostId,
+        keys: &ContentKeys<'_>,
+    ) {
+        let Some(config) = builder.plan.dns_server_of(server) else { return };
+        let &DnsServerConfig { software, check_names, .. } = config;
+        if self.wins.as_ref().is_some_and(|servers| !servers.is_empty()) {
+            needs_windows(builder, software, "WINS lookup", keys.wins.key_span());
+        }
+        if !check_names || self.zone.is_none() {
+            return;
+        }
+        for (name, data) in &self.records {
+            let is_address_record = matches!(data, ZoneData::Addresses(_)) && !is_deleted(data);
+            if is_address_record && !name.is_host_name() {
+                warn_of_rejected_zone(builder, name, keys.records.span());
+            }
+        }
+    }
+}
+
 fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let keys = ChangeKeys::read(table);
     let on = keys.on?;
@@ -352,95 +460,60 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let zone = dns_name(builder, keys.zone.value?, keys.zone.span())?;
     let zone = Some(zone).filter(|zone| !is_global(zone));
     for &server in &servers {
-        let name = builder.plan.name_of(server).to_string();
-        match (builder.plan.dns_server_of(server), &zone) {
-            (None, _) => builder.report_error(on.span, format!("`{name}` has no `dns_server`")),
-            (Some(&DnsServerConfig { software, .. }), None) => {
-                needs_global_names(builder, server, software, keys.zone.span())
-            }
-            (Some(config), Some(zone))
-                if config
-                    .zones
-                    .iter()
-                    .any(|own| own.name == *zone && own.forwarders.is_empty()) => {}
-            (Some(_), Some(zone)) => {
-                builder.report_error(keys.zone.span(), format!("`{name}` has no zone `{zone}`"))
-            }
-        }
+        check_has_zone(builder, server, on.span, zone.as_ref(), keys.zone.span());
     }
     let records = read_records(builder, keys.content.records.value, zone.as_ref());
     let wins = keys.content.wins.item().map(|node| builder.addresses_of(node.items()));
+    let edit = ZoneEdit { zone, records, wins };
     for &server in &servers {
-        let Some(&DnsServerConfig { software, check_names, .. }) =
-            builder.plan.dns_server_of(server)
-        else {
-            continue;
-        };
-        if wins.as_ref().is_some_and(|all| !all.is_empty()) {
-            needs_windows(builder, software, "WINS lookup", keys.content.wins.key_span());
-        }
-        if !check_names || zone.is_none() {
-            continue;
-        }
-        for (name, data) in &records {
-            if matches!(data, ZoneData::Addresses(all) if !all.is_empty()) && !name.is_host_name() {
-                warn_of_rejected_zone(builder, name, keys.content.records.span());
-            }
-        }
+        edit.check_software(builder, server, &keys.content);
     }
-    let describe = |(name, data)| format!("{name} {}", describe_record(data));
-    let mut changes = Vec::from_iter(records.iter().map(describe));
-    match &wins {
-        Some(_) if zone.is_none() => {
-            builder.report_error(keys.content.wins.span(), "GlobalNames cannot have a WINS record")
-        }
-        Some(all) if all.is_empty() => changes.push("the WINS record is removed".into()),
-        Some(all) => changes
-            .push(format!("the WINS record is set to {}", builder.describer().addresses(all))),
-        None if !keys.content.records.is_present() => {
-            let hint = "add `records` or `wins`";
-            builder.out.refuse(keys.zone.span(), "this step changes nothing", hint);
-        }
-        None => {}
+    if edit.wins.is_some() && edit.zone.is_none() {
+        builder.report_error(keys.content.wins.span(), "GlobalNames cannot have a WINS record");
     }
-    let changes = abbreviate_list(changes.iter());
+    if edit.wins.is_none() && !keys.content.records.is_present() {
+        let hint = "add `records` or `wins`";
+        builder.out.refuse(keys.zone.span(), "this step changes nothing", hint);
+    }
+
+    let changes = edit.describe(builder);
     let description =
         format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), keys.zone.value?);
-    let names = AliasTargets::new(&builder.plan).names_defined_by(&records);
+    let names = AliasTargets::new(&builder.plan).names_defined_by(&edit.records);
     declare_aliases(&mut builder.plan, &names);
     let fact = ZoneChange {
         servers: servers.clone(),
-        zone: zone.clone(),
-        names: records.keys().cloned().collect(),
-        sets_wins: wins.is_some(),
+        zone: edit.zone.clone(),
+        names: edit.records.keys().cloned().collect(),
+        sets_wins: edit.wins.is_some(),
     };
     let step = Step::at_each(&servers, description, unavailable_reason, move |host, context| {
-        let change = |config: &mut DnsServerConfig| {
-            let own = match config.zones.iter_mut().find(|own| Some(&own.name) == zone.as_ref()) {
-                Some(own) => {
-                    if let Some(wins) = &wins {
-                        own.wins.servers.clone_from(wins);
-                    }
-                    &mut own.records
-                }
-                None => &mut config.global_names,
-            };
-            for (name, data) in &records {
-                if is_deleted(data) {
-                    own.remove(name);
-                } else {
-                    own.insert(name.clone(), data.clone());
-                }
-            }
-            config.load_zones();
-        };
         if unavailable_reason(host, context.world).is_none() {
             context.world.with(host, context.sched, |service: &mut DnsService, _| {
-                change(&mut service.machine.config)
+                edit.apply(&mut service.machine.config)
             });
         }
     });
     Some(names.into_iter().fold(step.with_fact(fact), Step::with_fact))
+}
+
+/// Checks that `server` is a DNS server that holds `zone`, and does not merely forward it.
+fn check_has_zone(
+    builder: &mut PlanBuilder<'_>,
+    server: HostId,
+    server_span: Span,
+    zone: Option<&DnsName>,
+    zone_span: Span,
+) {
+    let name = builder.plan.name_of(server).to_string();
+    let Some(config) = builder.plan.dns_server_of(server) else {
+        return builder.report_error(server_span, format!("`{name}` has no `dns_server`"));
+    };
+    let software = config.software;
+    let Some(zone) = zone else { return needs_global_names(builder, server, software, zone_span) };
+    if !config.zones.iter().any(|held| held.name == *zone && held.forwarders.is_empty()) {
+        builder.report_error(zone_span, format!("`{name}` has no zone `{zone}`"));
+    }
 }
 
 /// Describes a DNS record with a phrase that can follow the record's name, such as `is at 10.1.0.5`
@@ -448,9 +521,11 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
 pub(super) fn describe_record(data: &ZoneData) -> String {
     match data {
         ZoneData::Alias(to) => format!("is an alias of {to}"),
-        ZoneData::Addresses(all) if all.is_empty() => "is deleted".into(),
-        ZoneData::Addresses(all) => format!("is at {}", abbreviate_list(all.iter())),
-        ZoneData::Registered(all, _) => format!("has registered {}", abbreviate_list(all.iter())),
+        ZoneData::Addresses(addresses) if addresses.is_empty() => "is deleted".into(),
+        ZoneData::Addresses(addresses) => format!("is at {}", abbreviate_list(addresses.iter())),
+        ZoneData::Registered(addresses, _) => {
+            format!("has registered {}", abbreviate_list(addresses.iter()))
+        }
     }
 }
 
@@ -482,9 +557,10 @@ impl<'a> AliasTargets<'a> {
                 _ => None,
             });
             let holders = match chain.take(DEPTH).last().unwrap_or(data) {
-                ZoneData::Addresses(all) | ZoneData::Registered(all, _) => {
-                    all.iter().copied().map(Assignee::Address).collect()
+                ZoneData::Addresses(addresses) | ZoneData::Registered(addresses, _) => {
+                    addresses.iter().copied().map(Assignee::Address).collect()
                 }
+                // A target without a static record is taken to be a host's computer name.
                 ZoneData::Alias(to) => self.hosts_named(&to.split().0.to_uppercase()),
             };
             for holder in holders {
@@ -495,31 +571,32 @@ impl<'a> AliasTargets<'a> {
     }
 
     fn record(&self, name: &DnsName) -> Option<&'a ZoneData> {
-        let all = self.records.get_or_init(|| {
+        let index = self.records.get_or_init(|| {
             let zones =
                 Vec::from_iter(self.plan.dns_servers().flat_map(|(_, config)| config.zones.iter()));
+            // The last entry for a key stays in the map, so the reversal lets the first zone win.
             zones.into_iter().rev().flat_map(|zone| &zone.records).collect()
         });
-        all.get(name).copied()
+        index.get(name).copied()
     }
 
     fn hosts_named(&self, computer: &str) -> Vec<Assignee> {
-        let all = self.computers.get_or_init(|| {
-            let mut all: SortedMap<&str, Vec<_>> = SortedMap::new();
-            for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {
-                all.entry(&own.computer).or_default().push(Assignee::Host(host));
+        let index = self.computers.get_or_init(|| {
+            let mut index: SortedMap<&str, Vec<_>> = SortedMap::new();
+            for (host, planned) in self.plan.host_refs().zip(&self.plan.hosts) {
+                index.entry(&planned.computer).or_default().push(Assignee::Host(host));
             }
-            all
+            index
         });
-        all.get(computer).cloned().unwrap_or_default()
+        index.get(computer).cloned().unwrap_or_default()
     }
 }
 
 /// Records in the plan each name in `names` that DNS assigns to a host, as an alias of that host.
 /// The plan needs these entries because such names do not appear in any host's NetBT name table.
 pub(super) fn declare_aliases(plan: &mut WorldPlan, names: &[NameAssignment]) {
-    plan.parts.of_mut().extend(names.iter().filter_map(|names| match names.holder {
-        Assignee::Host(host) => Some(NetbiosAlias(names.name, host)),
+    plan.parts.of_mut().extend(names.iter().filter_map(|assignment| match assignment.holder {
+        Assignee::Host(host) => Some(NetbiosAlias(assignment.name, host)),
         Assignee::Address(_) => None,
     }));
 }

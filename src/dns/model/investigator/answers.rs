@@ -1,8 +1,14 @@
 //! Explains lookups that returned a wrong or outdated answer, or the right one too slowly.
+//!
+//! A wrong answer is traced from the client outwards: Samba's name cache, the choice of server, the
+//! resolver's cache, a server's cache, and finally the record or WINS. A cache is not blamed while
+//! the record behind it gives the same wrong answer, because expiry would not help.
+//!
+//! The methods that return `bool` report a cause if they return `true`.
 
 use super::case::{Blame, Case, zone_key};
 use super::lookup::Lookup;
-use super::path::{End, Trail};
+use super::path::{CacheHit, End, Trail};
 use crate::model::history::Query;
 use crate::model::keywords::resolver_key;
 use crate::model::resolver_config::ResolverKeys;
@@ -51,12 +57,16 @@ impl Case<'_, '_> {
             self.inquiry.name(client),
             self.inquiry.name(trail.server)
         );
-        let ttl = self
-            .zone_of(trail.server, &trail.name)
-            .map(|index| self.set(trail.server, &zone_key(index, ZoneKeys::TTL), "0s"));
+        let ttl_fix = self.no_caching_fix(trail, ZoneKeys::TTL);
         let blame =
             Blame::key(key).by_default(&quoted(&life.to_exact_string())).wanted("0s".to_string());
-        self.blame(client, code, summary, blame.or(ttl));
+        self.blame(client, code, summary, blame.or(ttl_fix));
+    }
+
+    /// Returns the override that sets the lifetime `key` of the zone at the end of `trail` to zero.
+    fn no_caching_fix(&self, trail: &Trail, key: &str) -> Option<String> {
+        let index = self.zone_of(trail.server, &trail.name)?;
+        Some(self.set(trail.server, &zone_key(index, key), "0s"))
     }
 
     /// Explains a wrong answer from Samba's name cache. Returns `false` if it came from elsewhere.
@@ -111,6 +121,7 @@ impl Case<'_, '_> {
     fn wrong_in_dns(&mut self, lookup: &Lookup<'_>) -> bool {
         let Some(label) = &lookup.label else { return false };
         let started = lookup.attempt.started;
+        // The lookup sent no query, so the ones that may have filled the cache are reconstructed.
         for name in lookup.resolver.candidates(label) {
             let query =
                 Query { name, started, step: QueryStep::Cached, step_at: started, preferred: None };
@@ -134,15 +145,17 @@ impl Case<'_, '_> {
     ) -> bool {
         let QueryStep::Answered(responder, _) = query.step else { return false };
         let life = lookup.resolver.config.profile.server_priority_life;
-        let first = lookup.resolver.servers().first().filter(|&&first| first != responder);
-        let first = first.and_then(|&address| self.server_at(address));
-        let Some(first) = first.filter(|&server| self.world.host(server).is_up()) else {
-            return false;
-        };
-        let end = self.follow(first, &query.name, query.started).end;
-        if life.is_zero() || end == trail.end || !matches!(end, End::Record(_) | End::Wins) {
+        let Some(&first_address) = lookup.resolver.servers().first() else { return false };
+        let Some(first) = self.server_at(first_address) else { return false };
+        if first_address == responder || !self.world.host(first).is_up() {
             return false;
         }
+        let end = self.follow(first, &query.name, query.started).end;
+        let has_better_answer = end != trail.end && matches!(end, End::Record(_) | End::Wins);
+        if life.is_zero() || !has_better_answer {
+            return false;
+        }
+
         let client = lookup.client;
         let key = &resolver_key(ResolverProfile::SERVER_PRIORITY_LIFE);
         // The query may be the very one that has made the alternate server preferred.
@@ -167,12 +180,7 @@ impl Case<'_, '_> {
         self.blame(client, "dns.alternate-server", summary, blame);
         if query.preferred.is_none() {
             // This query did try the first server, whose silence has a cause of its own.
-            self.silent_server(
-                client,
-                lookup.resolver.servers()[0],
-                &query.name,
-                lookup.period(query),
-            );
+            self.silent_server(client, first_address, &query.name, lookup.period(query));
         }
         true
     }
@@ -187,140 +195,146 @@ impl Case<'_, '_> {
 
     /// Explains why the source that answered has a wrong address.
     fn wrong_source(&mut self, lookup: &Lookup<'_>) {
-        let client = lookup.client;
-        let who = self.inquiry.name(lookup.client);
         let failed = lookup.failed;
-        let name = failed.name.text();
-        let found = abbreviate_list(&failed.found);
-        let is_cached = |query: &&Query| {
+        let is_samba = self.plan.group_of(lookup.client).profile == HostProfile::Samba;
+        // `LookupOutcome::Cache` does not tell the resolver's cache from that of NetBT.
+        let is_from_dns_cache = |query: &Query| {
             let entry = lookup.resolver.cache.entry(&query.name, lookup.attempt.started);
             query.step == QueryStep::Cached
                 && entry.is_none_or(|(_, answer)| answer.addresses == failed.found)
         };
         match (failed.method, lookup.attempt.queries.last()) {
-            (LookupOutcome::Number, _) => {
-                let summary = format!(
-                    "The name {name} consists only of digits, so socket programs on {who} read \
-                     it as the address {found}."
-                );
-                let owner = lookup
-                    .label
-                    .as_ref()
-                    .and_then(|label| self.owner(label))
-                    .map_or(client, |owner| owner.host);
-                self.blame(
-                    owner,
-                    "dns.numeric-name",
-                    summary,
-                    Blame::key(HostKeys::COMPUTER).wanted(quoted(&format!("N{name}"))),
-                );
-            }
-            (LookupOutcome::HostsFile, _) => {
-                let label = lookup.label.as_ref();
-                let right = label.and_then(|label| self.owner(label)).map(|owner| owner.address);
-                let line = |(entry, address): (&DnsName, &Ipv4Addr)| match right {
-                    Some(right) if Some(entry) == label => format!("{right} {entry}"),
-                    _ => format!("{address} {entry}"),
-                };
-                let lines = quoted_list(lookup.resolver.config.hosts_file.iter().map(line));
-                let instead = match right {
-                    Some(right) if !failed.found.contains(&right) => format!(" instead of {right}"),
-                    _ => String::new(),
-                };
-                let summary = format!(
-                    "The hosts file of {who} maps {name} to {found}{instead}, and takes \
-                     precedence over the servers."
-                );
-                self.blame(
-                    client,
-                    "dns.hosts-file",
-                    summary,
-                    Blame::resolver(ResolverKeys::HOSTS_FILE).wanted(lines),
-                );
-            }
+            (LookupOutcome::Number, _) => self.numeric_name(lookup),
+            (LookupOutcome::HostsFile, _) => self.wrong_hosts_file(lookup),
             (LookupOutcome::Dns, Some(query)) => self.wrong_query(lookup, query),
-            (LookupOutcome::Cache, Some(query)) if is_cached(&query) => {
+            (LookupOutcome::Cache, Some(query)) if is_from_dns_cache(query) => {
                 self.wrong_query(lookup, query)
             }
-            (LookupOutcome::Llmnr | LookupOutcome::Mdns, _) => {
-                let summary = format!(
-                    "{} has the computer name {name} too, and answered the link-local query of \
-                     {who}.",
-                    self.names_at(&failed.found)
-                );
-                if let Some(host) = self.host_at(failed.found[0])
-                    && failed.result == LookupResult::Wrong
-                {
-                    self.blame(host, "dns.duplicate-name", summary, Blame::key(HostKeys::COMPUTER));
-                }
-            }
+            (LookupOutcome::Llmnr | LookupOutcome::Mdns, _) => self.duplicate_name(lookup),
             // On a Samba host, NetBT keeps no trace of the answer.
-            (LookupOutcome::Broadcast, _)
-                if self.plan.group_of(client).profile == HostProfile::Samba =>
-            {
+            (LookupOutcome::Broadcast, _) if is_samba => {
                 self.wrong_in_netbios(lookup, LookupOutcome::Broadcast);
             }
             _ => self.ask_netbios(lookup),
         }
     }
 
+    /// Reports that the name was read as an address.
+    fn numeric_name(&mut self, lookup: &Lookup<'_>) {
+        let name = lookup.failed.name.text();
+        let summary = format!(
+            "The name {name} consists only of digits, so socket programs on {} read it as the \
+             address {}.",
+            self.inquiry.name(lookup.client),
+            abbreviate_list(&lookup.failed.found)
+        );
+        let owner = lookup.label.as_ref().and_then(|label| self.owner(label));
+        let host = owner.map_or(lookup.client, |owner| owner.host);
+        let blame = Blame::key(HostKeys::COMPUTER).wanted(quoted(&format!("N{name}")));
+        self.blame(host, "dns.numeric-name", summary, blame);
+    }
+
+    /// Reports a wrong line in the client's hosts file, and suggests the corrected file.
+    fn wrong_hosts_file(&mut self, lookup: &Lookup<'_>) {
+        let Lookup { client, failed, resolver, .. } = *lookup;
+        let label = lookup.label.as_ref();
+        let right = label.and_then(|label| self.owner(label)).map(|owner| owner.address);
+        let corrected_line = |(entry, address): (&DnsName, &Ipv4Addr)| match right {
+            Some(right) if Some(entry) == label => format!("{right} {entry}"),
+            _ => format!("{address} {entry}"),
+        };
+        let lines = quoted_list(resolver.config.hosts_file.iter().map(corrected_line));
+        let instead = match right {
+            Some(right) if !failed.found.contains(&right) => format!(" instead of {right}"),
+            _ => String::new(),
+        };
+        let summary = format!(
+            "The hosts file of {} maps {} to {}{instead}, and takes precedence over the servers.",
+            self.inquiry.name(client),
+            failed.name.text(),
+            abbreviate_list(&failed.found)
+        );
+        let blame = Blame::resolver(ResolverKeys::HOSTS_FILE).wanted(lines);
+        self.blame(client, "dns.hosts-file", summary, blame);
+    }
+
+    /// Reports that another host with the same name answered by LLMNR or mDNS, if that is so.
+    fn duplicate_name(&mut self, lookup: &Lookup<'_>) {
+        let failed = lookup.failed;
+        if let Some(host) = self.host_at(failed.found[0])
+            && failed.result == LookupResult::Wrong
+        {
+            let summary = format!(
+                "{} has the computer name {} too, and answered the link-local query of {}.",
+                self.names_at(&failed.found),
+                failed.name.text(),
+                self.inquiry.name(lookup.client)
+            );
+            self.blame(host, "dns.duplicate-name", summary, Blame::key(HostKeys::COMPUTER));
+        }
+    }
+
+    /// Explains why `query` returned a wrong address.
     fn wrong_query(&mut self, lookup: &Lookup<'_>, query: &Query) {
         let Some(trail) = self.walk(lookup, query) else { return };
         if self.alternate_server(lookup, query, &trail) {
             return;
         }
-        let client = lookup.client;
         let found = &lookup.failed.found;
         let right = self.owner(&trail.name).map(|owner| owner.address);
+        // An answer is merely outdated if the record has since been corrected, or there is none.
         let is_outdated = match &trail.end {
-            End::Record(now) => now != found && right.is_none_or(|right| now.contains(&right)),
+            End::Record(current) => {
+                current != found && right.is_none_or(|right| current.contains(&right))
+            }
             _ => true,
         };
-        let shadowed = self.own_name(&query.name).filter(|own| {
-            *own != query.name && trail.alias.is_none() && self.find_record(own).is_some()
-        });
         if is_outdated && query.step == QueryStep::Cached {
             self.cached_answer(lookup, &query.name, &trail);
-        } else if let Some((server, until)) = trail.cached
-            && is_outdated
-        {
-            let (from, key) = match trail.end {
-                End::Wins => ("WINS", ZoneKeys::WINS_CACHE),
-                _ => (self.inquiry.name(trail.server), ZoneKeys::TTL),
-            };
-            let summary = format!(
-                "{} has cached {} for {} from {from} until {}.",
-                self.inquiry.name(server),
-                abbreviate_list(found),
-                trail.name,
-                clock(until)
-            );
-            let fix = self
-                .zone_of(trail.server, &trail.name)
-                .map(|index| self.set(trail.server, &zone_key(index, key), "0s"));
-            let cause = self.inquiry.stopped(server, CauseKind::Timer, "dns.server-cache", summary);
-            cause.candidates.extend(fix.map(|fix| vec![fix]));
-        } else if let End::Record(now) = &trail.end {
-            self.wrong_record(&trail, now);
-            if let Some(own) = shadowed {
-                let summary = format!(
-                    "{} finds {} before it tries {own}, the name of the intended host.",
-                    self.inquiry.name(client),
-                    query.name
-                );
-                let search = quoted_list(
-                    own.parent().into_iter().chain(lookup.resolver.suffixes().to_vec()),
-                );
-                self.blame(
-                    client,
-                    "dns.suffix-order",
-                    summary,
-                    Blame::resolver(ResolverKeys::SEARCH).wanted(search),
-                );
+        } else if is_outdated && let Some(hit) = trail.cached {
+            self.server_cache(hit, found, &trail);
+        } else if let End::Record(current) = &trail.end {
+            self.wrong_record(&trail, current);
+            if trail.alias.is_none() {
+                self.shadowed_name(lookup, query);
             }
         } else if trail.end == End::Wins {
             self.failed_wins_lookup(trail.server, &trail.name);
         }
+    }
+
+    /// Reports that a server on `trail` answered with outdated `addresses` from its cache.
+    fn server_cache(&mut self, hit: CacheHit, addresses: &[Ipv4Addr], trail: &Trail) {
+        let (from, key) = match trail.end {
+            End::Wins => ("WINS", ZoneKeys::WINS_CACHE),
+            _ => (self.inquiry.name(trail.server), ZoneKeys::TTL),
+        };
+        let summary = format!(
+            "{} has cached {} for {} from {from} until {}.",
+            self.inquiry.name(hit.server),
+            abbreviate_list(addresses),
+            trail.name,
+            clock(hit.expires)
+        );
+        let fix = self.no_caching_fix(trail, key);
+        let cause = self.inquiry.stopped(hit.server, CauseKind::Timer, "dns.server-cache", summary);
+        cause.candidates.extend(fix.map(|fix| vec![fix]));
+    }
+
+    /// Reports that the intended host has a record with another suffix than `query`, if it has.
+    fn shadowed_name(&mut self, lookup: &Lookup<'_>, query: &Query) {
+        let Some(intended) = self.own_name(&query.name) else { return };
+        if intended == query.name || self.find_record(&intended).is_none() {
+            return;
+        }
+        let summary = format!(
+            "{} finds {} before it tries {intended}, the name of the intended host.",
+            self.inquiry.name(lookup.client),
+            query.name
+        );
+        let search = intended.parent().into_iter().chain(lookup.resolver.suffixes().to_vec());
+        let blame = Blame::resolver(ResolverKeys::SEARCH).wanted(quoted_list(search));
+        self.blame(lookup.client, "dns.suffix-order", summary, blame);
     }
 
     /// Explains why a lookup that found the right address took long.
@@ -331,25 +345,31 @@ impl Case<'_, '_> {
         };
         let by_dns = lookup.failed.method == LookupOutcome::Dns;
         if let Some(query) = lookup.attempt.queries.iter().find(is_slow) {
-            let preferred = query.preferred.map(|preferred| preferred.address);
-            let first = preferred.or(lookup.resolver.servers().first().copied());
-            let first = first.and_then(|address| self.server_at(address));
-            let by_first =
-                self.responder(lookup, query).is_some_and(|(server, _)| Some(server) == first);
-            // The walk also reports the hops of the query, whichever server has responded.
-            let trail = self.walk(lookup, query);
-            let is_explained = by_first
-                && trail.is_some_and(|trail| self.delayed_upstream(&trail, lookup.period(query)));
-            if !is_explained {
-                self.silent_servers(lookup, query);
-            }
+            self.slow_query(lookup, query);
         } else if lookup.attempt.ended.since(lookup.attempt.started) >= SLOW
             && lookup.uses_netbios()
         {
+            // No query was slow, so the time went to NetBIOS. A failure of DNS is a second cause.
             self.ask_netbios(lookup);
             if !by_dns && !lookup.attempt.queries.is_empty() {
                 self.dns_failure(lookup);
             }
         }
+    }
+
+    /// Explains a slow query: the server that was asked first either had to wait or was silent.
+    fn slow_query(&mut self, lookup: &Lookup<'_>, query: &Query) {
+        let preferred = query.preferred.map(|preferred| preferred.address);
+        let first_address = preferred.or(lookup.resolver.servers().first().copied());
+        let first = first_address.and_then(|address| self.server_at(address));
+        // The walk also reports the hops of the query, whichever server has responded.
+        if let Some(trail) = self.walk(lookup, query)
+            && let Some(responder) = self.responder(lookup, query)
+            && Some(responder.server) == first
+            && self.delayed_upstream(&trail, lookup.period(query))
+        {
+            return;
+        }
+        self.silent_servers(lookup, query);
     }
 }

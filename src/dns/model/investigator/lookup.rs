@@ -1,5 +1,13 @@
 //! Follows a lookup through the client's resolver, and decides which of its methods should have
 //! found the name.
+//!
+//! `explain_lookup` passes wrong and slow answers on to `answers`. A lookup that found nothing has
+//! failed in every method, although few were meant to work. `not_found` therefore gathers
+//! `Evidence` of what the scenario relies on, ranks the methods by it, and lets each report its
+//! cause. The causes appear in that order.
+//!
+//! Methods that take `&self` only decide. Those that take `&mut self` report, even if they also
+//! return a value, so their order matters: a reported hop becomes part of the next cause's path.
 
 use super::case::{Blame, Case, Owner};
 use super::path::{End, Trail};
@@ -29,6 +37,9 @@ use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome;
 
+/// The resolution order that is suggested if the configured one omits a method.
+const SUGGESTED_ORDER: [&str; 3] = ["hosts", "dns", "netbios"];
+
 /// A lookup under investigation.
 pub(super) struct Lookup<'l> {
     pub client: HostId,
@@ -49,6 +60,77 @@ enum Method {
     Netbios,
     /// LLMNR and mDNS.
     LinkLocal,
+}
+
+/// The signs of which methods were meant to find a name.
+struct Evidence {
+    /// The scenario has a DNS server.
+    dns_exists: bool,
+    client_has_dns_server: bool,
+    /// Some DNS server has a record of the name, with any suffix or in GlobalNames.
+    is_in_dns: bool,
+    /// A query reached a zone that asks WINS for the name.
+    zone_asks_wins: bool,
+    /// The client has NetBT, and the scenario has a WINS server.
+    could_use_wins: bool,
+    client_has_wins_server: bool,
+    /// The client has NetBT, and either an LMHOSTS file or the owner within reach of a broadcast.
+    could_do_without_wins: bool,
+    has_owner: bool,
+    owner_is_neighbor: bool,
+    owner_registers_in_dns: bool,
+}
+
+impl Evidence {
+    /// Returns the methods whose failure needs an explanation, the most important one first.
+    fn ranked_methods(&self, lookup: &Lookup<'_>) -> Vec<Method> {
+        let uses_dns = lookup.sources.contains(&NameSource::Dns);
+        let is_without_dns = !self.dns_exists && !self.client_has_dns_server;
+        let expects_netbios = self.could_use_wins || self.could_do_without_wins || is_without_dns;
+        let expects_dns = self.is_in_dns
+            || self.zone_asks_wins
+            || (self.owner_registers_in_dns && self.client_has_dns_server);
+        let expects_link_local = self.has_owner
+            && !self.client_has_dns_server
+            && !self.is_in_dns
+            && (self.owner_is_neighbor || !self.could_use_wins);
+
+        let mut methods = Vec::new();
+        if !expects_netbios || (uses_dns && expects_dns) {
+            if expects_link_local {
+                methods.push(Method::LinkLocal);
+            }
+            methods.push(Method::Dns);
+            // After a DNS cause, NetBIOS is a second cause only for a client that relies on WINS.
+            if lookup.uses_netbios() && self.client_has_wins_server {
+                methods.push(Method::Netbios);
+            }
+        } else {
+            methods.push(Method::Netbios);
+            if self.is_in_dns || (self.client_has_dns_server && uses_dns) {
+                methods.push(Method::Dns);
+            }
+            if expects_link_local {
+                methods.push(Method::LinkLocal);
+            }
+        }
+        methods
+    }
+}
+
+/// A resolver setting that kept the client from sending the right query.
+struct Misconfiguration {
+    code: &'static str,
+    /// A phrase that can follow the client's name.
+    why: String,
+    blame: Blame,
+}
+
+/// The server that answered a query.
+pub(super) struct Responder {
+    pub server: HostId,
+    /// The earliest time at which the server can have been asked.
+    since: SimTime,
 }
 
 impl Lookup<'_> {
@@ -87,15 +169,17 @@ impl Lookup<'_> {
         }
     }
 
+    /// Returns the key that sets the calling program's resolution order.
     fn order_key(&self) -> &'static str {
-        let own = self.resolver.config.profile.smb_order != [[NameSource::Sockets]];
-        if self.attempt.caller == CallerKind::Smb && own {
+        let has_smb_order = self.resolver.config.profile.smb_order != [[NameSource::Sockets]];
+        if self.attempt.caller == CallerKind::Smb && has_smb_order {
             ResolverKeys::SMB_ORDER
         } else {
             ResolverKeys::ORDER
         }
     }
 
+    /// Returns the start and end of `query`. An unanswered query lasts until the lookup ends.
     pub(super) fn period(&self, query: &Query) -> (SimTime, SimTime) {
         (
             query.started,
@@ -105,6 +189,7 @@ impl Lookup<'_> {
 }
 
 impl Case<'_, '_> {
+    /// Explains a lookup that found nothing, found a wrong address, or took too long.
     pub(super) fn explain_lookup(&mut self, failed: &FailedLookup) {
         let client = failed.client;
         let label: Option<DnsName> = failed.name.text_in(self.plan.code_page).parse().ok();
@@ -119,7 +204,7 @@ impl Case<'_, '_> {
             }
             return;
         };
-        if self.is_unavailable(client) {
+        if self.report_unavailable(client) {
             return;
         }
         let Some(attempt) = self.history.attempt(client, failed.name) else {
@@ -145,12 +230,13 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports why `host` is not on the network, if it is not.
-    fn is_unavailable(&mut self, host: HostId) -> bool {
+    /// Reports why `host` is not on the network. Returns `false` if it is.
+    fn report_unavailable(&mut self, host: HostId) -> bool {
         self.inquiry.ask(&HostUnavailable(host)).is_some()
             || self.inquiry.ask(&MissingAddress(host)).is_some()
     }
 
+    /// Reports that `client` has no resolver, if DNS has a record with `label`.
     fn no_resolver(&mut self, client: HostId, label: &DnsName) {
         let Some((server, name)) = self.find_label(label) else { return };
         let who = self.inquiry.name(client);
@@ -178,56 +264,17 @@ impl Case<'_, '_> {
         let label = if is_computer { lookup.label.as_ref() } else { None };
         let owner = label.and_then(|label| self.owner(label));
         let is_clustered = self.plan.virtual_server_named(&name).is_some();
-        if is_clustered && self.inquiry.ask(&MissingName(name)).is_some()
-            || owner.is_some_and(|owner| self.is_unavailable(owner.host))
+        // No method can be blamed for a name that is offline.
+        if is_clustered && self.inquiry.ask(&MissingName(name)).is_some() {
+            return;
+        }
+        if let Some(owner) = owner
+            && self.report_unavailable(owner.host)
         {
             return;
         }
-        let subnet = |host: HostId| self.world.host(host).subnet();
-        let neighbor = owner.map(|owner| owner.host).filter(|&host| subnet(host) == subnet(client));
-        let has_zones = !self.servers().is_empty();
-        let has_servers = !lookup.resolver.servers().is_empty();
-        let uses_dns = lookup.sources.contains(&NameSource::Dns);
-        let has_label =
-            |label| self.find_label(label).is_some() || self.find_global(label).is_some();
-        let has_record = |query: &Query| self.find_record(&query.name).is_some();
-        let is_in_dns =
-            label.is_some_and(has_label) || lookup.attempt.queries.iter().any(has_record);
-        let registers = owner
-            .and_then(|owner| self.resolver(owner.host))
-            .is_some_and(|resolver| resolver.config.profile.register);
-        let asks_wins = self.query_ending(lookup, End::Wins).is_some();
-        let nbt = self.plan.nbt_of(client);
-        let has_wins = nbt.is_some() && self.plan.wins_servers().next().is_some();
-        let could_use_netbios = has_wins
-            || nbt.is_some_and(|nbt| nbt.lmhosts.is_some() || neighbor.is_some())
-            || !has_zones && !has_servers;
-        let is_dns_first =
-            !could_use_netbios || uses_dns && (is_in_dns || asks_wins || registers && has_servers);
-        let could_use_link = !has_servers && !is_in_dns && (neighbor.is_some() || !has_wins);
-        let on_link = if could_use_link { owner } else { None };
-        let relies_on_wins =
-            self.world.host(client).nbt().is_some_and(|nbt| nbt.current_server().is_some());
 
-        let mut methods = Vec::new();
-        if is_dns_first {
-            if on_link.is_some() {
-                methods.push(Method::LinkLocal);
-            }
-            methods.push(Method::Dns);
-            // After a DNS cause, NetBIOS is a second cause only for a client that relies on WINS.
-            if lookup.uses_netbios() && relies_on_wins {
-                methods.push(Method::Netbios);
-            }
-        } else {
-            methods.push(Method::Netbios);
-            if is_in_dns || has_servers && uses_dns {
-                methods.push(Method::Dns);
-            }
-            if on_link.is_some() {
-                methods.push(Method::LinkLocal);
-            }
-        }
+        let mut methods = self.evidence(lookup, label, owner).ranked_methods(lookup);
         // The other methods failed before, too. What has changed is that this one has stopped.
         let success = latest_success(client, name, &self.inquiry.view);
         let former = success.and_then(|success| lookup.method_of(success.method));
@@ -244,11 +291,47 @@ impl Case<'_, '_> {
                     Some(success) if former == Some(method) => {
                         self.link_stopped(lookup, owner, success);
                     }
-                    _ => self.link_failure(lookup, owner.host, neighbor.is_some()),
+                    _ => self.link_failure(lookup, owner.host),
                 },
                 (Method::LinkLocal, None) => {}
             }
         }
+    }
+
+    /// Gathers the evidence about `lookup`. `label` is `None` unless a computer was looked up.
+    fn evidence(
+        &self,
+        lookup: &Lookup<'_>,
+        label: Option<&DnsName>,
+        owner: Option<Owner>,
+    ) -> Evidence {
+        let client = lookup.client;
+        let has_label =
+            |label| self.find_label(label).is_some() || self.find_global(label).is_some();
+        let has_record = |query: &Query| self.find_record(&query.name).is_some();
+        let owner_is_neighbor = owner.is_some_and(|owner| self.are_neighbors(client, owner.host));
+        let owner_resolver = owner.and_then(|owner| self.resolver(owner.host));
+        let planned_nbt = self.plan.nbt_of(client);
+        let running_nbt = self.world.host(client).nbt();
+        Evidence {
+            dns_exists: !self.servers().is_empty(),
+            client_has_dns_server: !lookup.resolver.servers().is_empty(),
+            is_in_dns: label.is_some_and(has_label)
+                || lookup.attempt.queries.iter().any(has_record),
+            zone_asks_wins: self.query_ending(lookup, End::Wins).is_some(),
+            could_use_wins: planned_nbt.is_some() && self.plan.wins_servers().next().is_some(),
+            client_has_wins_server: running_nbt.is_some_and(|nbt| nbt.current_server().is_some()),
+            could_do_without_wins: planned_nbt
+                .is_some_and(|nbt| nbt.lmhosts.is_some() || owner_is_neighbor),
+            has_owner: owner.is_some(),
+            owner_is_neighbor,
+            owner_registers_in_dns: owner_resolver
+                .is_some_and(|resolver| resolver.config.profile.register),
+        }
+    }
+
+    fn are_neighbors(&self, one: HostId, other: HostId) -> bool {
+        self.world.host(one).subnet() == self.world.host(other).subnet()
     }
 
     /// Explains why NetBIOS did not find the name.
@@ -260,8 +343,7 @@ impl Case<'_, '_> {
             "{} does not use NetBIOS for this lookup, because its resolution order omits it.",
             self.inquiry.name(lookup.client)
         );
-        let blame =
-            Blame::resolver(lookup.order_key()).wanted(quoted_list(["hosts", "dns", "netbios"]));
+        let blame = Blame::resolver(lookup.order_key()).wanted(quoted_list(SUGGESTED_ORDER));
         self.blame(lookup.client, "dns.netbios-not-queried", summary, blame);
     }
 
@@ -291,8 +373,7 @@ impl Case<'_, '_> {
                 return self.event(host, "dns.llmnr-off", summary);
             }
         }
-        let subnet = |host: HostId| self.world.host(host).subnet();
-        if subnet(client) == subnet(owner.host) {
+        if self.are_neighbors(client, owner.host) {
             self.ask_after(&context, &question);
         } else {
             let whom = self.inquiry.name(owner.host);
@@ -305,8 +386,9 @@ impl Case<'_, '_> {
     }
 
     /// Explains why neither LLMNR nor mDNS found `owner`, if the client can use them.
-    fn link_failure(&mut self, lookup: &Lookup<'_>, owner: HostId, is_neighbor: bool) {
+    fn link_failure(&mut self, lookup: &Lookup<'_>, owner: HostId) {
         let client = lookup.client;
+        let is_neighbor = self.are_neighbors(client, owner);
         let who = self.inquiry.name(lookup.client);
         let whom = self.inquiry.name(owner);
         let asks = lookup
@@ -339,27 +421,26 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Returns the server that answered `query`, and the time from which the answer dates.
-    pub(super) fn responder(
-        &self,
-        lookup: &Lookup<'_>,
-        query: &Query,
-    ) -> Option<(HostId, SimTime)> {
+    /// Returns the server that answered `query`. For an answer from the client's cache, this is
+    /// the server that last responded to the client.
+    pub(super) fn responder(&self, lookup: &Lookup<'_>, query: &Query) -> Option<Responder> {
         let (address, since) = match query.step {
             QueryStep::Sent | QueryStep::Diverted(_) => return None,
             QueryStep::Cached => (self.history.responders[lookup.client.index()]?, SimTime::ZERO),
             QueryStep::Answered(address, _) => (address, query.started),
         };
-        Some((self.server_at(address)?, since))
+        Some(Responder { server: self.server_at(address)?, since })
     }
 
+    /// Follows `query` without reporting anything. Returns `None` if no server answered.
     pub(super) fn trail(&self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
-        self.responder(lookup, query).map(|(server, since)| self.follow(server, &query.name, since))
+        let Responder { server, since } = self.responder(lookup, query)?;
+        Some(self.follow(server, &query.name, since))
     }
 
     /// Follows `query` and reports the hops that worked.
     pub(super) fn walk(&mut self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
-        let (server, _) = self.responder(lookup, query)?;
+        let server = self.responder(lookup, query)?.server;
         let hop = format!(
             "{} asked {} for {}",
             self.inquiry.name(lookup.client),
@@ -368,8 +449,8 @@ impl Case<'_, '_> {
         );
         self.inquiry.passed(lookup.client, "dns.server-asked", hop);
         let trail = self.trail(lookup, query)?;
-        for (host, code, hop) in &trail.hops {
-            self.inquiry.passed(*host, code, hop.clone());
+        for hop in &trail.hops {
+            self.inquiry.passed(hop.server, hop.code, hop.description.clone());
         }
         Some(trail)
     }
@@ -381,6 +462,7 @@ impl Case<'_, '_> {
         if let Some(query) = self.intended_query(lookup, label) {
             return self.failed_query(lookup, query);
         }
+        // A record with a suffix that the client did not try puts the blame on the client.
         let elsewhere = label.and_then(|label| self.find_label(label));
         match self.query_ending(lookup, End::Missing).or(lookup.attempt.queries.first()) {
             Some(query) if elsewhere.is_none() => self.failed_query(lookup, query),
@@ -395,10 +477,10 @@ impl Case<'_, '_> {
         label: Option<&DnsName>,
     ) -> Option<&'q Query> {
         let queries = &lookup.attempt.queries;
-        let own = label.and_then(|label| self.own_name(label));
+        let owner_name = label.and_then(|label| self.own_name(label));
         let is_global = label.is_some_and(|label| self.find_global(label).is_some());
         let has_right_name = |query: &&Query| {
-            self.find_record(&query.name).is_some() || own.as_ref() == Some(&query.name)
+            self.find_record(&query.name).is_some() || owner_name.as_ref() == Some(&query.name)
         };
         let has_failed = |query: &&Query| {
             matches!(query.step, QueryStep::Sent | QueryStep::Answered(_, DnsStatus::Failed))
@@ -425,101 +507,109 @@ impl Case<'_, '_> {
         let client = lookup.client;
         let who = self.inquiry.name(lookup.client);
         let resolver = lookup.resolver;
-        let has = record
-            .map_or(String::new(), |(at, name)| format!("; {} has {name}", self.inquiry.name(at)));
-        let any_zone = || {
-            self.servers().into_iter().find_map(|server| {
-                Some((server, self.server(server).config.zones.first()?.name.clone()))
-            })
-        };
-        let (server, domain) =
-            record.and_then(|(at, name)| Some((at, name.parent()?))).or_else(any_zone).unzip();
-        let version = self.plan.group_of(client).profile;
-        let caller = lookup.attempt.caller;
-        let suffixes = resolver.suffixes();
-        let (code, why, blame) = if caller == CallerKind::Netbios || lookup.label.is_none() {
+        let record_note = record.map_or(String::new(), |(server, name)| {
+            format!("; {} has {name}", self.inquiry.name(server))
+        });
+        if lookup.attempt.caller == CallerKind::Netbios || lookup.label.is_none() {
             let summary = format!(
                 "{who} resolves {} only through NetBIOS, because the program or the name \
-                 requires it{has}.",
+                 requires it{record_note}.",
                 lookup.failed.name
             );
             self.inquiry.stopped(client, CauseKind::Setting, "dns.netbios-only", summary);
             return;
-        } else if !lookup.sources.contains(&NameSource::Dns) {
-            let (what, blame) = match caller {
-                CallerKind::Locator => (
-                    "to find domain controllers",
-                    Blame::resolver(ResolverProfile::LOCATES_BY_DNS)
-                        .by_default("false")
-                        .wanted("true".to_string()),
-                ),
-                CallerKind::Smb => (
-                    "for file sharing",
-                    Blame::resolver(lookup.order_key())
-                        .by_default(&quoted_list(["netbios"]))
-                        .wanted(quoted_list(["hosts", "dns", "netbios"])),
-                ),
-                _ => (
-                    "for socket programs",
-                    Blame::resolver(ResolverKeys::ORDER)
-                        .wanted(quoted_list(["hosts", "dns", "netbios"])),
-                ),
-            };
-            ("dns.not-queried", format!("({version}) does not use DNS {what}"), blame)
+        }
+
+        // The suggested server and suffix are those of the record, or else those of any zone.
+        let record_zone = record.and_then(|(server, name)| Some((server, name.parent()?)));
+        let (server, domain) = record_zone.or_else(|| self.first_zone()).unzip();
+        let Misconfiguration { code, why, blame } = if !lookup.sources.contains(&NameSource::Dns) {
+            self.dns_omitted(lookup)
         } else if resolver.servers().is_empty() {
             let blame = Blame::resolver(ResolverKeys::SERVERS)
                 .wanted(server.map(|server| quoted_list([self.inquiry.name(server)])));
-            ("dns.no-server", "has no DNS server".into(), blame)
-        } else if lookup.attempt.queries.is_empty() || suffixes.is_empty() {
+            Misconfiguration { code: "dns.no-server", why: "has no DNS server".into(), blame }
+        } else if lookup.attempt.queries.is_empty() || resolver.suffixes().is_empty() {
+            let why = "has no DNS suffix to append to a single-label name".into();
             let blame = Blame::resolver(ResolverKeys::DOMAIN)
                 .wanted(domain.map(|name| quoted(name.as_str())));
-            ("dns.no-suffix", "has no DNS suffix to append to a single-label name".into(), blame)
+            Misconfiguration { code: "dns.no-suffix", why, blame }
         } else {
-            let search = quoted_list(suffixes.iter().chain(&domain));
-            let tried = abbreviate_list(suffixes);
-            let is_parent = resolver
-                .config
-                .domain
-                .as_ref()
-                .zip(domain.as_ref())
-                .is_some_and(|(own, domain)| own.is_in(domain));
-            let other = self.set(client, &resolver_key(ResolverKeys::SEARCH), &search);
-            if !resolver.config.search.is_empty() {
-                let why = format!("tries only the suffixes in its search list ({tried})");
-                ("dns.search-list", why, Blame::resolver(ResolverKeys::SEARCH).wanted(search))
-            } else if is_parent {
-                let devolution = resolver.config.profile.devolution.to_string();
-                let why = format!(
-                    "tries only {tried}, because its devolution is limited to {devolution} levels"
-                );
-                let blame = Blame::resolver(ResolverProfile::DEVOLUTION)
-                    .by_default(&devolution)
-                    .wanted("255".to_string());
-                ("dns.devolution", why, blame.or(other))
-            } else {
-                let why = format!("has no search list and tries only the suffix {tried}");
-                let domain = domain.map(|name| quoted(name.as_str()));
-                // A static domain that has a zone is probably intended, and needs a search list.
-                let own = resolver.config.domain.as_ref();
-                let blame = match own.and_then(|own| self.server_for(own)) {
-                    Some(_) => {
-                        let key = resolver_key(ResolverKeys::DOMAIN);
-                        let new_domain = domain.map(|domain| self.set(client, &key, &domain));
-                        Blame::resolver(ResolverKeys::SEARCH).wanted(search).or(new_domain)
-                    }
-                    None => Blame::resolver(ResolverKeys::DOMAIN).wanted(domain).or(other),
-                };
-                ("dns.other-suffix", why, blame)
-            }
+            self.suffix_omitted(lookup, domain.as_ref())
         };
-        self.blame(client, code, format!("{who} {why}{has}."), blame);
+        self.blame(client, code, format!("{who} {why}{record_note}."), blame);
     }
 
+    /// Returns the first server that has a zone, and the name of its first zone.
+    fn first_zone(&self) -> Option<(HostId, DnsName)> {
+        self.servers().into_iter().find_map(|server| {
+            Some((server, self.server(server).config.zones.first()?.name.clone()))
+        })
+    }
+
+    /// Returns the setting that keeps the calling program from using DNS.
+    fn dns_omitted(&self, lookup: &Lookup<'_>) -> Misconfiguration {
+        let order = Blame::resolver(lookup.order_key()).wanted(quoted_list(SUGGESTED_ORDER));
+        let (purpose, blame) = match lookup.attempt.caller {
+            CallerKind::Locator => {
+                let blame = Blame::resolver(ResolverProfile::LOCATES_BY_DNS).by_default("false");
+                ("to find domain controllers", blame.wanted("true".to_string()))
+            }
+            CallerKind::Smb => ("for file sharing", order.by_default(&quoted_list(["netbios"]))),
+            _ => ("for socket programs", order),
+        };
+        let version = self.plan.group_of(lookup.client).profile;
+        let why = format!("({version}) does not use DNS {purpose}");
+        Misconfiguration { code: "dns.not-queried", why, blame }
+    }
+
+    /// Returns the setting that keeps the client from trying the suffix `domain`.
+    fn suffix_omitted(&self, lookup: &Lookup<'_>, domain: Option<&DnsName>) -> Misconfiguration {
+        let client = lookup.client;
+        let config = &lookup.resolver.config;
+        let suffixes = lookup.resolver.suffixes();
+        let search = quoted_list(suffixes.iter().chain(domain));
+        let tried = abbreviate_list(suffixes);
+        if !config.search.is_empty() {
+            let why = format!("tries only the suffixes in its search list ({tried})");
+            let blame = Blame::resolver(ResolverKeys::SEARCH).wanted(search);
+            return Misconfiguration { code: "dns.search-list", why, blame };
+        }
+
+        let search_fix = self.set(client, &resolver_key(ResolverKeys::SEARCH), &search);
+        let static_domain = config.domain.as_ref();
+        if let (Some(child), Some(parent)) = (static_domain, domain)
+            && child.is_in(parent)
+        {
+            let devolution = config.profile.devolution.to_string();
+            let why = format!(
+                "tries only {tried}, because its devolution is limited to {devolution} levels"
+            );
+            let blame = Blame::resolver(ResolverProfile::DEVOLUTION)
+                .by_default(&devolution)
+                .wanted("255".to_string());
+            return Misconfiguration { code: "dns.devolution", why, blame: blame.or(search_fix) };
+        }
+
+        let why = format!("has no search list and tries only the suffix {tried}");
+        let domain = domain.map(|name| quoted(name.as_str()));
+        // A static domain that has a zone is probably intended, and needs a search list.
+        let blame = if static_domain.is_some_and(|name| self.server_for(name).is_some()) {
+            let key = resolver_key(ResolverKeys::DOMAIN);
+            let domain_fix = domain.map(|domain| self.set(client, &key, &domain));
+            Blame::resolver(ResolverKeys::SEARCH).wanted(search).or(domain_fix)
+        } else {
+            Blame::resolver(ResolverKeys::DOMAIN).wanted(domain).or(search_fix)
+        };
+        Misconfiguration { code: "dns.other-suffix", why, blame }
+    }
+
+    /// Explains why `query` returned no address, by the place where its trail ends.
     fn failed_query(&mut self, lookup: &Lookup<'_>, query: &Query) {
         let client = lookup.client;
         let name = &query.name;
         let period = lookup.period(query);
-        let Some((trail, (first, _))) = self.walk(lookup, query).zip(self.responder(lookup, query))
+        let Some((trail, responder)) = self.walk(lookup, query).zip(self.responder(lookup, query))
         else {
             return self.silent_servers(lookup, query);
         };
@@ -546,11 +636,16 @@ impl Case<'_, '_> {
                 _ => self.failed_wins_lookup(trail.server, &trail.name),
             },
             End::Missing => self.missing_record(&trail),
-            End::NoZone if self.wrong_alias(&trail) => {}
-            End::NoZone => self.no_zone(client, first, &trail),
+            End::NoZone => {
+                if !self.wrong_alias(&trail) {
+                    self.no_zone(client, responder.server, &trail);
+                }
+            }
         }
     }
 
+    /// Explains why the server at which `query` began did not respond. If that server is down and
+    /// is the client's only one, the lack of another is a second cause.
     pub(super) fn silent_servers(&mut self, lookup: &Lookup<'_>, query: &Query) {
         let [first, ref others @ ..] = lookup.resolver.servers()[..] else { return };
         let first = query.preferred.map_or(first, |preferred| preferred.address);
@@ -558,8 +653,9 @@ impl Case<'_, '_> {
         let is_up = |host: HostId| self.world.host(host).is_up();
         let can_answer =
             |&server: &HostId| is_up(server) && self.zone_of(server, &query.name).is_some();
-        if let Some(down) =
-            self.server_at(first).filter(|&server| others.is_empty() && !is_up(server))
+        if others.is_empty()
+            && let Some(down) = self.server_at(first)
+            && !is_up(down)
             && let Some(spare) = self.servers().into_iter().find(can_answer)
         {
             let [who, down, spare] =

@@ -1,5 +1,10 @@
 //! Follows a query from the client's server through aliases and forwarders to the zone that answers
 //! it, and explains servers that do not respond.
+//!
+//! The history does not record the path of a query. `follow` reconstructs it from the zones as they
+//! are at the time of the inquiry, and uses the history only to tell which forwarder responded. A
+//! `Trail` therefore ends at the current answer, which may differ from the one the client got.
+//! `follow` reports nothing, so callers can use it to compare queries.
 
 use super::case::{Blame, Case, zone_key};
 use crate::model::keywords::{resolver_key, server_key};
@@ -28,14 +33,50 @@ pub(super) struct Trail {
     /// The name that the last server was asked for, after aliases.
     pub name: DnsName,
     pub end: End,
-    /// The server with the first alias on the path, and the name of that alias.
-    pub alias: Option<(HostId, DnsName)>,
-    /// The server that answered from its cache, and the time at which the entry expires.
-    pub cached: Option<(HostId, SimTime)>,
-    /// The first server whose preferred forwarder did not respond, and that forwarder.
-    pub skipped: Option<(HostId, Ipv4Addr)>,
-    /// The hops that worked, each with its server, code and description.
-    pub hops: Vec<(HostId, &'static str, String)>,
+    /// The first alias on the path.
+    pub alias: Option<Alias>,
+    /// The first cache on the path that answered. The trail continues to the answer's source.
+    pub cached: Option<CacheHit>,
+    /// The first forwarder that was passed over in favor of a later one.
+    skipped: Option<Forwarder>,
+    /// The hops that worked.
+    pub hops: Vec<Hop>,
+}
+
+/// An alias record on a server.
+pub(super) struct Alias {
+    pub server: HostId,
+    /// The name of the record, not its target.
+    pub name: DnsName,
+}
+
+/// An answer that a server took from its cache.
+#[derive(Copy, Clone)]
+pub(super) struct CacheHit {
+    pub server: HostId,
+    pub expires: SimTime,
+}
+
+/// An address to which a server forwards queries.
+#[derive(Copy, Clone)]
+struct Forwarder {
+    from: HostId,
+    to: Ipv4Addr,
+}
+
+/// An alias or forwarder that a server followed, in the form in which it is reported.
+pub(super) struct Hop {
+    pub server: HostId,
+    pub code: &'static str,
+    pub description: String,
+}
+
+/// How a name has come to be looked up on a server.
+#[derive(Copy, Clone, PartialEq)]
+enum Arrival {
+    FromClient,
+    AliasTarget,
+    ForwardedBy(HostId),
 }
 
 /// The place where a [`Trail`] ends.
@@ -58,60 +99,63 @@ pub(super) enum End {
 impl Case<'_, '_> {
     /// Follows a query for `name` that reached `server` at `since`.
     pub(super) fn follow(&self, server: HostId, name: &DnsName, mut since: SimTime) -> Trail {
-        let (alias, cached, skipped, hops) = Default::default();
-        let name = name.clone();
-        let end = End::Loop;
-        let mut trail = Trail { server, name, end, alias, cached, skipped, hops };
-        let mut previous = None;
-        let mut is_target = false;
+        let mut trail = Trail {
+            server,
+            name: name.clone(),
+            end: End::Loop,
+            alias: None,
+            cached: None,
+            skipped: None,
+            hops: Vec::new(),
+        };
+        let mut arrival = Arrival::FromClient;
+        // Every iteration either returns or adds a hop.
         while trail.hops.len() < HOPS_MAX {
             let server = trail.server;
             let name = trail.name.clone();
             let machine = self.server(server);
             let who = self.inquiry.name(server);
+            // An entry with less than its full TTL left at `since` was cached before the query.
             if let Some((until, answer)) = machine.cache.entry(&name, self.inquiry.at)
                 && until.since(since).secs() < answer.ttl.into()
             {
-                trail.cached.get_or_insert((server, *until));
+                trail.cached.get_or_insert(CacheHit { server, expires: *until });
+                // The servers further on were asked at an earlier time.
                 since = SimTime::ZERO;
             }
-            let end = match machine.config.find(&name, is_target) {
+            let end = match machine.config.find(&name, arrival == Arrival::AliasTarget) {
                 Source::Local(answer) if answer.addresses.is_empty() => End::Missing,
                 Source::Local(answer) => End::Record(answer.addresses),
                 Source::Wins(_) => End::Wins,
                 Source::Alias(to) => {
-                    trail.hops.push((
-                        server,
-                        "dns.alias-followed",
-                        format!("{who} has {name} as an alias of {to}"),
-                    ));
-                    trail.alias.get_or_insert((server, name));
+                    let description = format!("{who} has {name} as an alias of {to}");
+                    trail.hops.push(Hop { server, code: "dns.alias-followed", description });
+                    trail.alias.get_or_insert(Alias { server, name });
                     trail.name = to.clone();
-                    previous = None;
-                    is_target = true;
+                    arrival = Arrival::AliasTarget;
                     continue;
                 }
-                Source::Forwarders(all) => {
-                    let is_eligible = |address: &Ipv4Addr| {
-                        previous.is_none() || self.host_at(*address) != previous
-                    };
-                    let all = Vec::from_iter(all.iter().copied().filter(is_eligible));
-                    match (all.first(), self.responding_forwarder(&all, &name, since)) {
-                        (None, _) => End::NoZone,
-                        (Some(&first), None) => End::Silent(first),
-                        (Some(&first), Some(next)) => {
-                            if self.host_at(first) != Some(next) {
-                                trail.skipped.get_or_insert((server, first));
-                            }
-                            let hop =
-                                format!("{who} forwards {name} to {}", self.inquiry.name(next));
-                            trail.hops.push((server, "dns.forwarded", hop));
-                            trail.server = next;
-                            previous = Some(server);
-                            is_target = false;
-                            continue;
-                        }
+                Source::Forwarders(forwarders) => {
+                    let mut forwarders = forwarders.to_vec();
+                    // A query is not forwarded back to the server that it came from.
+                    if let Arrival::ForwardedBy(sender) = arrival {
+                        forwarders.retain(|&address| self.host_at(address) != Some(sender));
                     }
+                    let Some(&first) = forwarders.first() else {
+                        return Trail { end: End::NoZone, ..trail };
+                    };
+                    let Some(next) = self.responding_forwarder(&forwarders, &name, since) else {
+                        return Trail { end: End::Silent(first), ..trail };
+                    };
+                    if self.host_at(first) != Some(next) {
+                        trail.skipped.get_or_insert(Forwarder { from: server, to: first });
+                    }
+                    let description =
+                        format!("{who} forwards {name} to {}", self.inquiry.name(next));
+                    trail.hops.push(Hop { server, code: "dns.forwarded", description });
+                    trail.server = next;
+                    arrival = Arrival::ForwardedBy(server);
+                    continue;
                 }
             };
             return Trail { end, ..trail };
@@ -123,23 +167,27 @@ impl Case<'_, '_> {
     /// to a server failure.
     fn responding_forwarder(
         &self,
-        all: &[Ipv4Addr],
+        forwarders: &[Ipv4Addr],
         name: &DnsName,
         since: SimTime,
     ) -> Option<HostId> {
-        let answers = all.iter().filter_map(|&address| {
+        let answers = forwarders.iter().filter_map(|&address| {
             let host = self.server_at(address)?;
             let &(at, status) = self.history.answers.get(&(host, name.clone()))?;
             (at >= since).then_some((host, status))
         });
+        // `false` sorts first, and the earliest forwarder in the list wins a tie.
         answers.min_by_key(|&(_, status)| status == DnsStatus::Failed).map(|(host, _)| host)
     }
 
     /// Explains why the DNS server at `to`, which `from` has in its setting `key`, could not be
     /// reached. Returns `false` if the server is running and the network has no explanation.
+    ///
+    /// Callers rely on `to` being the address of a DNS server whenever the result is `false`.
     pub(super) fn unreachable_server(
         &mut self,
-        (from, key): (HostId, &str),
+        from: HostId,
+        key: &str,
         to: Ipv4Addr,
         name: &DnsName,
         (since, until): (SimTime, SimTime),
@@ -183,12 +231,12 @@ impl Case<'_, '_> {
         name: &DnsName,
         period: (SimTime, SimTime),
     ) {
-        if self.unreachable_server((client, &resolver_key(ResolverKeys::SERVERS)), to, name, period)
-        {
+        if self.unreachable_server(client, &resolver_key(ResolverKeys::SERVERS), to, name, period) {
             return;
         }
         let server = self.server_at(to).expect("an address without a server is a cause");
-        let trail = self.follow(server, name, period.0);
+        let (since, _) = period;
+        let trail = self.follow(server, name, since);
         if !self.delayed_upstream(&trail, period) {
             let who = self.inquiry.name(client);
             let whom = self.inquiry.name(server);
@@ -204,9 +252,11 @@ impl Case<'_, '_> {
             return true;
         }
         let &Trail { server, ref name, .. } = trail;
-        let wins = self.history.wins.get(&(server, name.clone()));
-        let has_answer =
-            |&(at, event): &(SimTime, _)| at >= period.0 && event != DnsServerEvent::WinsSilent;
+        let (since, _) = period;
+        let latest_wins = self.history.wins.get(&(server, name.clone()));
+        let has_wins_answered = latest_wins
+            .is_some_and(|&(at, event)| at >= since && event != DnsServerEvent::WinsSilent);
+        // A dead end takes precedence over a skipped forwarder, which the query got past.
         match (&trail.end, trail.skipped) {
             (&End::Silent(to), _) => self.silent_forwarder(server, to, name, period),
             (End::Loop, _) => {
@@ -218,8 +268,8 @@ impl Case<'_, '_> {
                 let blame = Blame::key(key.unwrap_or_else(|| self.forwarders_key(server, name)));
                 self.blame(server, "dns.loop", summary, blame);
             }
-            (_, Some((from, to))) => self.silent_forwarder(from, to, name, period),
-            (End::Wins, _) if trail.cached.is_none() && !wins.is_some_and(has_answer) => {
+            (_, Some(Forwarder { from, to })) => self.silent_forwarder(from, to, name, period),
+            (End::Wins, _) if trail.cached.is_none() && !has_wins_answered => {
                 self.failed_wins_lookup(server, name);
             }
             _ => return false,
@@ -234,8 +284,7 @@ impl Case<'_, '_> {
         name: &DnsName,
         period: (SimTime, SimTime),
     ) {
-        if !self.unreachable_server((server, &self.forwarders_key(server, name)), to, name, period)
-        {
+        if !self.unreachable_server(server, &self.forwarders_key(server, name), to, name, period) {
             let who = self.inquiry.name(server);
             let whom = self.names_at(&[to]);
             let summary =
@@ -247,6 +296,7 @@ impl Case<'_, '_> {
     /// Returns the key of the forwarders that `server` uses for `name`.
     pub(super) fn forwarders_key(&self, server: HostId, name: &DnsName) -> String {
         let zones = self.server(server).config.zones.iter().enumerate();
+        // The most specific zone applies.
         let zone = zones
             .filter(|(_, zone)| name.is_in(&zone.name))
             .max_by_key(|(_, zone)| zone.name.as_str().len());
@@ -272,8 +322,8 @@ impl Case<'_, '_> {
                 self.inquiry.name(first)
             );
             let key = server_key(ServerKeys::FORWARDERS);
-            let other = wanted.as_ref().map(|servers| self.set(server, &key, servers));
-            let blame = Blame::key(self.forwarders_key(first, name)).wanted(wanted).or(other);
+            let alternative = wanted.as_ref().map(|servers| self.set(server, &key, servers));
+            let blame = Blame::key(self.forwarders_key(first, name)).wanted(wanted).or(alternative);
             return self.blame(first, "dns.wrong-forwarder", summary, blame);
         }
         if wanted.is_none() {
@@ -292,65 +342,78 @@ impl Case<'_, '_> {
                 Blame::server(ServerKeys::ZONES).or(search),
             );
         }
-        let has_more = self.resolver(client).is_some_and(|resolver| resolver.servers().len() > 1);
-        let more = if has_more {
+        let has_other_servers =
+            self.resolver(client).is_some_and(|resolver| resolver.servers().len() > 1);
+        let remark = if has_other_servers {
             " A negative response is final, so no other server is asked."
         } else {
             ""
         };
         let summary = format!(
-            "{who}, which {} asks, has no zone {domain} and no forwarder{holder}.{more}",
+            "{who}, which {} asks, has no zone {domain} and no forwarder{holder}.{remark}",
             self.inquiry.name(client)
         );
         let key = resolver_key(ResolverKeys::SERVERS);
-        let other = wanted.as_ref().map(|servers| self.set(client, &key, servers));
-        let blame = Blame::server(ServerKeys::FORWARDERS).wanted(wanted).or(other);
+        let alternative = wanted.as_ref().map(|servers| self.set(client, &key, servers));
+        let blame = Blame::server(ServerKeys::FORWARDERS).wanted(wanted).or(alternative);
         self.blame(server, "dns.no-forwarder", summary, blame);
     }
 
-    /// Returns the index of the zone of `name`, and a sentence that says that it asks WINS.
-    fn describe_wins_lookup(&self, server: HostId, name: &DnsName) -> (usize, String) {
-        let index = self.zone_of(server, name).expect("only a zone asks WINS");
+    /// Returns the index of the zone that asks WINS for `name`.
+    fn wins_zone(&self, server: HostId, name: &DnsName) -> usize {
+        self.zone_of(server, name).expect("only a zone asks WINS")
+    }
+
+    /// Returns a sentence that says that the zone of `name` asks WINS.
+    fn describe_wins_lookup(&self, server: HostId, name: &DnsName) -> String {
+        let index = self.wins_zone(server, name);
         let zone = &self.server(server).config.zones[index].name;
         let who = self.inquiry.name(server);
         let was_found = self.history.found_in_wins.contains(&(server, name.clone()));
         let asks = if was_found { "got it from WINS earlier" } else { "asks WINS for it" };
         let label = name.first_label().as_str().to_uppercase();
-        (index, format!("The zone {zone} on {who} has no record of {label} and {asks}."))
+        format!("The zone {zone} on {who} has no record of {label} and {asks}.")
     }
 
     /// Reports that a zone depends on WINS for `name`.
     pub(super) fn used_wins_lookup(&mut self, server: HostId, name: &DnsName) {
-        let (index, summary) = self.describe_wins_lookup(server, name);
+        let index = self.wins_zone(server, name);
+        let summary = self.describe_wins_lookup(server, name);
         let blame =
             Blame::key(zone_key(index, ContentKeys::WINS)).or(self.add_record(server, name));
         self.blame(server, "dns.wins-lookup", summary, blame);
     }
 
     /// Explains why the zone's latest WINS lookup of `name` returned no address, or a wrong one.
+    ///
+    /// The causes are tried along the way of the request: the zone's list of WINS servers, the
+    /// network, and the WINS database. If none applies, the outcome itself is reported.
     pub(super) fn failed_wins_lookup(&mut self, server: HostId, name: &DnsName) {
-        let (index, context) = self.describe_wins_lookup(server, name);
+        let index = self.wins_zone(server, name);
+        let context = self.describe_wins_lookup(server, name);
         let lookup = &self.server(server).config.zones[index].wins;
         let (Some(&to), Some(netbios)) = (lookup.servers.first(), self.netbios_name(name)) else {
             return self.used_wins_lookup(server, name);
         };
-        let is_wins = |host: &HostId| {
+        let may_run_wins = |host: &HostId| {
             self.plan.wins_of(*host).is_some() || self.plan.failover_set_of(*host).is_some()
         };
         let hosts = Vec::from_iter(
-            lookup.servers.iter().filter_map(|&address| self.host_at(address)).filter(is_wins),
+            lookup.servers.iter().filter_map(|&address| self.host_at(address)).filter(may_run_wins),
         );
         let running = hosts.iter().find(|host| self.world.host(**host).wins().is_some());
         let whom = self.names_at(&lookup.servers);
-        let record = self.add_record(server, name);
+        let record_fix = self.add_record(server, name);
         let Some(&wins) = running.or(hosts.first()) else {
             let summary = format!("{context} It asks {whom}, which is not a WINS server.");
             let wanted = quoted_list(self.plan.wins_servers().map(|host| self.inquiry.name(host)));
-            let blame = Blame::key(zone_key(index, ContentKeys::WINS)).wanted(wanted).or(record);
+            let blame =
+                Blame::key(zone_key(index, ContentKeys::WINS)).wanted(wanted).or(record_fix);
             return self.blame(server, "dns.not-a-wins-server", summary, blame);
         };
         let latest = self.history.wins.get(&(server, name.clone())).copied();
         let (until, event) = latest.unwrap_or((self.inquiry.at, DnsServerEvent::WinsSilent));
+        // The DNS server waits for each WINS server in turn.
         let waited = lookup.timeout * lookup.servers.len() as u64;
         let since = SimTime(until.0.saturating_sub(waited.0));
         let port = Port::Udp(name_service::PORT);
@@ -361,14 +424,14 @@ impl Case<'_, '_> {
         let cause = self.inquiry.ask(&MissingRecord { server: wins, name: netbios });
         if let Some(cause) = cause {
             cause.summary = format!("{context} {}", cause.summary);
-            return cause.candidates.extend(record.map(|fix| vec![fix]));
+            return cause.candidates.extend(record_fix.map(|fix| vec![fix]));
         }
         let (code, why, blame) = match event {
-            DnsServerEvent::WinsAnswered(found) => {
-                let found = found.map_or("no address".into(), |address| address.to_string());
+            DnsServerEvent::WinsAnswered(answer) => {
+                let answer = answer.map_or("no address".into(), |address| address.to_string());
                 (
                     "dns.wins-answer",
-                    format!("{whom} returned {found}"),
+                    format!("{whom} returned {answer}"),
                     Blame::key(zone_key(index, ContentKeys::WINS)),
                 )
             }
@@ -383,6 +446,6 @@ impl Case<'_, '_> {
                 ("dns.wins-timeout", why, blame)
             }
         };
-        self.blame(server, code, format!("{context} {why}."), blame.or(record));
+        self.blame(server, code, format!("{context} {why}."), blame.or(record_fix));
     }
 }
