@@ -2,6 +2,14 @@
 //! transfer browse lists.
 //!
 //! The same type serves the simulator and real sockets.
+//!
+//! `Computer` is the state that all adapters share, and an `Endpoint` the browser of one adapter,
+//! whose number is its index. Two rules hold for every input and deadline:
+//!
+//! - An endpoint is changed only through `with_endpoint`, which afterwards brings its subscriptions
+//!   up to date.
+//! - Handling ends with `drain_sessions`. Endpoints cannot reach the sessions and only queue their
+//!   fetches, which would otherwise not start.
 
 use super::datagram::DatagramRoute;
 use super::endpoint::{BrowserContext, Computer, Endpoint, Pending, Timer};
@@ -22,6 +30,9 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 type Out = Outbox<BrowserOutput>;
 
+/// The adapter that moves with the host, sends its browse requests, and shows if the browser runs.
+const FIRST_ADAPTER: u8 = 0;
+
 /// The browser service of a host, for one run from startup to shutdown.
 #[derive(Debug)]
 pub struct BrowserHost {
@@ -36,7 +47,9 @@ pub struct BrowserHost {
 pub(crate) struct RunningSettings {
     /// The configuration that was read when the browser last started.
     pub config: Arc<BrowserConfig>,
+    /// Whether the browser is meant to run, as opposed to stopped or crashed.
     pub runs: bool,
+    /// Whether the host has become the primary domain controller since it started.
     pub was_promoted: bool,
 }
 
@@ -85,9 +98,10 @@ impl BrowserHost {
     /// Continues with the `settings` of an earlier service. Call this before
     /// [`BrowserInput::Boot`].
     pub(crate) fn restore(&mut self, settings: RunningSettings) {
-        let own = &mut self.computer;
-        RunningSettings { config: own.config, runs: own.runs, was_promoted: own.was_promoted } =
-            settings;
+        let RunningSettings { config, runs, was_promoted } = settings;
+        self.computer.config = config;
+        self.computer.runs = runs;
+        self.computer.was_promoted = was_promoted;
     }
 
     /// Returns the current configuration.
@@ -102,12 +116,12 @@ impl BrowserHost {
 
     /// Returns the browser's role on the subnet of `adapter`.
     pub fn role(&self, adapter: u8) -> BrowserRole {
-        self.endpoints.get(usize::from(adapter)).map(|own| own.role).unwrap_or_default()
+        self.endpoints.get(usize::from(adapter)).map(|endpoint| endpoint.role).unwrap_or_default()
     }
 
     /// Returns `true` if this host leads its domain and runs a browser.
     pub fn is_domain_master(&self) -> bool {
-        self.computer.leads_domain() && self.role(0) != BrowserRole::NonBrowser
+        self.computer.leads_domain() && self.is_browser()
     }
 
     /// Returns `true` if nmbd has claimed the `<1B>` name in vain.
@@ -117,23 +131,27 @@ impl BrowserHost {
 
     /// Returns a browse list of `adapter`, or `None` if there is no such adapter.
     pub fn list(&self, adapter: u8, kind: ListKind) -> Option<&BrowseList> {
-        self.endpoints.get(usize::from(adapter)).map(|own| own.served_list(kind))
+        self.endpoints.get(usize::from(adapter)).map(|endpoint| endpoint.served_list(kind))
     }
 
     /// Returns the cluster network names that are announced on `adapter`.
     pub fn virtual_names(&self, adapter: u8) -> &[NetbiosName] {
-        self.endpoints.get(usize::from(adapter)).map_or(&[], |own| &own.virtual_names)
+        self.endpoints.get(usize::from(adapter)).map_or(&[], |endpoint| &endpoint.virtual_names)
     }
 
     /// Returns the topics that the browser [listens](BrowserOutput::Listen) for on `adapter`.
     pub fn topics(&self, adapter: u8) -> impl Iterator<Item = NetbiosName> {
         let endpoint = self.endpoints.get(usize::from(adapter));
-        endpoint.into_iter().flat_map(|own| own.topics(&self.computer))
+        endpoint.into_iter().flat_map(|endpoint| endpoint.topics(&self.computer))
     }
 
     /// Prefetches the state of the browsers. Affects only performance.
     pub fn prefetch(&self) {
         prefetch_all(&self.endpoints[..]);
+    }
+
+    fn is_browser(&self) -> bool {
+        self.role(FIRST_ADAPTER) != BrowserRole::NonBrowser
     }
 
     /// Runs `act` on the browser of `adapter`, then reports changes to its subscriptions.
@@ -146,6 +164,7 @@ impl BrowserHost {
     ) {
         // A host may have no adapter at all.
         let Some(own) = self.endpoints.get_mut(usize::from(adapter)) else { return };
+        // The clone lets the context borrow the profile beside the mutable `Computer`.
         let config = Arc::clone(&self.computer.config);
         let clock = own.nmbd.as_mut().map_or(now.time, |nmbd| nmbd.catch_up(now.time));
         let host = &mut self.computer;
@@ -181,13 +200,13 @@ impl BrowserHost {
 
     /// Processes the outputs of the sessions and starts the fetches that the browsers have queued,
     /// until neither is left.
-    fn drain_sessions(&mut self, mut done: Vec<SessionOutput>, now: Now, out: &mut Out) {
-        while !done.is_empty() || !self.computer.queued_fetches.is_empty() {
+    fn drain_sessions(&mut self, mut outputs: Vec<SessionOutput>, now: Now, out: &mut Out) {
+        while !outputs.is_empty() || !self.computer.queued_fetches.is_empty() {
             for fetch in std::mem::take(&mut self.computer.queued_fetches) {
-                done.extend(out.nested(|done| self.sessions.fetch(fetch, now.time, done)));
+                outputs.extend(out.nested(|outputs| self.sessions.fetch(fetch, now.time, outputs)));
             }
-            for item in std::mem::take(&mut done) {
-                match item {
+            for output in std::mem::take(&mut outputs) {
+                match output {
                     SessionOutput::Connect { stream, adapter, to } => {
                         out.push(BrowserOutput::Connect { stream, adapter, to })
                     }
@@ -198,6 +217,7 @@ impl BrowserHost {
                         out.push(BrowserOutput::StreamClose { stream })
                     }
                     SessionOutput::Fetched { request, lists } => {
+                        // The output does not name the adapter, so each is asked for the request.
                         let mut lists = Some(lists);
                         self.with_endpoints(now, out, |cx| {
                             if let Some(Pending::Lists(fetch)) = cx.take_request(request)
@@ -218,7 +238,8 @@ impl Machine for BrowserHost {
     type Output = BrowserOutput;
 
     fn handle(&mut self, input: BrowserInput<'_>, now: Now, out: &mut Out) {
-        let mut done = Vec::new();
+        // The outputs of the sessions are passed on last, after those of the browsers.
+        let mut outputs = Vec::new();
         match input {
             BrowserInput::Boot => {
                 self.computer.booted = now.time;
@@ -227,7 +248,7 @@ impl Machine for BrowserHost {
             }
             BrowserInput::ShutDown => {
                 self.with_endpoints(now, out, |cx| cx.shut_down());
-                done = out.nested(|done| self.sessions.close_all(done));
+                outputs = out.nested(|outputs| self.sessions.close_all(outputs));
             }
             BrowserInput::Datagram { adapter, broadcast, bytes } => {
                 self.with_endpoint(adapter, now, out, |cx| cx.on_datagram(broadcast, bytes))
@@ -237,13 +258,14 @@ impl Machine for BrowserHost {
             }
             BrowserInput::Stream(stream, event) => {
                 let lists = OwnLists { computer: &self.computer, endpoints: &self.endpoints };
-                done =
-                    out.nested(|done| self.sessions.stream(stream, event, &lists, now.time, done));
+                outputs = out.nested(|outputs| {
+                    self.sessions.stream(stream, event, &lists, now.time, outputs)
+                });
             }
             BrowserInput::Name(NameReply::Settings { scope, node_type, has_server }) => {
                 self.computer.has_wins = *has_server;
-                let is_new_scope =
-                    std::mem::replace(&mut self.sessions.scope, scope.clone()) != *scope;
+                let is_new_scope = self.sessions.scope != *scope;
+                self.sessions.scope = scope.clone();
                 let flags = DatagramFlags::for_node_type(*node_type);
                 self.with_endpoints(now, out, |cx| {
                     let flags = cx.profile.datagram_flags.unwrap_or(flags);
@@ -257,24 +279,25 @@ impl Machine for BrowserHost {
                 self.with_endpoints(now, out, |cx| cx.on_name_reply(reply))
             }
             BrowserInput::Moved(address) => {
-                self.with_endpoint(0, now, out, |cx| {
+                self.with_endpoint(FIRST_ADAPTER, now, out, |cx| {
                     cx.own.datagrams.set_address(address);
                     cx.restart();
                 });
-                done = out.nested(|done| self.sessions.close_all(done));
+                outputs = out.nested(|outputs| self.sessions.close_all(outputs));
             }
             BrowserInput::VirtualNames { adapter, names, is_graceful } => {
                 self.with_endpoint(adapter, now, out, |cx| cx.set_virtual_names(names, is_graceful))
             }
             BrowserInput::Runs(runs) => {
                 self.computer.runs = runs;
-                if runs == (self.role(0) == BrowserRole::NonBrowser) {
+                if runs != self.is_browser() {
                     self.administer(now, out, |cx| cx.switch_browser());
                 }
             }
             BrowserInput::Crash => {
                 self.computer.runs = false;
-                self.administer(now, out, |cx| cx.stop_browser(false));
+                let forces_election = false;
+                self.administer(now, out, |cx| cx.stop_browser(forces_election));
             }
             BrowserInput::PrimaryController(is_primary) => {
                 self.computer.was_promoted = is_primary;
@@ -293,17 +316,19 @@ impl Machine for BrowserHost {
                     None => cx.tell_browsers(frame),
                 }
             }),
-            BrowserInput::Browse { request, domain } => self.with_endpoint(0, now, out, |cx| {
-                cx.browse(request, domain.with_suffix(Suffix::WORKSTATION))
-            }),
+            BrowserInput::Browse { request, domain } => {
+                self.with_endpoint(FIRST_ADAPTER, now, out, |cx| {
+                    cx.browse(request, domain.with_suffix(Suffix::WORKSTATION))
+                })
+            }
         }
-        self.drain_sessions(done, now, out);
+        self.drain_sessions(outputs, now, out);
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Out) {
-        let done = out.nested(|done| self.sessions.on_deadline(now.time, done));
+        let outputs = out.nested(|outputs| self.sessions.on_deadline(now.time, outputs));
         self.with_endpoints(now, out, |cx| cx.on_deadline());
-        self.drain_sessions(done, now, out);
+        self.drain_sessions(outputs, now, out);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
@@ -328,8 +353,11 @@ impl ListSource for OwnLists<'_> {
         response: &mut ListResponse,
     ) -> Result<(), u16> {
         // Samba answers in any role, listing itself and its master (measured).
-        let answers = |own: &&Endpoint| own.role >= BrowserRole::Backup || own.nmbd.is_some();
-        let own = self.endpoints.get(usize::from(adapter)).filter(answers).ok_or(NOT_ACCEPTED)?;
+        let answers =
+            |endpoint: &&Endpoint| endpoint.role >= BrowserRole::Backup || endpoint.nmbd.is_some();
+        let endpoint =
+            self.endpoints.get(usize::from(adapter)).filter(answers).ok_or(NOT_ACCEPTED)?;
+        // `ALL` has every bit set, even the two that select a list. `NONE` means no filter below.
         let types = if types == ServerType::ALL { ServerType::NONE } else { types };
         let wanted = types.without(ServerType::DOMAIN_ENUM | ServerType::LOCAL_LIST_ONLY);
         let kind = if types.contains(ServerType::DOMAIN_ENUM) {
@@ -344,12 +372,13 @@ impl ListSource for OwnLists<'_> {
             ListKind::Servers
         };
 
-        let fits = |entry: &&BrowseEntry| {
+        let has_wanted_type = |entry: &&BrowseEntry| {
             wanted == ServerType::NONE || entry.server_type.intersects(wanted)
         };
         let only_local = types.contains(ServerType::LOCAL_LIST_ONLY);
-        let all = own.served_list(kind).beginning_at(first, only_local);
-        let entries = all.clone().filter(fits);
+        let unfiltered = endpoint.served_list(kind).beginning_at(first, only_local);
+        let entries = unfiltered.clone().filter(has_wanted_type);
+        // One name that is too long fails the whole request (Q123771).
         if let Some(limit) = self.computer.config.profile.listed_name_max
             && kind == ListKind::Servers
             && entries.clone().any(|entry| entry.name.base().len() > limit.into())
@@ -359,7 +388,7 @@ impl ListSource for OwnLists<'_> {
         match wanted {
             // Without a filter the iterator knows its length, which every part of a long response
             // must state.
-            ServerType::NONE => response.set_entries(crate::list::ServerEntries(all)),
+            ServerType::NONE => response.set_entries(crate::list::ServerEntries(unfiltered)),
             _ => response.set_entries(entries.map(BrowseEntry::as_server_entry)),
         }
         Ok(())

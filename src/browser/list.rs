@@ -1,4 +1,13 @@
 //! A browse list: servers or domains sorted by name, each with its source and expiry time.
+//!
+//! Every method that changes a list must keep these invariants:
+//!
+//! - `local` and `fetched` are sorted by name, every name has the suffix `<00>`, and no name occurs
+//!   twice. An announcement displaces a fetched entry, but never the reverse.
+//! - `promotable` is exact, `fetched_expiry` is exact or `None`, and `sweep_at` is never too late.
+//!   `recount` restores all three, provided that an outdated `fetched_expiry` has been cleared.
+//! - Every name that is added or removed is returned in the `ListChanges`, by which observers
+//!   follow the list.
 
 use super::fetch::{FetchedList, ServerEntry};
 use crate::wire::browse::{PaddedName, ServerType, to_netbios_name};
@@ -9,6 +18,23 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// Names that were added (`true`) or removed (`false`).
 pub(super) type ListChanges = Vec<(NetbiosName, bool)>;
+
+/// What a merge does with earlier entries from the same source that the fetched list lacks.
+#[derive(Copy, Clone)]
+pub(super) enum Unlisted {
+    Keep,
+    Remove,
+}
+
+/// The result of the first pass of a merge.
+struct Renewal {
+    /// For each index of `BrowseList::fetched`, whether the fetched list has that entry.
+    is_listed: Vec<bool>,
+    /// The number of `true` values in `is_listed`.
+    renewed: usize,
+    /// The other entries of the fetched list, in its order and possibly with repeated names.
+    unknown: Vec<BrowseEntry>,
+}
 
 /// The source of a browse list entry.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -134,19 +160,16 @@ pub struct BrowseEntries<'a> {
 
 impl<'a> BrowseEntries<'a> {
     /// Returns an iterator that merges two sorted slices, which have no name in common.
-    fn new(mut rest: [&'a [BrowseEntry]; 2]) -> BrowseEntries<'a> {
-        let len = match rest {
-            [[a, ..], [b, ..]] => {
-                if b.name < a.name {
-                    rest.reverse();
-                }
-                rest[0].partition_point(|entry| entry.name < rest[1][0].name)
-            }
-            [a, b] => {
-                return BrowseEntries { run: if a.is_empty() { b } else { a }, rest: [&[]; 2] };
-            }
+    fn new([one, other]: [&'a [BrowseEntry]; 2]) -> BrowseEntries<'a> {
+        let (leading, trailing) = match (one, other) {
+            ([], run) | (run, []) => return BrowseEntries { run, rest: [&[]; 2] },
+            _ if other[0].name < one[0].name => (other, one),
+            _ => (one, other),
         };
-        BrowseEntries { run: &rest[0][..len], rest: [&rest[0][len..], rest[1]] }
+        // A common name would make the run empty, and so end the iteration early.
+        let len = leading.partition_point(|entry| entry.name < trailing[0].name);
+        let (run, after_run) = leading.split_at(len);
+        BrowseEntries { run, rest: [after_run, trailing] }
     }
 }
 
@@ -253,6 +276,7 @@ impl BrowseList {
                 self.promotable -= u32::from(old.is_promotable());
             }
             Err(index) => {
+                // A name that moves from `fetched` to `local` is no change, and needs no room.
                 if !self.remove_fetched(name) {
                     if self.len() >= limit as usize {
                         return changes;
@@ -304,34 +328,66 @@ impl BrowseList {
             self.fetched_expiry = None;
         }
         self.recount();
-        sort_by_key(&mut changes, |change| change.0);
+        sort_by_key(&mut changes, |&(name, _)| name);
         changes
     }
 
     /// Merges a list that was fetched `from` another browser into this one.
     ///
-    /// Entries announced on this subnet are not overwritten. With `replaces`, earlier entries from
-    /// the same source are removed if the fetched list lacks them.
+    /// Entries announced on this subnet are not overwritten. Removals come first and make room;
+    /// if the new names still exceed `limit`, those that sort last are dropped.
     pub(super) fn merge(
         &mut self,
         list: &FetchedList,
         from: EntrySource,
         expires: SimTime,
-        replaces: bool,
+        unlisted: Unlisted,
         limit: u32,
     ) -> ListChanges {
+        let Renewal { is_listed, renewed, unknown } = self.renew(list, from, expires);
+        let replaces = matches!(unlisted, Unlisted::Remove);
+        // The earliest expiry is tracked on the way, which saves `recount` a pass over `fetched`.
+        let mut first_expiry = if renewed > 0 { expires } else { SimTime::MAX };
+        let mut changes = Vec::new();
+        if renewed < self.fetched.len() {
+            let mut is_listed = is_listed.into_iter();
+            self.fetched.retain(|old| {
+                let is_replaced = is_listed.next() == Some(false) && replaces && old.from == from;
+                if is_replaced {
+                    changes.push((old.name, false));
+                } else {
+                    first_expiry = first_expiry.min(old.expires);
+                }
+                !is_replaced
+            });
+        }
+        let new = self.admissible(unknown, limit);
+        if !new.is_empty() {
+            changes.extend(new.iter().map(|entry| (entry.name, true)));
+            insert_sorted(&mut self.fetched, new);
+            first_expiry = first_expiry.min(expires);
+        }
+        self.fetched_expiry = Some(first_expiry);
+        self.recount();
+        changes
+    }
+
+    /// Updates the entries of `fetched` that `list` has, without adding or removing any.
+    #[inline]
+    fn renew(&mut self, list: &FetchedList, from: EntrySource, expires: SimTime) -> Renewal {
         let mut is_listed = vec![false; self.fetched.len()];
+        // The index at which the next entry is expected.
         let mut next = 0;
         let mut renewed = 0;
-        let mut new = Vec::new();
+        let mut unknown = Vec::new();
         // Iterator adapters would not be inlined, and this loop is the hottest of a large domain.
         for part in &list.parts {
             for position in 0..part.len() {
                 let entry = part.get(position);
-                // The list is usually sorted and much like the previous one, so that most entries are
-                // found without converting or searching for their names.
+                // The list is usually sorted and much like the previous one, so that most entries
+                // are found without converting or searching for their names.
                 let place = match self.fetched.get(next) {
-                    Some(own) if own.padded_name() == entry.name => Ok(next),
+                    Some(old) if old.padded_name() == entry.name => Ok(next),
                     _ => search_near(&self.fetched, next, entry.name.name(Suffix::WORKSTATION)),
                 };
                 match place {
@@ -344,26 +400,17 @@ impl BrowseList {
                         renewed += 1;
                     }
                     Err(index) => {
-                        new.push(BrowseEntry::new(entry, from, expires));
+                        unknown.push(BrowseEntry::new(entry, from, expires));
                         next = index;
                     }
                 }
             }
         }
-        let mut first_expiry = if renewed > 0 { expires } else { SimTime::MAX };
-        let mut changes = Vec::new();
-        if renewed < self.fetched.len() {
-            let mut is_listed = is_listed.into_iter();
-            self.fetched.retain(|own| {
-                let is_replaced = is_listed.next() == Some(false) && replaces && own.from == from;
-                if is_replaced {
-                    changes.push((own.name, false));
-                } else {
-                    first_expiry = first_expiry.min(own.expires);
-                }
-                !is_replaced
-            });
-        }
+        Renewal { is_listed, renewed, unknown }
+    }
+
+    /// Sorts `new`, and drops repeated names, local names and the entries that exceed `limit`.
+    fn admissible(&self, mut new: Vec<BrowseEntry>, limit: u32) -> Vec<BrowseEntry> {
         if !new.is_sorted_by(|a, b| a.name < b.name) {
             sort_by_key(&mut new, |entry| entry.name);
             new.dedup_by_key(|entry| entry.name);
@@ -371,21 +418,14 @@ impl BrowseList {
         let mut local = self.local.iter().map(|entry| entry.name).peekable();
         new.retain(|entry| !skip_past(&mut local, entry.name));
         new.truncate((limit as usize).saturating_sub(self.len()));
-        if !new.is_empty() {
-            changes.extend(new.iter().map(|entry| (entry.name, true)));
-            insert_sorted(&mut self.fetched, new);
-            first_expiry = first_expiry.min(expires);
-        }
-        self.fetched_expiry = Some(first_expiry);
-        self.recount();
-        changes
+        new
     }
 
     /// Replaces the contents with a copy of `other` and returns the changes.
     pub(super) fn copy_from(&mut self, other: &BrowseList) -> ListChanges {
-        let only_in = |a: &BrowseList, b: &BrowseList, is_new| {
-            let mut others = b.entries().map(|entry| entry.name).peekable();
-            let missing = a.entries().filter(|entry| !skip_past(&mut others, entry.name));
+        let only_in = |list: &BrowseList, excluded: &BrowseList, is_new| {
+            let mut others = excluded.entries().map(|entry| entry.name).peekable();
+            let missing = list.entries().filter(|entry| !skip_past(&mut others, entry.name));
             Vec::from_iter(missing.map(|entry| (entry.name, is_new)))
         };
         let changes = [only_in(self, other, false), only_in(other, self, true)].concat();
@@ -410,11 +450,13 @@ impl BrowseList {
     }
 }
 
+/// Searches for `name`, ignoring its suffix. The result is that of [`slice::binary_search`].
 fn search(entries: &[BrowseEntry], name: NetbiosName) -> Result<usize, usize> {
     let name = name.with_suffix(Suffix::WORKSTATION);
     // A list has rarely stayed in the cache, so both candidates for the next probe are prefetched.
     let mut first = 0;
     let mut len = entries.len();
+    // The last entry that is not above `name`, if there is one, stays in `first..first + len`.
     while len > 1 {
         let half = len / 2;
         len -= half;
@@ -452,6 +494,7 @@ fn insert_sorted(entries: &mut Vec<BrowseEntry>, new: Vec<BrowseEntry>) {
     // The copies only make room. The merge runs backwards, so that no entry is moved twice.
     entries.reserve_exact(new.len());
     entries.extend_from_slice(&new);
+    // `before` new entries sort before `entry`, so an old one above it moves up by `before + 1`.
     for (before, entry) in new.into_iter().enumerate().rev() {
         while unmoved > 0 && entries[unmoved - 1].name > entry.name {
             entries.swap(unmoved - 1, unmoved + before);

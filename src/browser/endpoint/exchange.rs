@@ -10,7 +10,7 @@ use super::state::{Fetch, FetchPurpose, Pending, ScheduledFetch, Timer};
 use crate::datagram::DatagramRoute;
 use crate::fetch::{FetchRequest, FetchResult, FetchedList, ListQuestion, ServerEntry};
 use crate::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
-use crate::list::EntrySource;
+use crate::list::{EntrySource, Unlisted};
 use crate::profile::MaintainServerList;
 use crate::wire::browse::{BrowseFrame, PaddedName, ServerType};
 use crate::wire::datagram::PORT;
@@ -286,8 +286,9 @@ impl BrowserContext<'_> {
         let profile = self.profile;
         let expires =
             self.now.time + profile.max_ttl.unwrap_or(profile.backup_periodicity) * PERIODS_KEPT;
+        let unlisted = if profile.nmbd { Unlisted::Keep } else { Unlisted::Remove };
         self.modify_list(kind, |list| {
-            list.merge(fetched, from, expires, !profile.nmbd, profile.entries_max)
+            list.merge(fetched, from, expires, unlisted, profile.entries_max)
         });
     }
 }

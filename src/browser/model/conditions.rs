@@ -1,5 +1,13 @@
 //! Conditions on browsers for use in expectations: roles, list contents, browse results and frame
 //! counts.
+//!
+//! Each keyword's function reads its keys and returns a `Condition`. The test itself is a struct
+//! or closure that looks for a mismatch, from which both the verdict and the failure text follow.
+//!
+//! A condition names the events that can change its value (`concerns`). That filter must cover
+//! everything that the test reads, or a change goes unnoticed. The attached facts matter too:
+//! `BrowserCheck` is the question for the investigator, and `ExpectedServers` and `CountedFrames`
+//! tell the history what to record.
 
 use super::descriptions::{describe_electorate, describe_role};
 use super::events::{BrowseRequestEvent, BrowserStatus, EventKind, event_of};
@@ -24,8 +32,8 @@ use winstorm_language::grammar::key;
 use winstorm_language::{Keys, Spanned, Value};
 use winstorm_scenario::observation::serving::{Isolated, is_isolated};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, DependsOnHistory, IntervalCondition, Keyword, Offenders, Plan,
-    PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword,
+    Condition, ConditionEvaluation, DependsOnHistory, HostTarget, IntervalCondition, Keyword,
+    Offenders, Plan, PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword,
 };
 use winstorm_sim::{HostEventKind, HostId, HostState};
 use winstorm_wire::NetbiosName;
@@ -56,7 +64,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         ),
         "A computer is visible in Network Neighborhood, whichever of these browsers the client \
          queries.",
-        |builder, entry| listed(builder, entry, true),
+        |builder, entry| listed(builder, entry, Expected::Present),
     ),
     keyword(
         key(
@@ -66,7 +74,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         ),
         "A computer that was switched off has disappeared from Network Neighborhood, or never \
          appeared there.",
-        |builder, entry| listed(builder, entry, false),
+        |builder, entry| listed(builder, entry, Expected::Absent),
     ),
     keyword(
         key(
@@ -85,7 +93,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             "The latest browse request of each given host returned a list.",
         ),
         "Each user who opens Network Neighborhood sees a list that includes the expected servers.",
-        |builder, table| browsed(builder, table, true),
+        |builder, table| browsed(builder, table, Expected::Present),
     ),
     table_keyword(
         key(
@@ -96,7 +104,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         ),
         "The user sees \"The list of servers for this workgroup is not currently available\", or \
          a server is missing from the list.",
-        |builder, table| browsed(builder, table, false),
+        |builder, table| browsed(builder, table, Expected::Absent),
     ),
     table_keyword(
         key(
@@ -111,6 +119,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
 ];
 
+/// Whether a condition expects to find what it looks for: an entry, or a list with given servers.
+#[derive(Copy, Clone, PartialEq)]
+enum Expected {
+    Present,
+    Absent,
+}
+
 fn affects_roles(what: &HostEventKind<'_>) -> bool {
     matches!(event_of(what), Some(EventKind::Status(_)))
         || what.protocol_event::<Isolated>().is_some()
@@ -123,70 +138,131 @@ fn affects_lists(what: &HostEventKind<'_>) -> bool {
     ) || what.protocol_event::<Isolated>().is_some()
 }
 
-/// Builds a condition over the electorates that `filter` selects. An electorate is the set of hosts
-/// that elect one master browser.
-///
-/// Electorates without a running host are ignored. The condition holds if at least one electorate
-/// remains and all remaining ones satisfy `fits`. An electorate whose running hosts all lack an
-/// address has no master and no list, so it satisfies the condition only if `allows_stranded`.
-fn electorate_condition(
-    description: String,
-    (plan, filter, allows_stranded): (&Plan, ElectorateFilter, bool),
-    concerns: fn(&HostEventKind<'_>) -> bool,
-    fits: impl Fn(&ElectorateState) -> bool + Copy + Send + Sync + 'static,
-    found: fn(&ElectorateState, &View<'_>) -> Option<String>,
-) -> Condition {
-    fn selected<'a>(
-        filter: ElectorateFilter,
-        view: &View<'a>,
-    ) -> impl Iterator<Item = &'a ElectorateState> {
-        let all = view
-            .history::<BrowserHistory>()
-            .into_iter()
-            .flat_map(|history| &history.census.electorates);
-        all.filter(move |state| filter.matches(&state.electorate) && state.mastership.members > 0)
+/// What a condition requires of an electorate, the set of hosts that elect one master browser.
+#[derive(Copy, Clone, PartialEq)]
+enum Requirement {
+    MasterCount(usize),
+    CompleteLists,
+}
+
+impl Requirement {
+    fn is_met_by(self, state: &ElectorateState) -> bool {
+        match self {
+            // Several masters mean a split election, which an isolated master is part of.
+            Self::MasterCount(count) if count > 1 => state.mastership.claimants.len() == count,
+            Self::MasterCount(count) => state.mastership.masters.len() == count,
+            Self::CompleteLists => state.lists.missing() == 0,
+        }
     }
 
-    let is_leased = |host: &HostId| !allows_stranded && plan.hosts[host.index()].obtains_address;
-    let leased = Arc::new(LeasedBrowsers::new(plan, plan.browsers().filter(is_leased), filter));
-    let stranded = move |view: &View<'_>| {
-        leased.first_stranded(&view.history::<BrowserHistory>()?.census, view.world)
-    };
-    let first_stranded = stranded.clone();
-    let now = move |view: &View<'_>| {
-        Some(
-            selected(filter, view).next().is_some()
-                && selected(filter, view).all(fits)
-                && first_stranded(view).is_none(),
-        )
-    };
-    let concerns = move |what: &HostEventKind<'_>| {
-        matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved)
-            || concerns(what)
-    };
+    fn is_affected_by(self, what: &HostEventKind<'_>) -> bool {
+        if matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved) {
+            return true;
+        }
+        match self {
+            Self::MasterCount(_) => affects_roles(what),
+            Self::CompleteLists => affects_lists(what),
+        }
+    }
+}
 
-    Condition::level(description, Vec::new(), concerns, now, move |view| {
-        if let Some(host) = stranded(view) {
+/// A test of the electorates that `filter` selects.
+///
+/// Electorates without a running host are ignored. The test passes if at least one electorate
+/// remains and all remaining ones meet the requirement. An electorate whose running hosts all lack
+/// an address is stranded: it has no master and no list, so it passes only if no master is wanted.
+struct ElectorateTest {
+    filter: ElectorateFilter,
+    requirement: Requirement,
+    /// The browsers that fail the test if they are stranded.
+    leased: LeasedBrowsers,
+}
+
+impl ElectorateTest {
+    fn new(plan: &Plan, filter: ElectorateFilter, requirement: Requirement) -> ElectorateTest {
+        let allows_stranded = requirement == Requirement::MasterCount(0);
+        let is_leased =
+            |host: &HostId| !allows_stranded && plan.hosts[host.index()].obtains_address;
+        let leased = LeasedBrowsers::new(plan, plan.browsers().filter(is_leased), filter);
+        ElectorateTest { filter, requirement, leased }
+    }
+
+    fn into_condition(self, description: String) -> Condition {
+        let requirement = self.requirement;
+        let test = Arc::new(self);
+        let (for_text, for_offenders) = (test.clone(), test.clone());
+        Condition::level(
+            description,
+            Vec::new(),
+            move |what| requirement.is_affected_by(what),
+            move |view| Some(test.passes(view)),
+            move |view| for_text.describe(view),
+        )
+        .with_offenders(move |view| for_offenders.offenders(view))
+    }
+
+    fn selected<'a>(&self, view: &View<'a>) -> impl Iterator<Item = &'a ElectorateState> {
+        let history = view.history::<BrowserHistory>();
+        let states = history.into_iter().flat_map(|history| &history.census.electorates);
+        states
+            .filter(|state| self.filter.matches(&state.electorate) && state.mastership.members > 0)
+    }
+
+    fn first_stranded(&self, view: &View<'_>) -> Option<HostId> {
+        self.leased.first_stranded(&view.history::<BrowserHistory>()?.census, view.world)
+    }
+
+    fn passes(&self, view: &View<'_>) -> bool {
+        self.selected(view).next().is_some()
+            && self.selected(view).all(|state| self.requirement.is_met_by(state))
+            && self.first_stranded(view).is_none()
+    }
+
+    /// Returns the electorate to show in a report: the first that fails, or else the first.
+    fn example<'a>(&self, view: &View<'a>) -> Option<&'a ElectorateState> {
+        let failing = self.selected(view).find(|state| !self.requirement.is_met_by(state));
+        failing.or_else(|| self.selected(view).next())
+    }
+
+    fn describe(&self, view: &View<'_>) -> Option<String> {
+        if let Some(host) = self.first_stranded(view) {
             let name = view.plan.name_of(host);
             return Some(format!("{name} has no IP address, and its subnet has no browser"));
         }
-        // `false` sorts first, so this is the first electorate that does not fit, if there is one.
-        let Some(mismatch) = selected(filter, view).min_by_key(|state| fits(state)) else {
+        let Some(state) = self.example(view) else {
             return Some("no matching host with the browser service is running".into());
         };
-        Some(format!(
-            "{}: {}",
-            describe_electorate(view.plan, &mismatch.electorate),
-            found(mismatch, view)?
-        ))
-    })
-    .with_offenders(move |view| {
-        let Some(mismatch) = selected(filter, view).min_by_key(|state| fits(state)) else {
-            return Offenders::default();
+        let finding = match self.requirement {
+            Requirement::MasterCount(_) => describe_masters(state, view.plan),
+            Requirement::CompleteLists => describe_first_gap(state, view)?,
         };
-        let masters = mismatch.mastership.masters.iter().map(|&(host, _)| host);
-        Offenders::hosts(masters).with_object(mismatch.electorate.group.text())
-    })
+        Some(format!("{}: {finding}", describe_electorate(view.plan, &state.electorate)))
+    }
+
+    fn offenders(&self, view: &View<'_>) -> Offenders {
+        let Some(state) = self.example(view) else { return Offenders::default() };
+        let masters = state.mastership.masters.iter().map(|&(host, _)| host);
+        Offenders::hosts(masters).with_object(state.electorate.group.text())
+    }
+}
+
+fn describe_masters(state: &ElectorateState, plan: &Plan) -> String {
+    let hosts = Vec::from_iter(state.mastership.masters.iter().map(|&(host, _)| host));
+    match hosts.len() {
+        0 => "no host is master browser".into(),
+        1 => format!("the master browser is {}", hosts_by_name(plan, &hosts)),
+        _ => format!("the master browsers are {}", hosts_by_name(plan, &hosts)),
+    }
+}
+
+fn describe_first_gap(state: &ElectorateState, view: &View<'_>) -> Option<String> {
+    let (server, browser) = state.lists.first_missing()?;
+    let Some((host, _)) = browser else {
+        return Some("no host maintains a browse list".into());
+    };
+    let name = view.history::<BrowserHistory>()?.census.names[server].text();
+    let who = view.plan.name_of(host);
+    Some(format!("{who} does not list {name} ({} missing in total)", state.lists.missing()))
 }
 
 #[derive(Keys)]
@@ -207,25 +283,9 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
     let are = if count == 1 { "is" } else { "are" };
     let masters = amounts::plural(count, "master browser");
     let description = format!("there {are} {masters}{}{each}", filter.describe(&builder.plan));
-    // A check for several masters looks for a split election, which an isolated master is part of.
-    let fits = move |ElectorateState { mastership, .. }: &ElectorateState| {
-        count == if count > 1 { mastership.claimants.len() } else { mastership.masters.len() }
-    };
-    let condition = electorate_condition(
-        description,
-        (&builder.plan, filter, count == 0),
-        affects_roles,
-        fits,
-        |state, view| {
-            let hosts = Vec::from_iter(state.mastership.masters.iter().map(|&(host, _)| host));
-            if hosts.is_empty() {
-                return Some("no host is master browser".into());
-            }
-            let is = if hosts.len() > 1 { "s are" } else { " is" };
-            Some(format!("the master browser{is} {}", hosts_by_name(view.plan, &hosts)))
-        },
-    );
-    let condition = condition.with_fact(BrowserCheck::Masters(filter, count));
+    let test = ElectorateTest::new(&builder.plan, filter, Requirement::MasterCount(count));
+    let condition =
+        test.into_condition(description).with_fact(BrowserCheck::Masters(filter, count));
     Some(if count > 1 { condition.with_fact(SeveralMasters(filter)) } else { condition })
 }
 
@@ -236,23 +296,8 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
     }
     let filter = read_filter(builder, &FilterKeys::read(entry.node.keys()), entry.key_span)?;
     let description = format!("the browse lists{} are complete", filter.describe(&builder.plan));
-    let fits = |state: &ElectorateState| state.lists.missing() == 0;
-    let condition = electorate_condition(
-        description,
-        (&builder.plan, filter, false),
-        affects_lists,
-        fits,
-        |state, view| {
-            let (server, browser) = state.lists.first_missing()?;
-            let Some((host, _)) = browser else {
-                return Some("no host maintains a browse list".into());
-            };
-            let name = view.history::<BrowserHistory>()?.census.names[server].text();
-            let who = view.plan.name_of(host);
-            Some(format!("{who} does not list {name} ({} missing in total)", state.lists.missing()))
-        },
-    );
-    Some(condition.with_fact(BrowserCheck::Complete(filter)))
+    let test = ElectorateTest::new(&builder.plan, filter, Requirement::CompleteLists);
+    Some(test.into_condition(description).with_fact(BrowserCheck::Complete(filter)))
 }
 
 const ROLE_NAMES: &[&str] = &["master", "backup", "potential", "non-browser", "domain-master"];
@@ -276,19 +321,10 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         format!("the role of {} is {}", builder.describer().hosts(&hosts), keys.role?.text()?);
     // `domain-master` gives `None`, because a host has that role beside its `BrowserRole`.
     let role = BrowserRole::from_item(keys.role?, &BrowserRole::KIND);
-    let has = move |status: &BrowserStatus| {
-        role.map_or(status.is_domain_master, |role| status.role == role)
-    };
-    let all = hosts.clone();
+    let checked = hosts.clone();
     let check = BrowserCheck::Role(hosts.clone(), role);
-    let mismatch = move |view: &View<'_>| {
-        all.iter().copied().find(|&host| {
-            let serves =
-                |status: &BrowserStatus| !(status.keeps_list() && is_isolated(host, view.world));
-            !view.world.host(host).is_running()
-                || !browser_statuses(host, view.world).filter(|status| serves(status)).any(has)
-        })
-    };
+    let mismatch =
+        move |view: &View<'_>| checked.iter().copied().find(|&host| !has_role(host, role, view));
     let condition = unless(description, hosts, affects_roles, mismatch, |host, view| {
         let status = browser_statuses(host, view.world).next();
         let is = match view.world.host(host).state() {
@@ -299,6 +335,55 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         format!("{} is {is}", view.plan.name_of(host))
     });
     Some(condition.with_fact(check).with_fact(DependsOnHistory))
+}
+
+/// Returns `true` if `host` acts in `role` on some adapter. `None` stands for the domain master.
+fn has_role(host: HostId, role: Option<BrowserRole>, view: &View<'_>) -> bool {
+    let acts_in_role = |status: &BrowserStatus| {
+        // A master or backup that is cut off from its subnet serves no client.
+        let is_cut_off = status.keeps_list() && is_isolated(host, view.world);
+        !is_cut_off && role.map_or(status.is_domain_master, |role| status.role == role)
+    };
+    view.world.host(host).is_running() && browser_statuses(host, view.world).any(acts_in_role)
+}
+
+/// The test of `in_browse_list` and `not_in_browse_list`.
+struct ListTest {
+    entries: Vec<(ListKind, NetbiosName)>,
+    expected: Expected,
+    /// The `at` key, which is resolved anew for each test.
+    at: Option<HostTarget>,
+    /// All hosts whose lists may be tested.
+    candidates: Vec<HostId>,
+}
+
+impl ListTest {
+    /// Returns the selected hosts that serve a list now.
+    fn keepers(&self, view: &View<'_>) -> Vec<HostId> {
+        let mut hosts = match &self.at {
+            Some(at) => at.resolve(&self.candidates, view.world),
+            None => self.candidates.clone(),
+        };
+        let census = view.history::<BrowserHistory>().map(|history| &history.census);
+        hosts.retain(|&host| census.is_some_and(|census| census.serves_list(host)));
+        hosts
+    }
+
+    fn mismatch(&self, view: &View<'_>) -> Option<ListMismatch> {
+        let wanted = self.expected == Expected::Present;
+        let hosts = self.keepers(view);
+        if wanted && hosts.is_empty() {
+            return Some(ListMismatch::NoList);
+        }
+        for host in hosts {
+            for &(kind, name) in &self.entries {
+                if lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted) {
+                    return Some(ListMismatch::Entry(host, name));
+                }
+            }
+        }
+        None
+    }
 }
 
 /// The reason that `in_browse_list` or `not_in_browse_list` does not hold.
@@ -325,7 +410,8 @@ struct ListedKeys<'a> {
     at: Option<&'a Item>,
 }
 
-fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
+fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, expected: Expected) -> Option<Condition> {
+    let wanted = expected == Expected::Present;
     let keys = ListedKeys::read(entry.node.table()?);
     let (entries, what) = entries_in(builder, &keys, entry.key_span)?;
     let at = match keys.at {
@@ -339,32 +425,17 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let noun = if at.as_ref().is_some_and(|at| at.hosts.len() == 1) { "list" } else { "lists" };
     let description = format!("{what} {are}{not} in the browse {noun} of {whose}");
 
-    let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
-    let about = all.clone();
+    let candidates =
+        at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
+    let about = candidates.clone();
     let objects = Vec::from_iter(entries.iter().map(|(_, name)| name.text()));
     let check = BrowserCheck::Listed { entries: entries.clone(), at: at.clone(), is_in: wanted };
 
-    let keepers = move |view: &View<'_>| {
-        let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
-        let census = view.history::<BrowserHistory>().map(|history| &history.census);
-        hosts.retain(|&host| census.is_some_and(|census| census.serves_list(host)));
-        hosts
-    };
-    let current_keepers = keepers.clone();
-    let mismatch = move |view: &View<'_>| {
-        let hosts = keepers(view);
-        if wanted && hosts.is_empty() {
-            return Some(ListMismatch::NoList);
-        }
-        for host in hosts {
-            for &(kind, name) in &entries {
-                if lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted) {
-                    return Some(ListMismatch::Entry(host, name));
-                }
-            }
-        }
-        None
-    };
+    let test = Arc::new(ListTest { entries, expected, at, candidates });
+    let for_subject = test.clone();
+    // An entry's absence proves nothing while there is no list.
+    let has_subject = move |view: &View<'_>| wanted || !for_subject.keepers(view).is_empty();
+    let mismatch = move |view: &View<'_>| test.mismatch(view);
     let condition = unless(description, about, affects_lists, mismatch, move |mismatch, view| {
         let ListMismatch::Entry(host, name) = mismatch else {
             return "none of these hosts maintains a browse list".into();
@@ -372,12 +443,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
     });
-    let condition = condition.with_objects(objects);
-    Some(
-        condition
-            .only_while(move |view| wanted || !current_keepers(view).is_empty())
-            .with_fact(check),
-    )
+    Some(condition.with_objects(objects).only_while(has_subject).with_fact(check))
 }
 
 /// Reads the servers (`hosts`) and domains (`domains`) named in `keys`. Returns each name with the
@@ -423,7 +489,47 @@ struct BrowsedKeys<'a> {
     shows: Option<&'a Item>,
 }
 
-fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<Condition> {
+/// The test of `browse_succeeds` and `browse_fails`.
+struct BrowseTest {
+    clients: Vec<HostId>,
+    /// The servers that a list must have to count as a success.
+    servers: Vec<NetbiosName>,
+    /// The words for `servers` in a report.
+    phrase: String,
+    expected: Expected,
+}
+
+impl BrowseTest {
+    /// Describes the first client whose latest result is not as expected.
+    fn mismatch(&self, view: &View<'_>) -> Option<String> {
+        let latest = view.history::<BrowserHistory>()?.requests.latest.iter();
+        let mut asked =
+            latest.filter(|(host, _)| host.index_in(&self.clients).is_some()).peekable();
+        if asked.peek().is_none() {
+            return Some("no host has requested a browse list yet".to_string());
+        }
+        for (&host, result) in asked {
+            let first_missing = result
+                .shown
+                .as_ref()
+                .map(|shown| self.servers.iter().find(|name| !shown.contains(name)));
+            let shows_all = first_missing == Ok(None);
+            if shows_all == (self.expected == Expected::Present) {
+                continue;
+            }
+            let who = view.plan.name_of(host);
+            return Some(match first_missing {
+                Ok(None) => format!("the result on {who} showed {}", self.phrase),
+                Ok(Some(name)) => format!("the result on {who} did not show {}", name.text()),
+                Err(why) => format!("{who} received no browse list: {why}"),
+            });
+        }
+        None
+    }
+}
+
+fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, expected: Expected) -> Option<Condition> {
+    let wanted = expected == Expected::Present;
     let keys = BrowsedKeys::read(table);
     let hosts = named_browsers(builder, keys.hosts?)?;
     let shows = match keys.shows {
@@ -443,37 +549,17 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     let does = if wanted { "shows" } else { "does not show" };
     let description = format!("browsing from {who} {does} {what}");
 
-    let all = hosts.clone();
     let looked_for = ExpectedServers(names.clone());
     let check =
         BrowserCheck::Browsed { hosts: hosts.clone(), shows: names.clone(), succeeds: wanted };
-    let mismatch = move |view: &View<'_>| {
-        let latest = view.history::<BrowserHistory>()?.requests.latest.iter();
-        let mut asked = latest.filter(|(host, _)| host.index_in(&all).is_some()).peekable();
-        if asked.peek().is_none() {
-            return Some("no host has requested a browse list yet".to_string());
-        }
-        for (&host, result) in asked {
-            let lacks =
-                result.shown.as_ref().map(|shown| names.iter().find(|name| !shown.contains(name)));
-            let shows_all = lacks == Ok(None);
-            if shows_all == wanted {
-                continue;
-            }
-            let who = view.plan.name_of(host);
-            return Some(match lacks {
-                Ok(None) => format!("the result on {who} showed {what}"),
-                Ok(Some(name)) => format!("the result on {who} did not show {}", name.text()),
-                Err(why) => format!("{who} received no browse list: {why}"),
-            });
-        }
-        None
-    };
+    let test =
+        Arc::new(BrowseTest { clients: hosts.clone(), servers: names, phrase: what, expected });
+    let mismatch = move |view: &View<'_>| test.mismatch(view);
     let concerns = |what: &HostEventKind<'_>| {
         matches!(what.protocol_event(), Some(BrowseRequestEvent::Finished(..)))
     };
     Some(
-        unless(description, hosts, concerns, mismatch, |found, _| found)
+        unless(description, hosts, concerns, mismatch, |text, _| text)
             .with_objects(looked_for.0.iter().map(|name| name.text()))
             .with_fact(looked_for)
             .with_fact(check),
@@ -502,16 +588,17 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
     let hosts = named_browsers(builder, keys.hosts?)?;
     let who = builder.describer().hosts(&hosts);
-    let many = range.describe(|n| n.to_string());
+    let limits = range.describe(|count| count.to_string());
     let frame = keys.frame?;
-    let description = format!("the number of {} frames sent by {who} is {many}", keyword_of(frame));
-    let which = CountedFrames(frame, hosts.clone());
-    let reported = which.clone();
+    let description =
+        format!("the number of {} frames sent by {who} is {limits}", keyword_of(frame));
+    let counted = CountedFrames(frame, hosts.clone());
+    let fact = counted.clone();
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| {
             let sent = view
                 .history::<BrowserHistory>()
-                .map_or(0, |history| history.sent.within(&which, within));
+                .map_or(0, |history| history.sent.within(&counted, within));
             let frames = amounts::plural(sent, "frame");
             (range.holds(sent as u64), frames + &amounts::during(within, view.planned_end()))
         }),
@@ -519,7 +606,7 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
         is_final: Box::new(move |holds| range.is_final(holds)),
     };
     let evaluation = ConditionEvaluation::Interval(interval);
-    Some(Condition::new(description, hosts, evaluation).with_fact(reported))
+    Some(Condition::new(description, hosts, evaluation).with_fact(fact))
 }
 
 /// Builds a condition that holds as long as `mismatch` returns `None`. Otherwise `describe` turns
@@ -532,6 +619,6 @@ fn unless<T>(
     describe: impl Fn(T, &View<'_>) -> String + Send + Sync + 'static,
 ) -> Condition {
     let check = mismatch.clone();
-    let found = move |view: &View<'_>| mismatch(view).map(|mismatch| describe(mismatch, view));
-    Condition::level(description, about, concerns, move |view| Some(check(view).is_none()), found)
+    let finding = move |view: &View<'_>| mismatch(view).map(|mismatch| describe(mismatch, view));
+    Condition::level(description, about, concerns, move |view| Some(check(view).is_none()), finding)
 }

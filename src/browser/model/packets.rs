@@ -1,4 +1,10 @@
 //! Describes datagrams, browser frames (MS-BRWS 2.2) and list sessions as text.
+//!
+//! There are two independent views: `packet` gives a label and one line of text, and `fields` the
+//! decoded fields of each layer. Triggers and message faults select packets by label, so a label is
+//! part of the scenario language and must be listed in `KINDS`.
+//!
+//! A payload may be corrupted or hold only part of a message. Nothing here may panic on one.
 
 use crate::wire::browse::{
     BrowseFrame, Criteria, RESET_CLEAR_ALL, RESET_STOP, RESET_STOP_MASTER, ServerType, peek_frame,
@@ -53,6 +59,16 @@ const KINDS: &[&str] = &[
     "other reply",
 ];
 
+/// The names of SMB commands, for both labels and fields.
+const SMB_COMMANDS: &[(u8, &str)] = &[
+    (smb::TRANSACTION, "transaction"),
+    (smb::NEGOTIATE, "negotiate"),
+    (smb::SESSION_SETUP, "session setup"),
+    (smb::TREE_CONNECT, "tree connect"),
+    (smb::TREE_DISCONNECT, "tree disconnect"),
+    (smb::LOGOFF, "logoff"),
+];
+
 fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     if header.has_port(session::PORT) {
         return Some(describe_session(payload));
@@ -77,21 +93,48 @@ fn describe_frame(
     to: NetbiosName,
     frame: BrowseFrame<'_>,
 ) -> PacketDescription {
+    let label = match keyword_of(frame.kind()) {
+        "election" => "election frame".into(),
+        "reset" => "reset request".into(),
+        keyword => keyword.replace('-', " "),
+    };
+    let subject = match &frame {
+        BrowseFrame::HostAnnouncement(announcement)
+        | BrowseFrame::DomainAnnouncement(announcement) => {
+            to_netbios_name(announcement.name.text(), Suffix::WORKSTATION)
+        }
+        _ => to,
+    };
+    PacketDescription {
+        about: vec![subject.text()],
+        transaction: transaction_of(header, &frame),
+        ..PacketDescription::new(label, frame_text(to, frame))
+    }
+}
+
+/// Returns the number that pairs a backup list request with its response. Each client chooses its
+/// own tokens, so the number includes the client's address.
+fn transaction_of(header: &PacketHeader, frame: &BrowseFrame<'_>) -> Option<u64> {
+    let (client, token) = match *frame {
+        BrowseFrame::GetBackupListRequest { token, .. } => (header.source, token),
+        BrowseFrame::GetBackupListResponse { token, .. } => (header.destination, token),
+        _ => return None,
+    };
+    Some(u64::from(client.ip().to_bits()) << 32 | u64::from(token))
+}
+
+/// Returns a noun phrase for `frame`, which is addressed to the name `to`.
+fn frame_text(to: NetbiosName, frame: BrowseFrame<'_>) -> String {
     let text = |name: &[u8]| to_netbios_name(name, Suffix::WORKSTATION).text();
     let domain = to.text();
     let ms = |ms: u32| SimDuration::from_millis(ms.into());
-    let mut about = domain.clone();
-    let mut transaction = None;
-    let transaction_of = |client: std::net::SocketAddrV4, token| {
-        Some(u64::from(client.ip().to_bits()) << 32 | u64::from(token))
-    };
-    let description = match frame {
+    match frame {
         BrowseFrame::HostAnnouncement(announcement) => {
-            about = text(announcement.name.text());
+            let name = text(announcement.name.text());
             let period = ms(announcement.period_ms);
             match announcement.server_type {
-                ServerType::NONE => format!("a shutdown announcement for {about} in {domain}"),
-                _ => format!("a host announcement for {about} in {domain} (next in {period})"),
+                ServerType::NONE => format!("a shutdown announcement for {name} in {domain}"),
+                _ => format!("a host announcement for {name} in {domain} (next in {period})"),
             }
         }
         BrowseFrame::LocalMasterAnnouncement(announcement) => {
@@ -101,8 +144,8 @@ fn describe_frame(
             )
         }
         BrowseFrame::DomainAnnouncement(announcement) => {
-            about = text(announcement.name.text());
-            format!("a domain announcement for {about}")
+            let name = text(announcement.name.text());
+            format!("a domain announcement for {name}")
         }
         BrowseFrame::LanManAnnouncement { name, .. } => {
             format!("a LAN Manager announcement for {}", text(name))
@@ -116,12 +159,10 @@ fn describe_frame(
             let uptime = ms(election.uptime_ms);
             format!("an election frame for {domain}: criteria {criteria:#010x}, uptime {uptime}")
         }
-        BrowseFrame::GetBackupListRequest { token, .. } => {
-            transaction = transaction_of(header.source, token);
+        BrowseFrame::GetBackupListRequest { .. } => {
             format!("a backup list request for {domain}")
         }
-        BrowseFrame::GetBackupListResponse { token, names } => {
-            transaction = transaction_of(header.destination, token);
+        BrowseFrame::GetBackupListResponse { names, .. } => {
             format!("a backup list response: {}", abbreviate_list(names.iter().map(text)))
         }
         BrowseFrame::BecomeBackup { name } => {
@@ -130,67 +171,62 @@ fn describe_frame(
         BrowseFrame::MasterAnnouncement { name } => {
             format!("a master announcement for {}", text(name))
         }
-        BrowseFrame::ResetState { options } => {
-            let actions = [
-                (RESET_STOP_MASTER, "stop being the master browser"),
-                (RESET_CLEAR_ALL, "discard its lists"),
-                (RESET_STOP, "stop its service"),
-            ];
-            let mut asked = Vec::new();
-            for (flag, action) in actions {
-                if options & flag != 0 {
-                    asked.push(action);
-                }
-            }
-            if asked.is_empty() {
-                format!("a browser reset request with no known option ({options:#04x})")
-            } else {
-                format!("a reset request that tells the browser to {}", asked.join(" and "))
-            }
-        }
-    };
-    let label = match keyword_of(frame.kind()) {
-        "election" => "election frame".into(),
-        "reset" => "reset request".into(),
-        keyword => keyword.replace('-', " "),
-    };
-    PacketDescription {
-        about: vec![about],
-        transaction,
-        ..PacketDescription::new(label, description)
+        BrowseFrame::ResetState { options } => reset_text(options),
     }
 }
 
+fn reset_text(options: u8) -> String {
+    let actions = [
+        (RESET_STOP_MASTER, "stop being the master browser"),
+        (RESET_CLEAR_ALL, "discard its lists"),
+        (RESET_STOP, "stop its service"),
+    ];
+    let mut asked = Vec::new();
+    for (flag, action) in actions {
+        if options & flag != 0 {
+            asked.push(action);
+        }
+    }
+    if asked.is_empty() {
+        format!("a browser reset request with no known option ({options:#04x})")
+    } else {
+        format!("a reset request that tells the browser to {}", asked.join(" and "))
+    }
+}
+
+/// Describes a TCP segment by the session packet that it starts with.
 fn describe_session(payload: &[u8]) -> PacketDescription {
-    let new = |label: &str, text: String| PacketDescription::new(label, text);
-    let part = || new("browse list", format!("{} bytes of a long browse list", payload.len()));
-    let Ok(Some((packet, _))) = SessionPacket::decode(payload) else { return part() };
-    let header = match packet {
+    // Segments are not reassembled. One that cannot be decoded is taken for a part of a list.
+    let list_part = || {
+        let text = format!("{} bytes of a long browse list", payload.len());
+        PacketDescription::new("browse list", text)
+    };
+    let Ok(Some((packet, _))) = SessionPacket::decode(payload) else { return list_part() };
+    match packet {
         SessionPacket::Request([called, _]) => {
-            return new("session request", format!("a session request for {}", called.0));
+            PacketDescription::new("session request", format!("a session request for {}", called.0))
         }
         SessionPacket::Accepted => {
-            return PacketDescription::new("session accepted", "a positive session response");
+            PacketDescription::new("session accepted", "a positive session response")
         }
         SessionPacket::Refused(code) => {
-            return new("session refused", format!("a negative session response, code {code:#x}"));
+            let text = format!("a negative session response, code {code:#x}");
+            PacketDescription::new("session refused", text)
         }
-        SessionPacket::KeepAlive => {
-            return PacketDescription::routine("keep-alive", "a keep-alive");
-        }
+        SessionPacket::KeepAlive => PacketDescription::routine("keep-alive", "a keep-alive"),
         SessionPacket::Message(bytes) => match SmbMessage::decode(bytes) {
-            Ok(message) => message.header,
-            Err(_) => return part(),
+            Ok(message) => describe_smb(&message),
+            Err(_) => list_part(),
         },
-    };
-    let command = match header.command {
-        smb::TRANSACTION => "browse list",
-        smb::NEGOTIATE => "negotiate",
-        smb::SESSION_SETUP => "session setup",
-        smb::TREE_CONNECT => "tree connect",
-        smb::TREE_DISCONNECT => "tree disconnect",
-        smb::LOGOFF => "logoff",
-        _ => "other",
+    }
+}
+
+fn describe_smb(message: &SmbMessage<'_>) -> PacketDescription {
+    let header = message.header;
+    let command = match SMB_COMMANDS.iter().find(|&&(code, _)| code == header.command) {
+        Some(&(smb::TRANSACTION, _)) => "browse list",
+        Some(&(_, name)) => name,
+        None => "other",
     };
     let label = format!("{command} {}", if header.is_reply { "reply" } else { "request" });
     let error = match header.status {
@@ -204,6 +240,8 @@ fn describe_session(payload: &[u8]) -> PacketDescription {
 
 /// The name of the field that gives the length of data that cannot be decoded.
 const UNDECODED: &str = "Partial or malformed message";
+
+const RAP_HEADING: &str = "Remote Administration Protocol";
 
 /// The common bits of a server type (MS-RAP 2.5.5.2.1).
 const SERVER_TYPES: &[(u32, &str)] = &[
@@ -230,7 +268,12 @@ const SERVER_TYPES: &[(u32, &str)] = &[
 /// Appends the fields of a datagram, or of the whole packets that a TCP segment starts with.
 fn fields(header: &PacketHeader, mut payload: &[u8], out: &mut PacketFields) {
     if !header.has_port(session::PORT) {
-        if datagram_fields(payload, out.heading(0, "NetBIOS Datagram Service")).is_none() {
+        out.heading(0, "NetBIOS Datagram Service");
+        if let Ok(packet) = DatagramPacket::decode(payload)
+            && let Some(&message_type) = payload.first()
+        {
+            datagram_fields(message_type, packet, out);
+        } else {
             out.length(UNDECODED, payload.len());
         }
         return;
@@ -244,9 +287,8 @@ fn fields(header: &PacketHeader, mut payload: &[u8], out: &mut PacketFields) {
     }
 }
 
-/// Appends the fields of a datagram (RFC 1002 4.4). Returns `None` if the datagram is malformed.
-fn datagram_fields(payload: &[u8], out: &mut PacketFields) -> Option<()> {
-    let packet = DatagramPacket::decode(payload).ok()?;
+/// Appends the fields of a datagram (RFC 1002 4.4).
+fn datagram_fields(message_type: u8, packet: DatagramPacket<'_>, out: &mut PacketFields) {
     let types = [
         (0x10, "direct unique"),
         (0x11, "direct group"),
@@ -256,7 +298,7 @@ fn datagram_fields(payload: &[u8], out: &mut PacketFields) -> Option<()> {
         (0x15, "positive query response"),
         (0x16, "negative query response"),
     ];
-    out.code("Message type", *payload.first()?, &types)
+    out.code("Message type", message_type, &types)
         .flags("Flags", packet.flags.0, &[(2, "first fragment"), (1, "more fragments")])
         .hex("Datagram ID", packet.id)
         .field("Source", packet.source);
@@ -265,7 +307,7 @@ fn datagram_fields(payload: &[u8], out: &mut PacketFields) -> Option<()> {
             out.netbios_name("Source name", &from.0, &from.1)
                 .netbios_name("Destination name", &to.0, &to.1)
                 .length("User data", data.len());
-            let Ok(write) = MailslotWrite::decode(data) else { return Some(()) };
+            let Ok(write) = MailslotWrite::decode(data) else { return };
             out.heading(0, "SMB mailslot write").field("Mailslot name", printable(write.name));
             match BrowseFrame::decode(write.name, write.data) {
                 Ok(frame) => frame_fields(frame, out),
@@ -278,7 +320,6 @@ fn datagram_fields(payload: &[u8], out: &mut PacketFields) -> Option<()> {
         DatagramBody::Error(code) => out.hex("Error code", code),
         DatagramBody::Query { name, .. } => out.netbios_name("Destination name", &name.0, &name.1),
     };
-    Some(())
 }
 
 fn frame_fields<'a>(frame: BrowseFrame<'_>, out: &'a mut PacketFields) -> &'a mut PacketFields {
@@ -371,63 +412,60 @@ fn session_fields(stream: &[u8], out: &mut PacketFields) -> Option<usize> {
 /// Appends the fields of an SMB header (MS-CIFS 2.2.3.1), and of the list call that may follow.
 fn smb_fields(message: &SmbMessage<'_>, out: &mut PacketFields) {
     let header = message.header;
-    let commands = [
-        (smb::TRANSACTION, "transaction"),
-        (smb::NEGOTIATE, "negotiate"),
-        (smb::SESSION_SETUP, "session setup"),
-        (smb::TREE_CONNECT, "tree connect"),
-        (smb::TREE_DISCONNECT, "tree disconnect"),
-        (smb::LOGOFF, "logoff"),
-    ];
+
     let statuses = [
         (0, "success"),
         (smb::ACCESS_DENIED, "access denied"),
         (smb::NOT_SUPPORTED, "not supported"),
     ];
     out.heading(0, "Server Message Block")
-        .code("Command", header.command, &commands)
+        .code("Command", header.command, SMB_COMMANDS)
         .code("Status", header.status, &statuses)
         .field("Direction", if header.is_reply { "reply" } else { "request" })
         .field("Tree ID", header.tree)
         .field("Process ID", header.process)
         .field("User ID", header.user)
         .field("Multiplex ID", header.multiplex);
-    if header.command == smb::TRANSACTION {
-        list_call_fields(message, out);
+    match header.command {
+        smb::TRANSACTION if header.is_reply => list_response_fields(message, out),
+        smb::TRANSACTION => list_request_fields(message, out),
+        _ => {}
     }
 }
 
-/// Appends the fields of a list request or response (MS-RAP 2.5.5). Returns `None` if the
-/// transaction does not hold a whole one.
-fn list_call_fields(message: &SmbMessage<'_>, out: &mut PacketFields) -> Option<()> {
-    const TITLE: &str = "Remote Administration Protocol";
-    if message.header.is_reply {
-        let [(parameters, _), (data, _)] = message.transaction_part().ok()?.fragments;
-        let (status, entries) = rap::ResponseEntries::decode(parameters, data.to_vec()).ok()?;
-        let statuses = [
-            (0, "success"),
-            (rap::INVALID_FUNCTION, "invalid function"),
-            (rap::CALL_NOT_SUPPORTED, "not supported"),
-            (rap::NOT_ACCEPTED, "request not accepted"),
-            (rap::MORE_DATA, "more data"),
-            (rap::INTERNAL_ERROR, "internal error"),
-            (rap::NO_BROWSERS, "no browser servers found"),
-        ];
-        out.heading(0, TITLE).code("Status", status, &statuses);
-        out.field("Entries returned", entries.len()).list(entries.iter(), |out, server| {
-            out.flags(&name_text(server.name.text()), server.server_type.0, SERVER_TYPES)
-        });
-    } else {
-        let call = rap::ServerEnum::decode(message.transaction().ok()?.parameters).ok()?;
-        let types = if call.types == ServerType::ALL { &[(u32::MAX, "all")] } else { SERVER_TYPES };
-        out.heading(0, TITLE)
-            .field("Opcode", if call.first.is_some() { "NetServerEnum3" } else { "NetServerEnum2" })
-            .length("Receive buffer size", call.buffer.into())
-            .flags("Server type", call.types.0, types)
-            .field("Domain", name_text(call.domain))
-            .list(call.first, |out, name| out.field("First name to return", name_text(name)));
-    }
-    Some(())
+/// Appends the fields of a list response (MS-RAP 2.5.5), if the transaction holds a whole one.
+fn list_response_fields(message: &SmbMessage<'_>, out: &mut PacketFields) {
+    let Ok(part) = message.transaction_part() else { return };
+    let [(parameters, _), (data, _)] = part.fragments;
+    let Ok((status, entries)) = rap::ResponseEntries::decode(parameters, data.to_vec()) else {
+        return;
+    };
+    let statuses = [
+        (0, "success"),
+        (rap::INVALID_FUNCTION, "invalid function"),
+        (rap::CALL_NOT_SUPPORTED, "not supported"),
+        (rap::NOT_ACCEPTED, "request not accepted"),
+        (rap::MORE_DATA, "more data"),
+        (rap::INTERNAL_ERROR, "internal error"),
+        (rap::NO_BROWSERS, "no browser servers found"),
+    ];
+    out.heading(0, RAP_HEADING).code("Status", status, &statuses);
+    out.field("Entries returned", entries.len()).list(entries.iter(), |out, server| {
+        out.flags(&name_text(server.name.text()), server.server_type.0, SERVER_TYPES)
+    });
+}
+
+/// Appends the fields of a list request (MS-RAP 2.5.5), if the transaction holds a whole one.
+fn list_request_fields(message: &SmbMessage<'_>, out: &mut PacketFields) {
+    let Ok(transaction) = message.transaction() else { return };
+    let Ok(call) = rap::ServerEnum::decode(transaction.parameters) else { return };
+    let types = if call.types == ServerType::ALL { &[(u32::MAX, "all")] } else { SERVER_TYPES };
+    out.heading(0, RAP_HEADING)
+        .field("Opcode", if call.first.is_some() { "NetServerEnum3" } else { "NetServerEnum2" })
+        .length("Receive buffer size", call.buffer.into())
+        .flags("Server type", call.types.0, types)
+        .field("Domain", name_text(call.domain))
+        .list(call.first, |out, name| out.field("First name to return", name_text(name)));
 }
 
 fn name_text(name: &[u8]) -> String {

@@ -1,5 +1,14 @@
 //! Ports 138 and 139 of a simulated host: connects [`BrowserHost`] to the simulated network and to
 //! the host's NetBT.
+//!
+//! Every input and deadline goes through `drive`, which carries out the machine's outputs and then
+//! emits any change of status. The census of browsers is built from those events, so each status
+//! that was emitted must be withdrawn when its adapter goes away.
+//!
+//! The machine and `adapters` are created together in `boot` and dropped together in
+//! `on_host_down`; the machine's adapter numbers are indices into `adapters`. Both also run
+//! while the host stays on, if it loses its address or NetBIOS. `suspended` bridges such a gap, so
+//! a setting that can change meanwhile must be written there as well as sent to the machine.
 
 use super::descriptions::log_entry;
 use super::events::{
@@ -31,6 +40,7 @@ use winstorm_sim::{
     HostContext, HostEventKind, HostId, HostNotice, HostState, LogEntry, Received, Service,
     ServiceProcess, StopKind, Subscription, World,
 };
+use winstorm_wire::name_calls::NameReply;
 use winstorm_wire::name_notices::{
     NetbiosSwitched, PrimaryController, VirtualNameChange, VirtualNameStatus,
 };
@@ -64,6 +74,7 @@ pub(super) struct BrowserService {
 /// A cluster address that the host holds.
 #[derive(Debug)]
 struct VirtualAddress {
+    /// The number by which notices refer to the address.
     number: u16,
     subnet: SubnetId,
     /// The network names that are online at the address, with suffix `<00>`.
@@ -179,7 +190,25 @@ impl BrowserService {
         self.drive(cx, |machine, now, out| machine.handle(input, now, out));
     }
 
+    /// Tracks a cluster's network name, which is announced while its `<20>` name is held.
+    fn on_virtual_name_change(&mut self, change: &VirtualNameChange, cx: &mut HostContext<'_>) {
+        let &VirtualNameChange { number, name, state } = change;
+        if name.suffix() != Suffix::SERVER {
+            return;
+        }
+        let mut addresses = self.virtual_addresses.iter_mut();
+        let Some(address) = addresses.find(|address| address.number == number) else { return };
+        let name = name.with_suffix(Suffix::WORKSTATION);
+        address.names.retain(|&online| online != name);
+        if state == VirtualNameStatus::Held {
+            address.names.push(name);
+        }
+        let is_graceful = state == VirtualNameStatus::Released;
+        self.announce_virtual_names(is_graceful, cx);
+    }
+
     /// Passes the network names that are online on this host to the browser of each adapter.
+    /// Unless `is_graceful`, the names that have gone are dropped without an announcement.
     fn announce_virtual_names(&mut self, is_graceful: bool, cx: &mut HostContext<'_>) {
         for adapter in 0..self.adapters.len() as u8 {
             let subnet = self.adapters[usize::from(adapter)].subnet;
@@ -203,6 +232,7 @@ impl BrowserService {
         let mut out = cx.take_outbox();
         act(machine, cx.now(), &mut out);
 
+        // The outputs refer to bytes in `out`. The emptied vector goes back for its capacity.
         let mut items = std::mem::take(&mut out.items);
         for output in items.drain(..) {
             self.apply(output, &out, cx);
@@ -210,11 +240,13 @@ impl BrowserService {
         out.items = items;
         cx.shared::<SpareOutbox<_>>().put_back(out);
 
+        // An adapter's first status is emitted only when its browser reports a role.
         for adapter in 0..self.adapters.len() {
             if self.adapters[adapter].status.is_some() {
                 self.emit_status(adapter as u8, cx);
             }
         }
+        // This calls `drive` again, so it comes after all outputs have been carried out.
         while let Some(stream) = self.streams.broken.pop() {
             self.handle_input(BrowserInput::Stream(stream, SessionEvent::Closed), cx);
         }
@@ -247,7 +279,7 @@ impl BrowserService {
             BrowserOutput::Listen { adapter, topic, on } => {
                 listen(bound(adapter).subnet, topic, on, cx);
                 if !on && self.adapters.len() > 1 {
-                    self.set_subscriptions(true, cx);
+                    self.subscribe_all(cx);
                 }
             }
             BrowserOutput::Sniff { adapter, on } => {
@@ -258,14 +290,16 @@ impl BrowserService {
             BrowserOutput::Browsed { request, servers } => {
                 cx.emit_event(BrowseRequestEvent::Finished(request, servers));
             }
-            BrowserOutput::Observed(adapter, seen) => self.observed(adapter, seen, cx),
+            BrowserOutput::Observed(adapter, observation) => {
+                self.observed(adapter, observation, cx)
+            }
         }
     }
 
-    fn observed(&mut self, adapter: u8, seen: BrowserObservation, cx: &mut HostContext<'_>) {
+    fn observed(&mut self, adapter: u8, observation: BrowserObservation, cx: &mut HostContext<'_>) {
         use BrowserObservation::*;
         let domain = self.plan.config.domain;
-        let event = match seen {
+        let event = match observation {
             Role(_) => return self.emit_status(adapter, cx),
             Event(event, name) => {
                 return cx.emit(HostEventKind::Logged(LogEntry { name, ..log_entry(event) }));
@@ -273,7 +307,9 @@ impl BrowserService {
             Contest(step) => EventKind::Contest(domain, step),
             NoDomainMaster => EventKind::NoDomainMaster,
             Election(cause) => EventKind::Election(domain, cause),
-            ForeignElection(of) => EventKind::Election(of, ElectionCause::ClientUnanswered),
+            ForeignElection(foreign) => {
+                EventKind::Election(foreign, ElectionCause::ClientUnanswered)
+            }
             Listed(kind, changes) => EventKind::Listed(kind, changes),
             Fetched(from, outcome) => EventKind::Fetched(from, outcome),
             Announced(name, period) => EventKind::Announced(name, period),
@@ -315,8 +351,8 @@ impl BrowserService {
         let keeps_list = status.keeps_list();
         emit(EventKind::Status(Some(status)));
         if keeps_list && let Some(list) = machine.list(adapter, ListKind::Servers) {
-            let all = list.entries().map(|entry| (entry.name, true));
-            emit(EventKind::Listed(ListKind::Servers, all.collect()));
+            let added = list.entries().map(|entry| (entry.name, true));
+            emit(EventKind::Listed(ListKind::Servers, added.collect()));
         }
     }
 
@@ -333,6 +369,14 @@ impl BrowserService {
             let event = EventKind::Received(kind, *received.from.ip());
             cx.emit_event(AdapterEvent(adapter, event));
         }
+    }
+
+    fn subscribe_all(&self, cx: &mut HostContext<'_>) {
+        self.set_subscriptions(true, cx);
+    }
+
+    fn unsubscribe_all(&self, cx: &mut HostContext<'_>) {
+        self.set_subscriptions(false, cx);
     }
 
     /// Subscribes the host to all topics of the state machine, or unsubscribes it from all if
@@ -421,6 +465,7 @@ impl Service for BrowserService {
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        // Counting no wake-up resumes sniffing if the second in which it was suppressed is over.
         for bound in self.adapters.iter_mut().filter(|bound| bound.sniffing.is_wanted) {
             bound.sniffing.count(0, bound.subnet, cx);
         }
@@ -437,6 +482,7 @@ impl Service for BrowserService {
             sniffing: Sniffing::default(),
             status: None,
         };
+        // The number of adapters must fit into a `u8`.
         self.adapters = cx.adapters().map(bind).take(u8::MAX.into()).collect();
         self.adapters.shrink_to_fit();
 
@@ -458,7 +504,8 @@ impl Service for BrowserService {
     }
 
     fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
-        self.set_subscriptions(false, cx);
+        // The machine and the adapters are still needed to name the subscriptions.
+        self.unsubscribe_all(cx);
         for (adapter, bound) in (0..).zip(self.adapters.drain(..)) {
             if bound.status.is_some() {
                 cx.emit_event(AdapterEvent(adapter, EventKind::Status(None)));
@@ -490,10 +537,10 @@ impl Service for BrowserService {
             return;
         }
 
-        self.set_subscriptions(false, cx);
+        self.unsubscribe_all(cx);
         let first = &mut self.adapters[0];
         (first.interface, first.subnet, first.address) = cx.adapter();
-        self.set_subscriptions(true, cx);
+        self.subscribe_all(cx);
         self.handle_input(BrowserInput::Moved(self.adapters[0].address), cx);
     }
 
@@ -509,7 +556,7 @@ impl Service for BrowserService {
     }
 
     fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
-        if let Some(reply) = notice.downcast_ref() {
+        if let Some(reply) = notice.downcast_ref::<NameReply>() {
             self.handle_input(BrowserInput::Name(reply), cx);
         } else if let Some(&NetbiosSwitched(is_on)) = notice.downcast_ref() {
             if is_on { self.boot(cx) } else { self.on_host_down(StopKind::ShutDown, cx) }
@@ -519,17 +566,8 @@ impl Service for BrowserService {
                 settings.was_promoted = is_primary;
             }
             self.handle_input(BrowserInput::PrimaryController(is_primary), cx);
-        } else if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref()
-            && name.suffix() == Suffix::SERVER
-            && let Some(address) =
-                self.virtual_addresses.iter_mut().find(|address| address.number == number)
-        {
-            let name = name.with_suffix(Suffix::WORKSTATION);
-            address.names.retain(|&own| own != name);
-            if state == VirtualNameStatus::Held {
-                address.names.push(name);
-            }
-            self.announce_virtual_names(state == VirtualNameStatus::Released, cx);
+        } else if let Some(change) = notice.downcast_ref::<VirtualNameChange>() {
+            self.on_virtual_name_change(change, cx);
         } else if let Some(&HostNotice::AddressUp { number, interface, .. }) = notice.downcast_ref()
         {
             let (_, subnet, _) = cx.adapter_of(interface);

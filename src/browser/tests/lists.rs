@@ -3,6 +3,7 @@
 use super::bench::*;
 use crate::ListKind::{Domains, Servers};
 use crate::fetch::{FetchFailure, ServerEntry};
+use crate::list::Unlisted;
 use crate::wire::browse::PaddedName;
 use proptest::prelude::*;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
@@ -42,7 +43,7 @@ fn check_list(steps: Vec<(usize, Vec<u8>, u64)>) {
                 for letter in &letters {
                     model.entry(*letter).or_insert(BrowseEntry::new(entry(letter), from, time));
                 }
-                list.merge(&letters.iter().map(entry).collect(), from, time, true, 99)
+                list.merge(&letters.iter().map(entry).collect(), from, time, Unlisted::Remove, 99)
             }
             5 => {
                 model.remove(&letters[0]);

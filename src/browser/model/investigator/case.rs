@@ -36,8 +36,14 @@ pub(super) struct Entry {
     pub name: NetbiosName,
 }
 
-/// An inquiry into browsers. The methods that explain something return `Some(())` if they have
-/// reported a cause.
+/// The sign that a cause has been added to the inquiry.
+pub(super) struct Reported;
+
+/// An inquiry into browsers.
+///
+/// The methods that explain something return `Option<Reported>`. `None` means that the method has
+/// found no cause, so that the caller can try the next explanation. Each call may report, so the
+/// order of the calls is the precedence of the causes.
 pub(super) struct Case<'a, 'i> {
     pub plan: &'a Plan,
     pub world: &'a World,
@@ -56,9 +62,9 @@ impl<'a, 'i> Case<'a, 'i> {
         code: &'static str,
         summary: String,
         suspects: impl IntoIterator<Item = Suspect>,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         self.inquiry.conclude(host, kind, code, summary, suspects);
-        Some(())
+        Some(Reported)
     }
 
     /// Returns the latest events on `host`, which must have a browser.
@@ -134,14 +140,14 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Reports that a host takes no part in browsing now, if that is so.
-    pub(super) fn absent(&mut self, host: HostId) -> Option<()> {
+    pub(super) fn absent(&mut self, host: HostId) -> Option<Reported> {
         let name = self.inquiry.name(host);
         let reason = netbios_unavailable(host, self.world);
         if reason.is_none() && browser_statuses(host, self.world).next().is_some() {
             return self.self_assigned(host);
         }
         if self.inquiry.ask(&HostUnavailable(host)).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         match reason {
             Some(is) => {
@@ -161,7 +167,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Reports why `host` has a self-assigned or foreign address, if that separates it from other
     /// browsers.
-    pub(super) fn self_assigned(&mut self, host: HostId) -> Option<()> {
+    pub(super) fn self_assigned(&mut self, host: HostId) -> Option<Reported> {
         let is_unrouted = |browser: Browser<'_>| browser.status.electorate.unrouted.is_some();
         let is_host_unrouted =
             self.browsers().any(|browser| browser.host == host && is_unrouted(browser));
@@ -174,14 +180,14 @@ impl<'a, 'i> Case<'a, 'i> {
         if self.world.host(host).address().is_link_local() {
             cause.summary = format!("{name} has only a self-assigned address. {}", cause.summary);
         }
-        Some(())
+        Some(Reported)
     }
 
     /// Reports that a fault has crashed the browser service of `host`, if that is so.
-    pub(super) fn crashed(&mut self, host: HostId, context: &str) -> Option<()> {
+    pub(super) fn crashed(&mut self, host: HostId, context: &str) -> Option<Reported> {
         let cause = self.inquiry.ask(&CrashedService::new(host, SERVICE, (self.now, self.now)))?;
         cause.summary.insert_str(0, context);
-        Some(())
+        Some(Reported)
     }
 
     /// Asks why packets from `from` did not reach the browser `to` in a period. `context` is a
@@ -193,12 +199,12 @@ impl<'a, 'i> Case<'a, 'i> {
         port: Port,
         (since, until): (SimTime, SimTime),
         context: &str,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let to = self.address_of(to);
         let cause =
             self.inquiry.ask(&Unreachable { from, to, port, since, until: until.min(self.now) })?;
         cause.summary = format!("{context} {}", cause.summary);
-        Some(())
+        Some(Reported)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Explains the result of a client's browse request.
 
-use super::case::{ATTEMPT, Browser, Case, Entry, before, earlier_by};
+use super::case::{ATTEMPT, Browser, Case, Entry, Reported, before, earlier_by};
 use crate::BrowserProfile;
 use crate::model::events::Electorate;
 use crate::model::history::requests::BrowseResult;
@@ -27,13 +27,13 @@ impl<'a> Case<'a, '_> {
         host: HostId,
         shows: &[NetbiosName],
         succeeds: bool,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let BrowseResult { at, shown: outcome, .. } = self.history.requests.latest.get(&host)?;
         let Some(own) = self.browsers().find(|browser| browser.host == host) else {
             return if outcome.is_err() && succeeds { self.absent(host) } else { None };
         };
         if succeeds && self.self_assigned(host).is_some() {
-            return Some(());
+            return Some(Reported);
         }
 
         let group = self.details(host).foreign_domain.unwrap_or(own.status.electorate.group);
@@ -90,14 +90,14 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports that `host` last browsed at `at`, before `event`.
-    fn too_early(&mut self, host: HostId, at: SimTime, event: &str) -> Option<()> {
+    fn too_early(&mut self, host: HostId, at: SimTime, event: &str) -> Option<Reported> {
         let summary = format!("{} last browsed at {at}, before {event}.", self.inquiry.name(host));
         self.report(host, Timer, "browser.browsed-too-early", summary, [])
     }
 
     /// Reports that the last list that `client` got from one of `keepers` ended at 64 KB, if that
     /// is so.
-    fn truncated(&mut self, client: HostId, keepers: &[Browser<'_>]) -> Option<()> {
+    fn truncated(&mut self, client: HostId, keepers: &[Browser<'_>]) -> Option<Reported> {
         let count = self.history.requests.latest[&client].length;
         if count < FULL_RESPONSE {
             return None;
@@ -120,7 +120,7 @@ impl<'a> Case<'a, '_> {
         client: Browser<'a>,
         electorate: &Electorate,
         at: SimTime,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let host = client.host;
         let name = self.inquiry.name(client.host);
         let Some(master) = self.master_of(electorate) else {
@@ -159,7 +159,11 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains why `client` found no browser to ask, given that `electorate` has no master.
-    fn no_master_to_ask(&mut self, client: Browser<'_>, electorate: &Electorate) -> Option<()> {
+    fn no_master_to_ask(
+        &mut self,
+        client: Browser<'_>,
+        electorate: &Electorate,
+    ) -> Option<Reported> {
         let Electorate { subnet, group, .. } = *electorate;
         let nearby_master = self.browsers().find(|browser| {
             let theirs = &browser.status.electorate;
@@ -175,7 +179,10 @@ impl<'a> Case<'a, '_> {
         // A foreign domain can also be browsed through its domain master.
         if self.domain_master(electorate).is_some() {
             let name = group.with_suffix(Suffix::DOMAIN_MASTER);
-            return self.inquiry.ask(&UnresolvedName { client: client.host, name }).map(drop);
+            return self
+                .inquiry
+                .ask(&UnresolvedName { client: client.host, name })
+                .map(|_| Reported);
         }
         let member = self.plan.browsers().find(|&host| self.plan.workgroup_of(host) == group)?;
         self.no_master(electorate).or_else(|| self.no_domain_master(member, group))

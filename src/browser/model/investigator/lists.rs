@@ -1,13 +1,20 @@
 //! Follows an entry from its server to a browse list or a client, and explains where it stopped or
 //! why it has not gone.
+//!
+//! An entry passes from its server to the master of the server's subnet (the `origin`), then to the
+//! domain master (the `hub`), to the other masters, and to their backups. `missing` finds the last
+//! list on that way that has the entry, and explains the next hop. `stale` finds the first place
+//! that still has the entry, because that copy keeps all later ones alive.
+//!
+//! Hops that worked must be noted before the cause is reported, or they are not part of its path.
 
-use super::case::{Browser, Case, Entry, earlier_by};
+use super::case::{Browser, Case, Entry, Reported, earlier_by};
 use crate::model::descriptions::describe_role;
 use crate::model::events::Electorate;
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::model::service::machine_of;
 use crate::wire::datagram::PORT;
-use crate::{BrowserProfile, EntrySource, ListKind, MaintainServerList};
+use crate::{BrowseEntry, BrowserProfile, EntrySource, ListKind, MaintainServerList};
 use winstorm_base::SimTime;
 use winstorm_language::document::quoted;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
@@ -17,35 +24,31 @@ use winstorm_scenario::{MissingName, Port, Suspect, unavailable_reason};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
+/// The value of `entries_max` that is suggested for a full list.
+const SUGGESTED_ENTRIES_MAX: u32 = 100_000;
+
 impl<'a> Case<'a, '_> {
     /// Explains why the list of `browser` lacks an entry.
-    pub(super) fn missing(&mut self, browser: Browser<'a>, entry: Entry) -> Option<()> {
+    pub(super) fn missing(&mut self, browser: Browser<'a>, entry: Entry) -> Option<Reported> {
         let electorate = &browser.status.electorate;
         let name = entry.name.text();
         let Some(master) = self.master_of(electorate) else { return self.no_master(electorate) };
         if self.absent(browser.host).or_else(|| self.absent(master.host)).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         if self.entry(master, entry).is_some() {
             self.note_listed(master, entry);
             return self.backup_behind(browser, master, &format!("has no entry for {name}"));
         }
 
-        let is_origin = |other: &Browser<'_>| {
-            let theirs = &other.status.electorate;
-            other.status.is_master()
-                && (theirs.group, &theirs.scope) == (electorate.group, &electorate.scope)
-                && self
-                    .entry(*other, entry)
-                    .is_some_and(|kept| kept.is_local() || kept.from == EntrySource::Wins)
-        };
-        let Some(origin) = self.browsers().find(is_origin) else {
+        let Some(origin) = self.origin_of(entry, electorate) else {
             return match entry.kind {
                 ListKind::Servers => self.unannounced(master, entry.name),
                 ListKind::Domains => self.unknown_domain(master, entry.name),
             };
         };
         self.note_listed(origin, entry);
+        // `master` lacks the entry, so an origin in the same electorate is a second master.
         if origin.status.electorate == *electorate {
             let filter =
                 ElectorateFilter { group: Some(electorate.group), subnet: Some(electorate.subnet) };
@@ -55,22 +58,39 @@ impl<'a> Case<'a, '_> {
         let subnet = &self.plan.subnets[electorate.subnet.index()].name;
         let hop = format!("{} is the master browser of {subnet}", self.inquiry.name(master.host));
         self.inquiry.passed(master.host, "browser.master-elected", hop);
-        if self.is_full(master, entry.kind).is_some() {
-            return Some(());
+        if self.list_full(master, entry.kind).is_some() {
+            return Some(Reported);
         }
         self.not_merged(origin, master, entry)
     }
 
+    /// Returns a master in the domain and scope of `electorate` that has `entry` at first hand:
+    /// from an announcement or from WINS, and not from another browser.
+    fn origin_of(&self, entry: Entry, electorate: &Electorate) -> Option<Browser<'a>> {
+        let is_first_hand = |kept: &BrowseEntry| kept.is_local() || kept.from == EntrySource::Wins;
+        self.browsers().find(|&browser| {
+            browser.status.is_master()
+                && browser.status.electorate.group == electorate.group
+                && browser.status.electorate.scope == electorate.scope
+                && self.entry(browser, entry).is_some_and(is_first_hand)
+        })
+    }
+
     /// Explains why an entry has not passed from the master `origin` through the domain master to
     /// `master`, which is on another subnet.
-    fn not_merged(&mut self, origin: Browser<'a>, master: Browser<'a>, entry: Entry) -> Option<()> {
+    fn not_merged(
+        &mut self,
+        origin: Browser<'a>,
+        master: Browser<'a>,
+        entry: Entry,
+    ) -> Option<Reported> {
         let electorate = &master.status.electorate;
         let name = entry.name.text();
         let Some(hub) = self.domain_master(electorate) else {
             return self.no_domain_master(origin.host, electorate.group);
         };
         if self.absent(hub.host).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         if !hub.status.is_master() && !self.profile(hub.host).nmbd {
             let context = "The PDC merges lists only while it is the master of its own subnet. ";
@@ -81,16 +101,17 @@ impl<'a> Case<'a, '_> {
         let Some(&holder) = adapters.iter().find(|&&adapter| self.entry(adapter, entry).is_some())
         else {
             return self
-                .is_full(hub, entry.kind)
+                .list_full(hub, entry.kind)
                 .or_else(|| self.exchange(origin, hub, hub.host, &name));
         };
         self.note_listed(holder, entry);
 
         let is_split = adapters.iter().any(|&adapter| self.entry(adapter, entry).is_none());
         let fetched = self.history.fetches.latest(master.host, self.plan.listed_as(hub.host));
-        if is_split
-            && (master.host == hub.host || fetched.is_some_and(|fetch| fetch.outcome.is_ok()))
-        {
+        // The separate lists are to blame only if nothing else keeps the master from the hub.
+        let reaches_hub =
+            master.host == hub.host || fetched.is_some_and(|fetch| fetch.outcome.is_ok());
+        if is_split && reaches_hub {
             let subnet = &self.plan.subnets[holder.status.electorate.subnet.index()].name;
             let summary = format!(
                 "The domain master browser {} is multihomed and keeps a separate list for each \
@@ -121,28 +142,31 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports that a browser's list has no room, if that is so.
-    fn is_full(&mut self, browser: Browser<'_>, kind: ListKind) -> Option<()> {
+    fn list_full(&mut self, browser: Browser<'_>, kind: ListKind) -> Option<Reported> {
         let host = browser.host;
-        let most = self.profile(browser.host).entries_max;
+        let limit = self.profile(browser.host).entries_max;
         let list = machine_of(host, self.world)?.list(browser.adapter, kind)?;
-        if list.len() < most as usize {
+        if list.len() < limit as usize {
             return None;
         }
         let summary = format!(
-            "The browse list of {} is full: `entries_max` is {most}.",
+            "The browse list of {} is full: `entries_max` is {limit}.",
             self.inquiry.name(host)
         );
-        let suspect = self.key(host, BrowserProfile::ENTRIES_MAX, most, 100_000);
+        let suspect = self.key(host, BrowserProfile::ENTRIES_MAX, limit, SUGGESTED_ENTRIES_MAX);
         self.report(host, Setting, "browser.list-full", summary, [suspect])
     }
 
     /// Explains why no master in the domain of `reader` has heard from the server `name`.
-    fn unannounced(&mut self, reader: Browser<'a>, name: NetbiosName) -> Option<()> {
+    fn unannounced(&mut self, reader: Browser<'a>, name: NetbiosName) -> Option<Reported> {
         let Some(host) = self.plan.host_listed_as(name) else {
-            return self.inquiry.ask(&MissingName(name.with_suffix(Suffix::SERVER))).map(drop);
+            return self
+                .inquiry
+                .ask(&MissingName(name.with_suffix(Suffix::SERVER)))
+                .map(|_| Reported);
         };
         if self.absent(host).or_else(|| self.no_server_service(host, "")).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         let server = self.inquiry.name(host);
         let profile = self.profile(host);
@@ -153,20 +177,21 @@ impl<'a> Case<'a, '_> {
             return self.report(host, Setting, "browser.hidden", summary, [suspect]);
         }
 
+        // A multihomed server is judged by its adapter on the reader's subnet, or else by its last.
         let adapters = self.browsers().filter(|browser| browser.host == host);
         let nearest =
             adapters.max_by_key(|adapter| adapter.status.electorate.subnet == wanted.subnet)?;
-        let own = &nearest.status.electorate;
-        if self.apart(host, own, reader).is_some() {
-            return Some(());
+        let electorate = &nearest.status.electorate;
+        if self.other_domain_or_scope(host, electorate, reader).is_some() {
+            return Some(Reported);
         }
         self.inquiry.passed(host, "browser.announced", format!("{server} announces itself"));
-        let Some(master) = self.master_of(own) else { return self.no_master(own) };
+        let Some(master) = self.master_of(electorate) else { return self.no_master(electorate) };
         self.unheard(host, master)
     }
 
     /// Explains why `master` does not list `host`, which announces itself in the same electorate.
-    fn unheard(&mut self, host: HostId, master: Browser<'_>) -> Option<()> {
+    fn unheard(&mut self, host: HostId, master: Browser<'_>) -> Option<Reported> {
         let server = self.inquiry.name(host);
         let profile = self.profile(host);
         let other = self.inquiry.name(master.host);
@@ -186,11 +211,13 @@ impl<'a> Case<'a, '_> {
         let since = self.details(master.host).role_since;
         let period = (earlier_by(self.now, every).max(self.details(host).role_since), self.now);
         let unheard = format!("The announcements of {server} do not reach {other}.");
-        let found = self.absent(master.host).or_else(|| self.is_full(master, ListKind::Servers));
-        let port = Port::Udp(PORT);
-        let found = found.or_else(|| self.unreachable(host, master, port, period, &unheard));
-        if found.is_some() || self.now.since(since) > every {
-            return found;
+        let reported = self
+            .absent(master.host)
+            .or_else(|| self.list_full(master, ListKind::Servers))
+            .or_else(|| self.unreachable(host, master, Port::Udp(PORT), period, &unheard));
+        // The interval explains nothing once the master has been in office for longer than that.
+        if reported.is_some() || self.now.since(since) > every {
+            return reported;
         }
         let summary = format!(
             "{other} has been master browser since {since} and has not heard from {server}, which \
@@ -200,16 +227,21 @@ impl<'a> Case<'a, '_> {
         self.report(host, Timer, "browser.announcement-not-due", summary, [suspect])
     }
 
-    /// Reports that `host`, which belongs to `own`, has another domain or scope than `other`.
-    fn apart(&mut self, host: HostId, own: &Electorate, other: Browser<'_>) -> Option<()> {
+    /// Reports that `host`, a member of `electorate`, has another domain or scope than `other`.
+    fn other_domain_or_scope(
+        &mut self,
+        host: HostId,
+        electorate: &Electorate,
+        other: Browser<'_>,
+    ) -> Option<Reported> {
         let name = self.inquiry.name(host);
-        let theirs = &other.status.electorate;
-        if own.group != theirs.group {
+        let other_electorate = &other.status.electorate;
+        if electorate.group != other_electorate.group {
             let summary = format!(
                 "{name} is in {} (`nbt.domain`), but {} lists the servers of {}.",
-                own.group.text(),
+                electorate.group.text(),
                 self.inquiry.name(other.host),
-                theirs.group.text()
+                other_electorate.group.text()
             );
             let domain = |host| {
                 let domain = self.plan.nbt_of(host).and_then(|nbt| nbt.domain);
@@ -222,24 +254,24 @@ impl<'a> Case<'a, '_> {
             );
             return self.report(host, Setting, "browser.other-domain", summary, [suspect]);
         }
-        self.other_scope(host, &own.scope, other)
+        self.other_scope(host, &electorate.scope, other)
     }
 
-    /// Reports that `host`, which has the scope `own`, is in another scope than `other`.
+    /// Reports that `host`, which has `scope`, is in another scope than `other`.
     pub(super) fn other_scope(
         &mut self,
         host: HostId,
-        own: &ScopeId,
+        scope: &ScopeId,
         other: Browser<'_>,
-    ) -> Option<()> {
-        let theirs = &other.status.electorate.scope;
-        if theirs == own {
+    ) -> Option<Reported> {
+        let other_scope = &other.status.electorate.scope;
+        if other_scope == scope {
             return None;
         }
 
-        let [own, theirs] =
-            [own, theirs].map(|scope| String::from_utf8_lossy(scope.as_bytes()).into_owned());
-        let [has, other_has] = [&own, &theirs].map(|scope| {
+        let [scope, other_scope] = [scope, other_scope]
+            .map(|scope| String::from_utf8_lossy(scope.as_bytes()).into_owned());
+        let [has, other_has] = [&scope, &other_scope].map(|scope| {
             if scope.is_empty() {
                 "no NetBIOS scope".to_string()
             } else {
@@ -253,30 +285,34 @@ impl<'a> Case<'a, '_> {
              browser frames."
         );
         // The suspect is a host that sets a scope.
-        let (host, own, theirs) =
-            if own.is_empty() { (other.host, theirs, own) } else { (host, own, theirs) };
-        let suspect = Suspect::new(self.inquiry.key_of(host, "nbt.scope"), own, theirs);
+        let (host, scope, other_scope) = if scope.is_empty() {
+            (other.host, other_scope, scope)
+        } else {
+            (host, scope, other_scope)
+        };
+        let suspect = Suspect::new(self.inquiry.key_of(host, "nbt.scope"), scope, other_scope);
         self.report(host, Setting, "browser.other-scope", summary, [suspect])
     }
 
     /// Explains why no master in the domain of `reader` has heard of the domain `name`.
-    fn unknown_domain(&mut self, reader: Browser<'a>, name: NetbiosName) -> Option<()> {
-        let own = &reader.status.electorate;
+    fn unknown_domain(&mut self, reader: Browser<'a>, name: NetbiosName) -> Option<Reported> {
+        let home = &reader.status.electorate;
         let members = self.browsers().filter(|browser| browser.status.electorate.group == name);
+        // A member on the reader's subnet is preferred even to a master elsewhere.
         let nearest = members.max_by_key(|member| {
-            (member.status.electorate.subnet == own.subnet, member.status.is_master())
+            (member.status.electorate.subnet == home.subnet, member.status.is_master())
         });
         let Some(nearest) = nearest else {
             return self.masters(ElectorateFilter { group: Some(name), subnet: None }, 1);
         };
-        let theirs = &nearest.status.electorate;
-        if self.other_scope(nearest.host, &theirs.scope, reader).is_some() {
-            return Some(());
+        let foreign = &nearest.status.electorate;
+        if self.other_scope(nearest.host, &foreign.scope, reader).is_some() {
+            return Some(Reported);
         }
         if !nearest.status.is_master() {
-            return self.no_master(theirs);
+            return self.no_master(foreign);
         }
-        if theirs.subnet == own.subnet {
+        if foreign.subnet == home.subnet {
             let since = self.details(nearest.host).role_since;
             let unheard = format!("The announcements of {} do not arrive.", name.text());
             return self.unreachable(
@@ -288,15 +324,28 @@ impl<'a> Case<'a, '_> {
             );
         }
 
-        // A domain on another subnet is known only by its `<1B>` name in WINS (Q140064).
-        let (Some(hub), Some(_)) = (self.domain_master(own), self.domain_master(theirs)) else {
-            let lacking = if self.domain_master(own).is_none() { reader } else { nearest };
-            return self.no_domain_master(lacking.host, lacking.status.electorate.group);
+        self.unknown_remote_domain(reader, nearest)
+    }
+
+    /// Explains why `reader` has not heard of the domain of `remote`, a master on another subnet.
+    /// Such a domain is known only by its `<1B>` name in WINS (Q140064), so both domains need a
+    /// domain master: one to register the name, and one to ask for it.
+    fn unknown_remote_domain(
+        &mut self,
+        reader: Browser<'a>,
+        remote: Browser<'a>,
+    ) -> Option<Reported> {
+        let name = remote.status.electorate.group;
+        let Some(hub) = self.domain_master(&reader.status.electorate) else {
+            return self.no_domain_master(reader.host, reader.status.electorate.group);
         };
+        if self.domain_master(&remote.status.electorate).is_none() {
+            return self.no_domain_master(remote.host, name);
+        }
         let unresolved =
             UnresolvedName { client: hub.host, name: name.with_suffix(Suffix::DOMAIN_MASTER) };
         if self.inquiry.ask(&unresolved).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         if !self.plan.uses_wins(hub.host) {
             return None;
@@ -313,7 +362,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains why the list of `browser` still has an entry.
-    pub(super) fn stale(&mut self, browser: Browser<'a>, entry: Entry) -> Option<()> {
+    pub(super) fn stale(&mut self, browser: Browser<'a>, entry: Entry) -> Option<Reported> {
         let host = match entry.kind {
             ListKind::Servers => self.plan.host_listed_as(entry.name),
             ListKind::Domains => None,
@@ -343,7 +392,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains why a running server announces itself.
-    fn still_announced(&mut self, server: Browser<'_>) -> Option<()> {
+    fn still_announced(&mut self, server: Browser<'_>) -> Option<Reported> {
         let host = server.host;
         let name = self.inquiry.name(host);
         if server.status.is_visible {
@@ -370,7 +419,7 @@ impl<'a> Case<'a, '_> {
         entry: Entry,
         expires: SimTime,
         server: Option<HostId>,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let mut rule = String::new();
         let mut suspect = None;
         if let Some(server) = server {
@@ -389,7 +438,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Explains why `browser` still has an entry of which only fetched copies remain.
-    fn stale_copy(&mut self, browser: Browser<'a>, entry: Entry) -> Option<()> {
+    fn stale_copy(&mut self, browser: Browser<'a>, entry: Entry) -> Option<Reported> {
         let name = entry.name.text();
         let electorate = &browser.status.electorate;
         let Some(master) = self.master_of(electorate) else { return self.no_master(electorate) };
@@ -398,9 +447,11 @@ impl<'a> Case<'a, '_> {
         };
 
         let hub = self.domain_master(electorate);
+        // The hub's copy, if there is one, keeps that of the master alive.
         let keeper = hub.filter(|&hub| self.entry(hub, entry).is_some()).unwrap_or(master);
         let profile = self.profile(keeper.host);
         let kept = self.entry(keeper, entry).unwrap_or(kept);
+        // The local master whose next exchange with the hub would remove the keeper's copy.
         let source = match kept.from {
             EntrySource::LocalMaster(address) => self
                 .browsers()
@@ -408,6 +459,7 @@ impl<'a> Case<'a, '_> {
             _ if hub.is_some_and(|hub| hub.host != master.host) => Some(master),
             _ => None,
         };
+        // A fetch by nmbd only adds entries, so its copies can only expire.
         if !profile.nmbd
             && let Some(source) = source
             && let Some(hub) = hub

@@ -16,7 +16,7 @@ use super::plan::{BrowserPlanExt, ElectorateFilter};
 use super::questions::BrowserCheck;
 use super::service::browser_statuses;
 use crate::{BrowserRole, ListKind};
-use case::{Case, Entry};
+use case::{Case, Entry, Reported};
 use std::any::Any;
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::{FailedMetric, HostTarget, Inquiry, MissingName, UnexpectedEvent, View};
@@ -30,7 +30,7 @@ pub(super) fn answer(history: &BrowserHistory, question: &dyn Any, inquiry: &mut
 }
 
 impl Case<'_, '_> {
-    fn answer(&mut self, question: &dyn Any) -> Option<()> {
+    fn answer(&mut self, question: &dyn Any) -> Option<Reported> {
         if let Some(check) = question.downcast_ref() {
             self.check(check)
         } else if let Some(&MissingName(name)) = question.downcast_ref() {
@@ -47,7 +47,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why no host holds `name`, if it is the `<1D>` name of a domain without a master.
-    fn missing_master_name(&mut self, name: NetbiosName) -> Option<()> {
+    fn missing_master_name(&mut self, name: NetbiosName) -> Option<Reported> {
         let filter =
             ElectorateFilter { group: Some(name.with_suffix(Suffix::WORKSTATION)), subnet: None };
         let mut members =
@@ -60,20 +60,20 @@ impl Case<'_, '_> {
     }
 
     /// Explains a fetch by one of `hosts` that has failed at this very moment, if there is one.
-    fn fetch_just_failed(&mut self, hosts: &[HostId]) -> Option<()> {
+    fn fetch_just_failed(&mut self, hosts: &[HostId]) -> Option<Reported> {
         let fetches = &self.history.fetches;
         for (host, from) in fetches.pairs() {
             if hosts.contains(&host)
                 && fetches.latest(host, from).is_some_and(|fetch| fetch.at == self.now)
                 && self.failed_fetch(host, from).is_some()
             {
-                return Some(());
+                return Some(Reported);
             }
         }
         None
     }
 
-    fn check(&mut self, check: &BrowserCheck) -> Option<()> {
+    fn check(&mut self, check: &BrowserCheck) -> Option<Reported> {
         let is_wanted = self.inquiry.is_wanted;
         match check {
             BrowserCheck::Listed { entries, at, is_in } => {
@@ -93,7 +93,9 @@ impl Case<'_, '_> {
                     .any(|status| role.map_or(status.is_domain_master, |role| status.role == role));
                 match (has, is_wanted) {
                     (false, true) => self.lacks_role(host, *role),
-                    (true, false) if *role == Some(BrowserRole::Master) => self.is_master(host),
+                    (true, false) if *role == Some(BrowserRole::Master) => {
+                        self.unwanted_master(host)
+                    }
                     _ => None,
                 }
             }),
@@ -106,7 +108,7 @@ impl Case<'_, '_> {
         entries: &[(ListKind, NetbiosName)],
         at: Option<&HostTarget>,
         is_in: bool,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let hosts = at.map(|at| at.resolve(&at.hosts, self.world));
         let is_selected = |host| hosts.as_ref().is_none_or(|hosts| hosts.contains(&host));
         let keepers = Vec::from_iter(
@@ -134,7 +136,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains the first gap in the lists of the selected electorates.
-    fn incomplete(&mut self, filter: ElectorateFilter) -> Option<()> {
+    fn incomplete(&mut self, filter: ElectorateFilter) -> Option<Reported> {
         let census = &self.history.census;
         for state in &census.electorates {
             if !filter.matches(&state.electorate) || state.mastership.members == 0 {
@@ -150,7 +152,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains a metric by the state at the end of the run, or by the latest failure.
-    fn metric(&mut self, name: &str) -> Option<()> {
+    fn metric(&mut self, name: &str) -> Option<Reported> {
         // If `name` is an instance of `metric`, `on` and `all` return the electorates it covers.
         let on = |metric: &MetricDefinition| {
             let subnet = *metric.parts(name)?.first()?;

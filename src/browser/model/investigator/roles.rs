@@ -1,7 +1,14 @@
 //! Explains the roles of browsers: why a subnet has no master or several, and why a host was or was
 //! not elected or promoted.
+//!
+//! An electorate is the set of hosts that elect one master. Roles and settings are read as they are
+//! at the time of the inquiry; of past elections, only each host's latest step is known. Where
+//! that does not show the cause, a method reports nothing.
+//!
+//! A `context` is put directly before a summary, so it is empty or ends with a space. `vacant` is
+//! a clause without a final period which states that there is no master.
 
-use super::case::{ATTEMPT, Browser, Case, earlier_by};
+use super::case::{ATTEMPT, Browser, Case, Reported, earlier_by};
 use crate::model::descriptions::{describe_electorate, describe_role};
 use crate::model::events::Electorate;
 use crate::model::history::details::Contest;
@@ -21,9 +28,28 @@ use winstorm_scenario::{Port, Suspect, host_name_at, unavailable_reason};
 use winstorm_sim::{HostId, StopKind};
 use winstorm_wire::{NetbiosName, Suffix};
 
+/// The reason why a host is not master in place of the current one.
+enum Defeat {
+    LowerOsLevel,
+    /// The host started when the master was in office, and has not stood in an election since.
+    NoElection {
+        started: SimTime,
+    },
+    MasterIsPdc,
+    MasterIsPreferred,
+    /// No setting decided the election. `ground` is a clause that says why the master won.
+    Outranked {
+        ground: &'static str,
+    },
+}
+
+fn is_preferred(profile: &BrowserProfile) -> bool {
+    profile.preferred_master == Some(true)
+}
+
 impl Case<'_, '_> {
     /// Explains why a selected electorate does not have `count` masters.
-    pub(super) fn masters(&mut self, filter: ElectorateFilter, count: usize) -> Option<()> {
+    pub(super) fn masters(&mut self, filter: ElectorateFilter, count: usize) -> Option<Reported> {
         let mut electorates = SortedMap::<_, Vec<_>>::new();
         for browser in self.browsers().filter(|browser| filter.matches(&browser.status.electorate))
         {
@@ -36,6 +62,7 @@ impl Case<'_, '_> {
             }
         }
 
+        // No selected browser is running, so the first one of the plan stands for all.
         if electorates.is_empty() {
             let plan = self.plan;
             let host = plan.browsers().find(|&host| {
@@ -51,22 +78,25 @@ impl Case<'_, '_> {
             electorates.iter().find(|(_, masters)| masters.len() != count)?;
         match masters[..] {
             [] => self.no_master(electorate),
-            [master] if count == 0 => self.is_master(master.host),
-            [one, other, ..] if masters.len() > count => {
-                let names = [one, other].map(|master| self.inquiry.name(master.host)).join(" and ");
-                let place = describe_electorate(self.plan, electorate);
-                let both = format!("{names} are both master browser of {place}.");
-                let since =
-                    self.details(one.host).role_since.max(self.details(other.host).role_since);
-                let period = (earlier_by(since, self.profile(one.host).search_wait), self.now);
-                self.unreachable(one.host, other, Port::Udp(PORT), period, &both)
-            }
+            [master] if count == 0 => self.unwanted_master(master.host),
+            [one, other, ..] if masters.len() > count => self.rival_masters(one, other),
             _ => None,
         }
     }
 
+    /// Explains why two masters of one electorate have not heard each other.
+    fn rival_masters(&mut self, one: Browser<'_>, other: Browser<'_>) -> Option<Reported> {
+        let names = [one, other].map(|master| self.inquiry.name(master.host)).join(" and ");
+        let place = describe_electorate(self.plan, &one.status.electorate);
+        let both = format!("{names} are both master browser of {place}.");
+        let since = self.details(one.host).role_since.max(self.details(other.host).role_since);
+        // The period includes the last search before the later of the two took office.
+        let period = (earlier_by(since, self.profile(one.host).search_wait), self.now);
+        self.unreachable(one.host, other, Port::Udp(PORT), period, &both)
+    }
+
     /// Explains why an electorate has no working master.
-    pub(super) fn no_master(&mut self, electorate: &Electorate) -> Option<()> {
+    pub(super) fn no_master(&mut self, electorate: &Electorate) -> Option<Reported> {
         if let Some(master) = self.master_of(electorate) {
             return self.absent(master.host);
         }
@@ -86,15 +116,16 @@ impl Case<'_, '_> {
             .and_then(|state| state.mastership.former_master())
             .filter(|&(host, _)| !is_back(host));
 
+        // `BrowserRole` is ordered by rank, so a backup browser is chosen if there is one.
         let Some(&candidate) = candidates.clone().max_by_key(|member| member.status.role) else {
             // Both causes are reported: why no host can take over, and why the last master left.
-            let found = self.no_candidate(&members, &vacant);
-            let Some((former, _)) = former else { return found };
-            return self.absent(former).or_else(|| self.crashed(former, "")).or(found);
+            let reported = self.no_candidate(&members, &vacant);
+            let Some((former, _)) = former else { return reported };
+            return self.absent(former).or_else(|| self.crashed(former, "")).or(reported);
         };
         for candidate in candidates {
             if self.name_refused(candidate.host).is_some() {
-                return Some(());
+                return Some(Reported);
             }
         }
 
@@ -111,8 +142,9 @@ impl Case<'_, '_> {
     }
 
     /// Explains why none of `members` can become master. `vacant` states that there is no master.
-    fn no_candidate(&mut self, members: &[Browser<'_>], vacant: &str) -> Option<()> {
+    fn no_candidate(&mut self, members: &[Browser<'_>], vacant: &str) -> Option<Reported> {
         // A host that could serve explains more than one that is only a client.
+        // `max_by_key` takes the last of equals, so the reversal makes it the first member.
         let member = members.iter().rev().max_by_key(|member| {
             let may_keep_list =
                 self.profile(member.host).maintain_server_list != MaintainServerList::No;
@@ -124,11 +156,12 @@ impl Case<'_, '_> {
     }
 
     /// Reports that `host` is still searching for a master, if that is so.
-    fn election_pending(&mut self, host: HostId, vacant: &str) -> Option<()> {
+    fn election_pending(&mut self, host: HostId, vacant: &str) -> Option<Reported> {
         let name = self.inquiry.name(host);
         let tries = self.profile(host).search_tries;
         let wait = self.profile(host).search_wait;
-        if self.now.since(self.details(host).role_since) > wait * u64::from(tries) + ATTEMPT {
+        let time_to_elect = wait * u64::from(tries) + ATTEMPT;
+        if self.now.since(self.details(host).role_since) > time_to_elect {
             return None;
         }
         let summary = format!(
@@ -150,12 +183,12 @@ impl Case<'_, '_> {
         former: HostId,
         term_end: SimTime,
         vacant: &str,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let host = candidate.host;
         let name = self.inquiry.name(host);
         let profile = self.profile(host);
-        let (check, suspect) = match (candidate.status.role, profile.nmbd) {
-            (BrowserRole::Backup, _) => {
+        let (check, suspect) = match candidate.status.role {
+            BrowserRole::Backup => {
                 let every = profile.backup_periodicity;
                 let check = format!(
                     "the backup browser {name} fetches its list only every {every} \
@@ -163,7 +196,7 @@ impl Case<'_, '_> {
                 );
                 (check, self.interval(host, BrowserProfile::BACKUP_PERIODICITY, every))
             }
-            (_, true) => {
+            _ if profile.nmbd => {
                 let every = profile.master_check;
                 (
                     format!("{name} checks for a master only every {every} (`master_check`)"),
@@ -189,13 +222,14 @@ impl Case<'_, '_> {
             "{vacant}: {} stopped at {since}{how}, and no host has noticed, because {check}.",
             self.inquiry.name(former)
         );
+        // A crash of the service is a cause of its own, which comes first.
         self.crashed(former, "");
         let suspects = quiet.into_iter().chain([suspect]);
         self.report(host, Timer, "browser.master-not-missed", summary, suspects)
     }
 
     /// Reports that a host won its last election but was refused the master's name, if that is so.
-    fn name_refused(&mut self, host: HostId) -> Option<()> {
+    fn name_refused(&mut self, host: HostId) -> Option<Reported> {
         let Contest { at, step: ElectionStep::Refused(by) } = self.details(host).contest? else {
             return None;
         };
@@ -218,10 +252,10 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a running host does not act as a browser. `context` precedes the reason.
-    fn non_browser(&mut self, host: HostId, context: &str) -> Option<()> {
+    fn non_browser(&mut self, host: HostId, context: &str) -> Option<Reported> {
         let name = self.inquiry.name(host);
         if self.no_server_service(host, context).or_else(|| self.crashed(host, context)).is_some() {
-            Some(())
+            Some(Reported)
         } else if self.profile(host).maintain_server_list == MaintainServerList::No {
             let summary =
                 format!("{context}{name} never acts as a browser: `maintain_server_list` is no.");
@@ -236,7 +270,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports that a host does not run the Server service, if that is so.
-    pub(super) fn no_server_service(&mut self, host: HostId, context: &str) -> Option<()> {
+    pub(super) fn no_server_service(&mut self, host: HostId, context: &str) -> Option<Reported> {
         if self.plan.nbt_of(host)?.role != Role::Minimal {
             return None;
         }
@@ -251,10 +285,14 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a host does not have `role`. `None` stands for the domain master.
-    pub(super) fn lacks_role(&mut self, host: HostId, role: Option<BrowserRole>) -> Option<()> {
+    pub(super) fn lacks_role(
+        &mut self,
+        host: HostId,
+        role: Option<BrowserRole>,
+    ) -> Option<Reported> {
         use BrowserRole::{Backup, Master, NonBrowser, Potential};
         if self.absent(host).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         let status = browser_statuses(host, self.world).next()?;
         let name = self.inquiry.name(host);
@@ -262,7 +300,7 @@ impl Case<'_, '_> {
             (NonBrowser, _) => self.non_browser(host, ""),
             (_, None) => {
                 if self.domain_name_refused(host).is_some() {
-                    return Some(());
+                    return Some(Reported);
                 }
                 let summary = format!(
                     "{name} is not the PDC, and only the PDC is the domain master browser."
@@ -270,7 +308,7 @@ impl Case<'_, '_> {
                 let suspect = self.as_domain_master(host);
                 self.report(host, Setting, "browser.not-the-pdc", summary, suspect)
             }
-            (Master, _) => self.is_master(host),
+            (Master, _) => self.unwanted_master(host),
             (_, Some(Master)) => self.not_elected(host, &status.electorate, ""),
             (Potential, Some(Backup)) => self.not_promoted(host, &status.electorate),
             (_, Some(role)) => {
@@ -291,13 +329,13 @@ impl Case<'_, '_> {
     }
 
     /// Explains why the potential browser `host` has not been promoted to backup browser.
-    fn not_promoted(&mut self, host: HostId, electorate: &Electorate) -> Option<()> {
+    fn not_promoted(&mut self, host: HostId, electorate: &Electorate) -> Option<Reported> {
         let name = self.inquiry.name(host);
         let Some(master) = self.master_of(electorate) else {
             return self.no_master(electorate);
         };
         if self.failed_fetch(host, self.plan.listed_as(master.host)).is_some() {
-            return Some(());
+            return Some(Reported);
         }
         let other = self.inquiry.name(master.host);
         let profile = self.profile(master.host);
@@ -322,73 +360,48 @@ impl Case<'_, '_> {
         host: HostId,
         electorate: &Electorate,
         context: &str,
-    ) -> Option<()> {
+    ) -> Option<Reported> {
         let Some(master) = self.master_of(electorate).map(|master| master.host) else {
             return self.no_master(electorate);
         };
+        let defeat = self.defeat(host, master)?;
         let name = self.inquiry.name(host);
         let other = self.inquiry.name(master);
         let since = self.details(master).role_since;
-        let own = self.profile(host);
-        let rival = self.profile(master);
-        let is_preferred = |profile: &BrowserProfile| profile.preferred_master == Some(true);
-        let started = self.details(host).started?;
-        let lost = self
-            .details(host)
-            .contest
-            .filter(|contest| contest.at >= started || own.os_level < rival.os_level);
-        let prefer = self.key(host, BrowserProfile::PREFERRED_MASTER, is_preferred(own), true);
-        let level = self.key(
-            host,
-            BrowserProfile::OS_LEVEL,
-            own.os_level,
-            rival.os_level.saturating_add(1),
-        );
+        let profile = self.profile(host);
+        let level = profile.os_level;
+        let master_level = self.profile(master).os_level;
+        let prefer = self.key(host, BrowserProfile::PREFERRED_MASTER, is_preferred(profile), true);
+        let raise = self.key(host, BrowserProfile::OS_LEVEL, level, master_level.saturating_add(1));
 
-        let (code, reason, suspects) = if own.os_level < rival.os_level {
-            let reason = format!(
-                "its `os_level` is {}, and that of {other} is {}",
-                own.os_level, rival.os_level
-            );
-            (
-                "browser.lower-os-level",
-                reason,
-                vec![level, self.key(master, BrowserProfile::OS_LEVEL, rival.os_level, 0)],
-            )
-        } else if lost.is_none() && since < started {
-            let reason = format!(
-                "it started later, at {started}, and does not force an election, because it is \
-                 not a preferred master"
-            );
-            ("browser.no-election", reason, vec![prefer, level])
-        } else if browser_statuses(master, self.world).any(|status| status.is_domain_master) {
-            (
-                "browser.outranked-by-pdc",
-                format!("{other} is the PDC, which wins at the same OS level"),
-                vec![level],
-            )
-        } else if is_preferred(rival) {
-            let demote = self.key(master, BrowserProfile::PREFERRED_MASTER, true, false);
-            (
-                "browser.other-preferred",
-                format!("{other} is a preferred master (`preferred_master`)"),
-                vec![demote, level],
-            )
-        } else {
-            let ground = match lost.map(|contest| contest.step) {
-                Some(ElectionStep::Outranked(_, ElectionGround::Uptime(..))) => {
-                    "it has been running for longer"
-                }
-                Some(ElectionStep::Outranked(_, ElectionGround::Name)) => "its name sorts first",
-                // Both hosts won separate elections, so their ranks do not explain the outcome.
-                Some(ElectionStep::Won) => return None,
-                _ => "it ranked higher in the election",
-            };
-            (
-                "browser.not-preferred",
-                format!("{name} is not a preferred master, and {other} won because {ground}"),
-                vec![prefer, level],
-            )
+        let (code, reason, suspects) = match defeat {
+            Defeat::LowerOsLevel => {
+                let reason =
+                    format!("its `os_level` is {level}, and that of {other} is {master_level}");
+                let lower = self.key(master, BrowserProfile::OS_LEVEL, master_level, 0);
+                ("browser.lower-os-level", reason, vec![raise, lower])
+            }
+            Defeat::NoElection { started } => {
+                let reason = format!(
+                    "it started later, at {started}, and does not force an election, because it \
+                     is not a preferred master"
+                );
+                ("browser.no-election", reason, vec![prefer, raise])
+            }
+            Defeat::MasterIsPdc => {
+                let reason = format!("{other} is the PDC, which wins at the same OS level");
+                ("browser.outranked-by-pdc", reason, vec![raise])
+            }
+            Defeat::MasterIsPreferred => {
+                let reason = format!("{other} is a preferred master (`preferred_master`)");
+                let demote = self.key(master, BrowserProfile::PREFERRED_MASTER, true, false);
+                ("browser.other-preferred", reason, vec![demote, raise])
+            }
+            Defeat::Outranked { ground } => {
+                let reason =
+                    format!("{name} is not a preferred master, and {other} won because {ground}");
+                ("browser.not-preferred", reason, vec![prefer, raise])
+            }
         };
 
         let summary = format!(
@@ -397,8 +410,38 @@ impl Case<'_, '_> {
         self.report(host, Setting, code, summary, suspects)
     }
 
+    /// Decides why `master` is in office instead of `host`. The criteria are tried in the order of
+    /// their weight in an election.
+    fn defeat(&self, host: HostId, master: HostId) -> Option<Defeat> {
+        let started = self.details(host).started?;
+        // With a lower OS level, the host would also lose an election that it has not yet held.
+        if self.profile(host).os_level < self.profile(master).os_level {
+            return Some(Defeat::LowerOsLevel);
+        }
+        let contest = self.details(host).contest.filter(|contest| contest.at >= started);
+        if contest.is_none() && self.details(master).role_since < started {
+            return Some(Defeat::NoElection { started });
+        }
+        if browser_statuses(master, self.world).any(|status| status.is_domain_master) {
+            return Some(Defeat::MasterIsPdc);
+        }
+        if is_preferred(self.profile(master)) {
+            return Some(Defeat::MasterIsPreferred);
+        }
+        let ground = match contest.map(|contest| contest.step) {
+            Some(ElectionStep::Outranked(_, ElectionGround::Uptime(..))) => {
+                "it has been running for longer"
+            }
+            Some(ElectionStep::Outranked(_, ElectionGround::Name)) => "its name sorts first",
+            // Both hosts won separate elections, so their ranks do not explain the outcome.
+            Some(ElectionStep::Won) => return None,
+            _ => "it ranked higher in the election",
+        };
+        Some(Defeat::Outranked { ground })
+    }
+
     /// Explains why a host that should not be master is one.
-    pub(super) fn is_master(&mut self, host: HostId) -> Option<()> {
+    pub(super) fn unwanted_master(&mut self, host: HostId) -> Option<Reported> {
         let status = browser_statuses(host, self.world).find(|status| status.is_master())?;
         let rivals = self
             .members_of(&status.electorate)
@@ -413,10 +456,10 @@ impl Case<'_, '_> {
             return self.not_elected(rival.host, &status.electorate, "");
         }
 
-        let reason = match (best, profile.preferred_master) {
-            (None, _) => "no other running host on the subnet can be a browser",
-            (_, Some(true)) => "it is a preferred master (`preferred_master`)",
-            _ => "no host with a higher rank took part in the election",
+        let reason = match best {
+            None => "no other running host on the subnet can be a browser",
+            Some(_) if is_preferred(profile) => "it is a preferred master (`preferred_master`)",
+            Some(_) => "no host with a higher rank took part in the election",
         };
         let value = keyword_of(profile.maintain_server_list);
         let summary = format!(
@@ -424,7 +467,7 @@ impl Case<'_, '_> {
              {reason}."
         );
         let mut suspects = Vec::new();
-        if profile.preferred_master == Some(true) {
+        if is_preferred(profile) {
             suspects.push(self.key(host, BrowserProfile::PREFERRED_MASTER, true, false));
         }
         suspects.push(self.maintain_server_list(host, MaintainServerList::No));
@@ -432,7 +475,11 @@ impl Case<'_, '_> {
     }
 
     /// Explains why `domain` has no domain master browser. `host` is the master that needs one.
-    pub(super) fn no_domain_master(&mut self, host: HostId, domain: NetbiosName) -> Option<()> {
+    pub(super) fn no_domain_master(
+        &mut self,
+        host: HostId,
+        domain: NetbiosName,
+    ) -> Option<Reported> {
         let plan = self.plan;
         let members = || {
             plan.host_refs().filter(|&member| {
@@ -440,7 +487,8 @@ impl Case<'_, '_> {
             })
         };
         let is_primary = |&member: &HostId| {
-            plan.browser_of(member).is_some_and(|own| own.role == DomainRole::PrimaryController)
+            plan.browser_of(member)
+                .is_some_and(|browser| browser.role == DomainRole::PrimaryController)
         };
         let vacant = format!(
             "{} has no domain master browser, so lists do not cross subnets",
@@ -450,13 +498,14 @@ impl Case<'_, '_> {
         if let Some(primary) = members().find(is_primary) {
             let is_stopped = browser_statuses(primary, self.world)
                 .any(|status| status.role == BrowserRole::NonBrowser);
-            let found = self.absent(primary).or_else(|| self.domain_name_refused(primary));
-            if found.is_none() && is_stopped {
+            let reported = self.absent(primary).or_else(|| self.domain_name_refused(primary));
+            if reported.is_none() && is_stopped {
                 return self.non_browser(primary, &format!("{vacant}. "));
             }
-            return found;
+            return reported;
         }
 
+        // No browser is a PDC, but a host without the browser service may be one.
         let role = |member| plan.nbt_of(member).map(|nbt| nbt.role);
         if let Some(primary) =
             members().find(|&member| role(member) == Some(Role::PrimaryController))
@@ -484,12 +533,12 @@ impl Case<'_, '_> {
     }
 
     /// Reports that nmbd on `host` was refused the `<1B>` name. Returns `None` if it was not.
-    fn domain_name_refused(&mut self, host: HostId) -> Option<()> {
+    fn domain_name_refused(&mut self, host: HostId) -> Option<Reported> {
         let name = self.plan.workgroup_of(host).with_suffix(Suffix::DOMAIN_MASTER);
         if !machine_of(host, self.world)?.is_refused_domain_name() {
             return None;
         }
-        self.inquiry.ask(&RefusedName { host, name }).map(drop)
+        self.inquiry.ask(&RefusedName { host, name }).map(|_| Reported)
     }
 
     /// Returns a suspect that makes `host` the domain master browser.
