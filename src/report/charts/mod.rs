@@ -6,5 +6,6 @@ pub(crate) mod draw;
 pub(crate) mod focus;
 pub(crate) mod overview;
 pub(crate) mod panels;
+mod paths;
 pub(crate) mod strips;
 pub(crate) mod ticks;
