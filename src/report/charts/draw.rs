@@ -5,6 +5,9 @@
 //! few points per pixel column, keeping the extremes, so a run of any size can be drawn. The
 //! colours are those of Okabe and Ito, which colour-blind readers can distinguish. Overlapping
 //! lines differ in thickness, so that both are visible.
+//!
+//! Positions are in pixels from the top left corner, and [`Plot`] converts values to positions.
+//! A later shape covers an earlier one, so the order of the drawing calls matters.
 
 use super::canvas::{Anchor, Colour, Point, Shape, text_width};
 use super::chart::{Chart, ChartKind, ChartLine, HEIGHT, WIDTH};
@@ -41,6 +44,8 @@ const LINES_MAX: usize = 14;
 /// The maximum number of label rows for faults and steps. Further labels are omitted, but their
 /// shading and marks are drawn.
 const ROWS_MAX: usize = 4;
+/// The vertical position of the middle of the legend's first row, in pixels.
+const LEGEND_TOP: f64 = 84.0;
 /// The maximum number of lanes in a chart. A lane is the horizontal row in which one yes-or-no
 /// series is drawn. The last lane is reserved for the number of omitted series.
 const LANES_MAX: usize = 24;
@@ -61,6 +66,7 @@ pub(crate) struct Plot {
     /// The values at the left and right end of the horizontal axis. On a logarithmic axis, these
     /// are the logarithms of the values.
     pub x: (f64, f64),
+    /// Whether the horizontal axis is logarithmic.
     pub log: bool,
     /// The value at the top of the vertical axis, which starts at zero.
     pub y_top: f64,
@@ -69,6 +75,7 @@ pub(crate) struct Plot {
 impl Plot {
     /// Converts a value to a horizontal position within the plot.
     pub(crate) fn x(&self, value: f64) -> f64 {
+        // Zero and negative values have no logarithm, and end up at the left edge.
         let value = if self.log { value.max(1e-300).ln() } else { value };
         let (low, high) = self.x;
         let part = (value - low) / (high - low);
@@ -107,10 +114,11 @@ pub(crate) fn shapes(chart: &Chart) -> Vec<Shape> {
 /// Draws the legend, faults, axes and lines of a time chart or a distribution.
 fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
     let (width, height) = (f64::from(WIDTH), f64::from(HEIGHT));
+    // Lanes and rows are named on the vertical axis, and need no legend.
     let below_legend = if chart.has_lanes() || chart.has_rows {
-        84.0 - ROW / 2.0
+        LEGEND_TOP - ROW / 2.0
     } else {
-        legend(out, chart, 84.0)
+        legend(out, chart, LEGEND_TOP)
     };
 
     let (y_top, y_ticks) = y_axis(chart);
@@ -124,13 +132,15 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
         log: x_axis.is_logarithmic,
         y_top,
     };
-    let rows = rows(&plot, chart);
-    let used = rows.iter().map(|label| label.row + 1).max().unwrap_or(0).min(ROWS_MAX);
-    plot.top += used as f64 * ROW;
+    // Labels are placed by horizontal positions alone, so the plot can make room for them
+    // afterward.
+    let labels = place_labels(&plot, chart);
+    let rows_used = labels.iter().map(|label| label.row.map_or(ROWS_MAX, |row| row + 1)).max();
+    plot.top += rows_used.unwrap_or(0) as f64 * ROW;
 
     grid(out, &plot, &x_axis.ticks, &y_ticks, !chart.has_rows);
     axis_names(out, &plot, chart);
-    faults_and_steps(out, &plot, &rows, below_legend + 2.0);
+    faults_and_steps(out, &plot, &labels, below_legend + 2.0);
     if chart.has_lanes() {
         lanes(out, &plot, chart);
     } else if chart.has_rows {
@@ -143,7 +153,8 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
     }
 }
 
-/// Draws each line of a time chart in its own row. All rows have the same scale.
+/// Draws each line of a time chart in its own row. All rows have the same scale. The vertical axis
+/// of `plot` counts rows, as set up by [`lane_names`].
 fn line_rows(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     let (y_top, marks) = value_axis(chart);
     let height = (plot.bottom - plot.top) / plot.y_top;
@@ -160,9 +171,10 @@ fn line_rows(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     }
 }
 
+/// Adds `text`, unless it is empty.
 pub(crate) fn text(
     out: &mut Vec<Shape>,
-    at: (f64, f64),
+    at: Point,
     text: &str,
     size: f64,
     anchor: Anchor,
@@ -179,8 +191,8 @@ pub(crate) fn rect(out: &mut Vec<Shape>, from: Point, to: Point, colour: Colour,
 }
 
 /// Adds a horizontal or vertical line.
-pub(crate) fn stroke(out: &mut Vec<Shape>, a: (f64, f64), b: (f64, f64), width: f64, ink: Colour) {
-    out.push(Shape::Line { points: vec![a, b], width, colour: ink });
+pub(crate) fn stroke(out: &mut Vec<Shape>, from: Point, to: Point, width: f64, ink: Colour) {
+    out.push(Shape::Line { points: vec![from, to], width, colour: ink });
 }
 
 /// Returns `text` without control characters, truncated with an ellipsis if it is wider than
@@ -191,6 +203,7 @@ pub(crate) fn shorten(text: &str, size: f64, room: f64) -> String {
         return text;
     }
     let ends = Vec::from_iter(text.char_indices().map(|(at, _)| at));
+    // The ellipsis is given a width of `size`.
     let fitting = ends.partition_point(|&end| text_width(&text[..end], size) <= room - size);
     format!("{}…", text[..ends[..fitting].last().copied().unwrap_or(0)].trim_end())
 }
@@ -221,6 +234,7 @@ pub(crate) fn shorten_all<'a>(names: impl Iterator<Item = &'a str>, room: f64) -
     shortened
 }
 
+/// Returns the colour of the line at `index`. The palette repeats up to [`LINES_MAX`] lines.
 pub(crate) fn colour(index: usize) -> Colour {
     if index < LINES_MAX { PALETTE[index % PALETTE.len()] } else { OTHERS }
 }
@@ -235,6 +249,11 @@ fn thickness(index: usize, lines: usize) -> f64 {
 /// Draws the legend starting at `top`, and returns its bottom edge. A single unnamed line has no
 /// legend.
 pub(crate) fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
+    // An entry consists of a sample of the line, its name, and a gap. All are in pixels.
+    const SAMPLE_WIDTH: f64 = 26.0;
+    const NAME_OFFSET: f64 = 34.0;
+    const GAP: f64 = 22.0;
+
     let count = chart.lines.len();
     let names = chart.lines.iter().map(|line| legend_text(chart, line)).zip(0..LINES_MAX);
     let mut items = Vec::from_iter(names.filter(|(name, _)| !name.is_empty()));
@@ -243,16 +262,16 @@ pub(crate) fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
     }
     let (mut x, mut y) = (MARGIN, top);
     let right = f64::from(WIDTH) - MARGIN;
-    for (i, (name, index)) in items.iter().enumerate() {
-        let name = shorten(name, TEXT, right - MARGIN - 34.0);
-        let wide = 34.0 + text_width(&name, TEXT) + 22.0;
-        if i > 0 && x + wide - 22.0 > right {
+    for (place, (name, index)) in items.iter().enumerate() {
+        let name = shorten(name, TEXT, right - MARGIN - NAME_OFFSET);
+        let entry_width = NAME_OFFSET + text_width(&name, TEXT) + GAP;
+        if place > 0 && x + entry_width - GAP > right {
             (x, y) = (MARGIN, y + ROW);
         }
         let thick = thickness(*index, count).max(2.0);
-        stroke(out, (x, y), (x + 26.0, y), thick, colour(*index));
-        text(out, (x + 34.0, y), &name, TEXT, Anchor::Start, INK);
-        x += wide;
+        stroke(out, (x, y), (x + SAMPLE_WIDTH, y), thick, colour(*index));
+        text(out, (x + NAME_OFFSET, y), &name, TEXT, Anchor::Start, INK);
+        x += entry_width;
     }
     if items.is_empty() { top - ROW / 2.0 } else { y + ROW / 2.0 }
 }
@@ -268,6 +287,7 @@ fn legend_text(chart: &Chart, line: &ChartLine) -> String {
     format!("{name}: {figures} ({})", pluralize(line.count, "value"))
 }
 
+/// Returns the top and the ticks of the vertical axis.
 fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
     if chart.kind == ChartKind::Distribution {
         return ticks::value(100.0, "%", false);
@@ -349,16 +369,25 @@ fn x_axis(chart: &Chart) -> XAxis {
 }
 
 /// The position of the bar and label of a fault or step above the plot.
-struct LabelRow {
-    row: usize,
+struct EventLabel {
+    /// The label row, counted from the top, or `None` if no row had room.
+    row: Option<usize>,
     /// The left end of the bar, in pixels.
     from: f64,
+    /// The right end of the bar, in pixels.
     until: f64,
-    label: String,
-    /// The left end of the label, in pixels.
-    label_at: f64,
-    /// Whether this is a step, which is marked by a line. A fault is shaded instead.
-    is_step: bool,
+    text: String,
+    /// The left end of the text, in pixels.
+    text_at: f64,
+    kind: EventKind,
+}
+
+#[derive(Copy, Clone, PartialEq)]
+enum EventKind {
+    /// A period, which is shaded in the plot.
+    Fault,
+    /// An instant, which is marked by a line.
+    Step,
 }
 
 /// A fault or a step. Times are in seconds.
@@ -366,7 +395,7 @@ struct Event {
     from: f64,
     until: f64,
     name: String,
-    is_step: bool,
+    kind: EventKind,
 }
 
 /// Returns the faults and steps within a time chart. Other charts show none.
@@ -375,10 +404,10 @@ fn visible_events(chart: &Chart) -> Vec<Event> {
     let mut events = Vec::new();
     for fault in &chart.faults {
         let name = fault.title();
-        events.push(Event { from: fault.from, until: fault.until, name, is_step: false });
+        events.push(Event { from: fault.from, until: fault.until, name, kind: EventKind::Fault });
     }
     for (at, what) in &chart.steps {
-        events.push(Event { from: *at, until: *at, name: what.clone(), is_step: true });
+        events.push(Event { from: *at, until: *at, name: what.clone(), kind: EventKind::Step });
     }
     events.retain(|event| event.until >= from && event.from <= until);
     events
@@ -390,14 +419,12 @@ struct Recurrence {
     count: usize,
     second_start: f64,
     last_end: f64,
-    /// The label row of all occurrences but the first, once it has been chosen.
-    shared_row: Option<usize>,
 }
 
 /// Returns the faults that occur more often than there are label rows, by name.
 fn recurring_faults(events: &[Event]) -> SortedMap<&str, Recurrence> {
     let mut faults: SortedMap<&str, Recurrence> = SortedMap::new();
-    for event in events.iter().filter(|event| !event.is_step) {
+    for event in events.iter().filter(|event| event.kind == EventKind::Fault) {
         let fault = faults.entry(&event.name).or_default();
         fault.count += 1;
         if fault.count == 2 {
@@ -416,84 +443,92 @@ struct LabelSpace {
 }
 
 impl LabelSpace {
-    /// Takes `extent` in the first row with room for it. Returns that row, or else [`ROWS_MAX`].
-    fn take(&mut self, extent: Range<f64>) -> usize {
+    /// Takes `extent` in the first row with room for it. Returns that row, if there is one.
+    fn take(&mut self, extent: Range<f64>) -> Option<usize> {
         const GAP: f64 = 12.0;
         let is_apart =
             |other: &Range<f64>| extent.end + GAP <= other.start || extent.start - GAP >= other.end;
         for (row, taken) in self.rows.iter_mut().enumerate() {
             if taken.iter().all(is_apart) {
                 taken.push(extent);
-                return row;
+                return Some(row);
             }
         }
-        ROWS_MAX
+        None
     }
 }
 
 /// Assigns each fault and step to one of the label rows above the plot.
 ///
-/// Faults are placed before steps, each in the first row with enough room. An item that fits
-/// nowhere gets the row number `ROWS_MAX` and no label.
+/// Faults are placed before steps, each in the first row with enough room.
 ///
 /// A frequently recurring fault is labelled only at its first occurrence. Its later occurrences
 /// share one row.
-fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
+fn place_labels(plot: &Plot, chart: &Chart) -> Vec<EventLabel> {
+    // All are in pixels. The minimum width keeps the bar of an instant visible.
+    const BAR_WIDTH_MIN: f64 = 3.0;
+    const TEXT_WIDTH_MAX: f64 = 420.0;
+    const GAP: f64 = 6.0;
+
     let events = visible_events(chart);
-    let mut recurring = recurring_faults(&events);
+    let recurring = recurring_faults(&events);
+    // The row for the later occurrences of each recurring fault whose first one has been placed.
+    let mut shared_rows: SortedMap<&str, Option<usize>> = SortedMap::new();
     let mut space = LabelSpace::default();
-    let mut rows = Vec::new();
+    let mut labels = Vec::new();
     for event in &events {
-        let is_step = event.is_step;
+        let (name, kind) = (event.name.as_str(), event.kind);
         let from = plot.x(event.from);
-        let until = plot.x(event.until).max(from + 3.0);
-        let recurrence = if is_step { None } else { recurring.get_mut(event.name.as_str()) };
-        if let Some(fault) = &recurrence
-            && let Some(row) = fault.shared_row
+        let until = plot.x(event.until).max(from + BAR_WIDTH_MIN);
+        let recurrence = if kind == EventKind::Fault { recurring.get(name) } else { None };
+        if recurrence.is_some()
+            && let Some(&row) = shared_rows.get(name)
         {
-            rows.push(LabelRow { row, from, until, label: String::new(), label_at: from, is_step });
+            labels.push(EventLabel { row, from, until, text: String::new(), text_at: from, kind });
             continue;
         }
 
-        let label = match &recurrence {
-            Some(fault) => format!("{}, {} times", event.name, fault.count),
-            None => event.name.clone(),
+        let text = match recurrence {
+            Some(fault) => format!("{name}, {} times", fault.count),
+            None => name.to_string(),
         };
-        let label = shorten(&label, TEXT - 1.0, 420.0);
-        let wide = text_width(&label, TEXT - 1.0);
-        let label_at =
-            if until + 6.0 + wide <= plot.right { until + 6.0 } else { from - 6.0 - wide };
-        let label_at = label_at.max(plot.left);
-        let row = space.take(from.min(label_at)..until.max(label_at + wide));
-        rows.push(LabelRow { row, from, until, label, label_at, is_step });
+        let text = shorten(&text, TEXT - 1.0, TEXT_WIDTH_MAX);
+        let width = text_width(&text, TEXT - 1.0);
+        let fits_right = until + GAP + width <= plot.right;
+        let text_at = if fits_right { until + GAP } else { from - GAP - width };
+        let text_at = text_at.max(plot.left);
+        let row = space.take(from.min(text_at)..until.max(text_at + width));
+        labels.push(EventLabel { row, from, until, text, text_at, kind });
         if let Some(fault) = recurrence {
-            fault.shared_row = Some(space.take(plot.x(fault.second_start)..plot.x(fault.last_end)));
+            let later_occurrences = plot.x(fault.second_start)..plot.x(fault.last_end);
+            shared_rows.insert(name, space.take(later_occurrences));
         }
     }
-    rows
+    labels
 }
 
 /// Draws the faults and steps, with their label rows starting at `top`.
-fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[LabelRow], top: f64) {
-    for shade in fault_shades(rows) {
+fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, labels: &[EventLabel], top: f64) {
+    for shade in fault_shades(labels) {
         rect(out, (shade.start, plot.top), (shade.end.min(plot.right), plot.bottom), FAULT, 0.13);
     }
-    for step in rows.iter().filter(|item| item.is_step) {
+    for step in labels.iter().filter(|label| label.kind == EventKind::Step) {
         stroke(out, (step.from, plot.top), (step.from, plot.bottom), 1.0, STEP);
     }
-    for item in rows.iter().filter(|item| item.row < ROWS_MAX) {
-        let y = top + ROW / 2.0 + item.row as f64 * ROW;
-        let colour = if item.is_step { STEP } else { FAULT };
-        rect(out, (item.from, y - 4.0), (item.until.min(plot.right), y + 4.0), colour, 0.75);
-        text(out, (item.label_at, y), &item.label, TEXT - 1.0, Anchor::Start, colour);
+    for label in labels {
+        let Some(row) = label.row else { continue };
+        let y = top + ROW / 2.0 + row as f64 * ROW;
+        let colour = if label.kind == EventKind::Step { STEP } else { FAULT };
+        rect(out, (label.from, y - 4.0), (label.until.min(plot.right), y + 4.0), colour, 0.75);
+        text(out, (label.text_at, y), &label.text, TEXT - 1.0, Anchor::Start, colour);
     }
     let at = (MARGIN, f64::from(HEIGHT) - 16.0);
-    text(out, at, &missing_labels_note(rows), TEXT - 1.0, Anchor::Start, SOFT);
+    text(out, at, &missing_labels_note(labels), TEXT - 1.0, Anchor::Start, SOFT);
 }
 
 /// Merges overlapping faults into one shade, so that many faults do not add up to a solid block.
-fn fault_shades(rows: &[LabelRow]) -> Vec<Range<f64>> {
-    let mut faults = Vec::from_iter(rows.iter().filter(|item| !item.is_step));
+fn fault_shades(labels: &[EventLabel]) -> Vec<Range<f64>> {
+    let mut faults = Vec::from_iter(labels.iter().filter(|label| label.kind == EventKind::Fault));
     faults.sort_by(|a, b| a.from.total_cmp(&b.from));
     let mut shades: Vec<Range<f64>> = Vec::new();
     for fault in faults {
@@ -506,14 +541,16 @@ fn fault_shades(rows: &[LabelRow]) -> Vec<Range<f64>> {
 }
 
 /// Returns a note on the faults and steps whose labels found no room, or an empty string.
-fn missing_labels_note(rows: &[LabelRow]) -> String {
+fn missing_labels_note(labels: &[EventLabel]) -> String {
     let mut notes = Vec::new();
-    for (is_step, noun, drawn) in [(false, "fault", "shaded"), (true, "step", "marked")] {
-        let items = rows.iter().filter(|item| item.is_step == is_step);
-        let missing = items.clone().filter(|item| item.row >= ROWS_MAX).count();
+    for (kind, noun, drawn) in
+        [(EventKind::Fault, "fault", "shaded"), (EventKind::Step, "step", "marked")]
+    {
+        let of_kind = labels.iter().filter(|label| label.kind == kind);
+        let missing = of_kind.clone().filter(|label| label.row.is_none()).count();
         if missing > 0 {
-            let all = pluralize(items.count() as u64, noun);
-            notes.push(format!("{missing} of {all} {drawn} but not labeled"));
+            let total = pluralize(of_kind.count() as u64, noun);
+            notes.push(format!("{missing} of {total} {drawn} but not labeled"));
         }
     }
     notes.join(" · ")
@@ -540,6 +577,7 @@ pub(crate) fn grid(
         }
         text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
     }
+    // A label that would overlap the previous one is left out.
     let mut free_from = 0.0;
     for (value, label) in x_ticks {
         let x = plot.x(*value);

@@ -5,6 +5,12 @@
 //! The chart stacks panels over one time axis: the states of servers and resources, the server that
 //! answered the clients, the outcome of lookups, and the records on which databases disagree. Panels
 //! without data are left out, and other time charts that change during the fault take their place.
+//!
+//! [`Focus`] chooses the fault and the period. [`Overview`] selects the lanes and panels,
+//! [`Layout`] gives each its area, and [`Overview::chart`] draws them. A later shape covers an
+//! earlier one: the shade of the fault lies under the data, and the lines of the steps lie on top.
+//!
+//! Times are simulated seconds, and positions are pixels from the top left corner.
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{
@@ -16,10 +22,12 @@ use super::draw::{
 use super::focus::{Focus, longest_wait};
 use super::ticks;
 use crate::format::{capitalize, clock, duration, pluralize, title_of};
+use crate::limits::select;
 use crate::sections::headline;
 use crate::sections::timeline::{entries, interruptions, overlapping_faults};
 use crate::{FileSet, map};
 use plotters::style::RGBColor;
+use std::cmp::Reverse;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::{
     DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
@@ -28,7 +36,10 @@ use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Subject, Tally,
 
 /// The maximum number of charts in [`FileSet::Main`].
 const MAIN_CHARTS_MAX: usize = 5;
+/// The maximum number of lanes that show the state of a host or resource.
 const LANES_MAX: usize = 8;
+/// The maximum number of lanes that show a copy of the tracked value.
+const COPIES_MAX: usize = 2 * LANES_MAX;
 const STEPS_MAX: usize = 12;
 const PANELS_MAX: usize = 3;
 /// The maximum number of servers with their own color. The remaining servers share one.
@@ -41,6 +52,17 @@ const HEADING: f64 = 38.0;
 const PANEL_HEIGHT: f64 = 104.0;
 /// The possible widths of a bar, in seconds.
 const BAR_SECONDS: [f64; 12] = [1., 2., 5., 10., 15., 30., 60., 120., 300., 600., 1800., 3600.];
+/// The number of lookups that a bar should stand for.
+const LOOKUPS_PER_BAR: f64 = 8.0;
+/// The range of the number of bars, before their width is rounded up to one of [`BAR_SECONDS`].
+const BARS_MIN: f64 = 30.0;
+const BARS_MAX: f64 = 90.0;
+/// The top edge of the first lane, below the titles and the label of the fault.
+const LANES_TOP: f64 = 108.0;
+/// The distance from the time axis to the row with its name and the other faults.
+const AXIS_NOTE_OFFSET: f64 = 42.0;
+/// The font size of labels that have little room.
+const SMALL_TEXT: f64 = 12.0;
 const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
 
 /// A stacked series of a panel.
@@ -59,8 +81,23 @@ struct Span<'a> {
     description: &'a str,
 }
 
+/// The requests for one service that one server answered.
+struct ServerAnswers<'a> {
+    service: &'static str,
+    host: &'a str,
+    /// The number of requests in each bar.
+    bars: Vec<f64>,
+}
+
+impl ServerAnswers<'_> {
+    fn total(&self) -> u64 {
+        self.bars.iter().sum::<f64>() as u64
+    }
+}
+
 /// A plot below the lanes.
 enum Panel<'a> {
+    /// Stacked bars. There is at least one layer, and all layers have the same number of values.
     Bars {
         title: String,
         unit: &'static str,
@@ -119,12 +156,63 @@ struct Overview<'a> {
     bar: f64,
 }
 
+/// The areas of the chart, from top to bottom: the lanes of states, the lanes with the copies of
+/// the tracked value, and the panels. Lanes of both kinds are numbered together.
+struct Layout {
+    /// The left edge of all areas, which leaves room for the names of the lanes.
+    left: f64,
+    /// The times at the left and right edge.
+    period: (f64, f64),
+    lane_height: f64,
+    state_lanes: usize,
+    copy_lanes: usize,
+    panels: usize,
+}
+
+impl Layout {
+    fn lane_top(&self, row: usize) -> f64 {
+        // The copies of the tracked value have a heading.
+        let heading = if self.copy_lanes > 0 && row >= self.state_lanes { HEADING } else { 0.0 };
+        LANES_TOP + row as f64 * self.lane_height + heading
+    }
+
+    /// Returns the bottom edge of all lanes and the first `panels` panels.
+    fn bottom_after(&self, panels: usize) -> f64 {
+        self.lane_top(self.state_lanes + self.copy_lanes) + panels as f64 * (HEADING + PANEL_HEIGHT)
+    }
+
+    fn whole(&self) -> Plot {
+        self.area(LANES_TOP, self.bottom_after(self.panels))
+    }
+
+    fn lane(&self, row: usize) -> Plot {
+        let top = self.lane_top(row);
+        self.area(top + 2.0, top + self.lane_height - 2.0)
+    }
+
+    fn copies(&self) -> Plot {
+        self.area(self.lane_top(self.state_lanes), self.bottom_after(0))
+    }
+
+    /// Returns the area of a panel. [`heading_and_scale`] sets its vertical scale.
+    fn panel(&self, index: usize) -> Plot {
+        let top = self.bottom_after(index) + HEADING;
+        self.area(top, top + PANEL_HEIGHT)
+    }
+
+    fn area(&self, top: f64, bottom: f64) -> Plot {
+        let right = f64::from(WIDTH) - MARGIN - 8.0;
+        Plot { left: self.left, right, top, bottom, x: self.period, log: false, y_top: 1.0 }
+    }
+}
+
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     if result.lanes.is_empty() {
         return None;
     }
     let Focus { cause, fault, from, until, convergence_time } = Focus::of(result)?;
-    // A fault of the run is told from the others by its address.
+    // Borrow the fault from the run instead of using the copy in `cause`, because a fault of the
+    // run is told from the others by its address.
     let cause = fault.map_or(&cause, |index| &result.faults[index]);
     Overview { convergence_time, ..Overview::new(result, cause, from, until) }.chart(others)
 }
@@ -135,7 +223,7 @@ impl<'r> Overview<'r> {
         // Widen the bars if lookups are rare, so that a bar stands for several of them.
         let lookups = result.activity.lookups.iter().filter(|(at, _)| (from..until).contains(at));
         let lookups: f64 = lookups.map(|&(_, count)| f64::from(count)).sum();
-        let least = (until - from) / (lookups / 8.0).clamp(30.0, 90.0);
+        let least = (until - from) / (lookups / LOOKUPS_PER_BAR).clamp(BARS_MIN, BARS_MAX);
         let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
         let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
         let from = (from / bar).floor() * bar;
@@ -146,55 +234,51 @@ impl<'r> Overview<'r> {
     fn chart(&self, others: &[Chart]) -> Option<Chart> {
         let panels = self.panels(others);
         let mut lanes = self.lanes();
-        let first_copy = lanes.len();
+        let state_lanes = lanes.len();
         if let Some(value) = &self.result.activity.tracked_value {
-            lanes.extend(value.copies.iter().take(2 * LANES_MAX));
+            lanes.extend(value.copies.iter().take(COPIES_MAX));
         }
-        let has_copies = lanes.len() > first_copy;
-        if self.until <= self.from || lanes.is_empty() && panels.is_empty() {
+        if self.until <= self.from || (lanes.is_empty() && panels.is_empty()) {
             return None;
         }
 
         let names = Vec::from_iter(lanes.iter().map(|lane| shorten(&lane.name, TEXT, 220.0)));
-        let left =
-            MARGIN + 10.0 + names.iter().map(|name| text_width(name, TEXT)).fold(56.0, f64::max);
-        let lane_height = if panels.is_empty() { LANE_HEIGHT * 1.8 } else { LANE_HEIGHT };
-        let right = f64::from(WIDTH) - MARGIN - 8.0;
-        let top = 108.0;
-        // The copies of the tracked value have a heading.
-        let top_of = |row: usize| {
-            let heading = if has_copies && row >= first_copy { HEADING } else { 0.0 };
-            top + row as f64 * lane_height + heading
+        let names_width = names.iter().map(|name| text_width(name, TEXT)).fold(56.0, f64::max);
+        let layout = Layout {
+            left: MARGIN + 10.0 + names_width,
+            period: (self.from, self.until),
+            lane_height: if panels.is_empty() { LANE_HEIGHT * 1.8 } else { LANE_HEIGHT },
+            state_lanes,
+            copy_lanes: lanes.len() - state_lanes,
+            panels: panels.len(),
         };
-        let below_lanes = top_of(lanes.len());
-        let bottom = below_lanes + panels.len() as f64 * (HEADING + PANEL_HEIGHT);
-        let x = (self.from, self.until);
-        let area = |top, bottom| Plot { left, right, top, bottom, x, log: false, y_top: 1.0 };
+        let whole = layout.whole();
 
         let mut out = Vec::new();
-        self.time_axis(&mut out, &area(top, bottom));
-        self.faults(&mut out, &area(top, bottom));
+        self.time_axis(&mut out, &whole);
+        self.faults(&mut out, &whole);
         let mut unlabelled = Vec::new();
         for (row, (lane, name)) in lanes.iter().zip(&names).enumerate() {
-            let y = top_of(row);
-            text(&mut out, (left - 10.0, y + lane_height / 2.0), name, TEXT, Anchor::End, INK);
-            let short = self.lane(&mut out, &area(y + 2.0, y + lane_height - 2.0), lane);
-            if row < first_copy {
-                unlabelled.extend(short);
+            let middle = layout.lane_top(row) + layout.lane_height / 2.0;
+            text(&mut out, (layout.left - 10.0, middle), name, TEXT, Anchor::End, INK);
+            let short_bars = self.lane(&mut out, &layout.lane(row), lane);
+            if row < state_lanes {
+                unlabelled.extend(short_bars);
             }
         }
-        if has_copies {
-            self.tracked_value(&mut out, &area(top_of(first_copy), below_lanes));
+        if layout.copy_lanes > 0 {
+            self.tracked_value(&mut out, &layout.copies());
         }
-        for (row, panel) in panels.iter().enumerate() {
-            let y = below_lanes + row as f64 * (HEADING + PANEL_HEIGHT) + HEADING;
-            self.panel(&mut out, area(y, y + PANEL_HEIGHT), panel);
+        for (index, panel) in panels.iter().enumerate() {
+            self.panel(&mut out, layout.panel(index), panel);
         }
+        let steps_height = self.steps(&mut out, &whole);
 
-        let mut height = bottom + 58.0 + self.steps(&mut out, &area(top, bottom));
+        let mut height = whole.bottom + 58.0 + steps_height;
         if !unlabelled.is_empty() {
             height += 24.0;
-            short_bars_legend(&mut out, &Plot { left: MARGIN, ..area(height, height) }, unlabelled);
+            let bottom_edge = Plot { left: MARGIN, ..layout.area(height, height) };
+            short_bars_legend(&mut out, &bottom_edge, unlabelled);
         }
         let titles = [self.headline(), run_subtitle(self.result)];
         Some(Chart::drawing("overview", titles, Placement::Lead, out, (WIDTH, height as u32)))
@@ -224,16 +308,17 @@ impl<'r> Overview<'r> {
         let mut list = |out: &mut Vec<Shape>, line: &str| {
             height += 20.0;
             let line = shorten(line, TEXT, plot.right - MARGIN);
-            text(out, (MARGIN, plot.bottom + 42.0 + height), &line, TEXT, Anchor::Start, INK);
+            let y = plot.bottom + AXIS_NOTE_OFFSET + height;
+            text(out, (MARGIN, y), &line, TEXT, Anchor::Start, INK);
         };
         for (number, step) in (1..).zip(steps.iter().take(STEPS_MAX)) {
             let x = plot.x(step.at);
             stroke(out, (x, plot.top - 12.0), (x, plot.bottom), 1.0, INK);
             if x >= free_from {
                 let label = format!("step {number}");
-                free_from = x + 8.0 + text_width(&label, 12.0);
+                free_from = x + 8.0 + text_width(&label, SMALL_TEXT);
                 rect(out, (x + 1.0, plot.top - 13.0), (free_from, plot.top), draw::PAPER, 1.0);
-                text(out, (x + 4.0, plot.top - 6.0), &label, 12.0, Anchor::Start, INK);
+                text(out, (x + 4.0, plot.top - 6.0), &label, SMALL_TEXT, Anchor::Start, INK);
             }
             list(out, &format!("Step {number} at {}: {}", clock(step.at), step.what));
         }
@@ -298,14 +383,12 @@ impl<'r> Overview<'r> {
             })
         };
 
-        let all = self.result.lanes.iter().enumerate();
-        let all = all.filter(|(_, lane)| is_hit(lane) || serves(lane) || ends_offline(lane));
-        let rank = |(_, lane): &(_, &TimeLane)| {
-            (!ends_offline(lane), self.spans(lane).len() < 2, !serves(lane), !is_hit(lane))
-        };
-        let best = winstorm_base::sorted_by_key(all, rank).into_iter().take(LANES_MAX);
-        let in_order = winstorm_base::sorted_by_key(best, |&(index, _)| index);
-        in_order.into_iter().map(|(_, lane)| lane).collect()
+        let mut candidates = Vec::from_iter(&self.result.lanes);
+        candidates.retain(|lane| is_hit(lane) || serves(lane) || ends_offline(lane));
+        select(&candidates, LANES_MAX, |lane| {
+            let changes = self.spans(lane).len() > 1;
+            Reverse((ends_offline(lane), changes, serves(lane), is_hit(lane)))
+        })
     }
 
     /// Returns the sum of `tally` in each bar.
@@ -324,33 +407,35 @@ impl<'r> Overview<'r> {
     /// Returns the panel of the requests that each server answered. It shows one service: the
     /// busiest among those of the hosts that the fault hit, or else the busiest of all.
     fn answers(&self) -> Option<Panel<'static>> {
-        let all = self.result.activity.answers.iter();
-        let all =
-            Vec::from_iter(all.map(|(service, host, tally)| (*service, host, self.bars(tally))));
+        let mut servers = Vec::new();
+        for (service, host, tally) in &self.result.activity.answers {
+            servers.push(ServerAnswers { service, host, bars: self.bars(tally) });
+        }
         if self.result.subject() == Some(Subject::Availability)
-            && !all.iter().any(|(_, host, _)| self.hits(host))
+            && !servers.iter().any(|server| self.hits(server.host))
             && self.result.activity.lookups.is_empty()
         {
             // These servers have no part in the outage.
             return None;
         }
 
-        let total = |bars: &[f64]| bars.iter().sum::<f64>() as u64;
-        let &(service, ..) =
-            all.iter().max_by_key(|(_, host, bars)| (self.hits(host), total(bars)))?;
+        let busiest =
+            servers.iter().max_by_key(|server| (self.hits(server.host), server.total()))?;
+        let service = busiest.service;
         let mut layers: Vec<Layer> = Vec::new();
-        for (host_service, host, values) in all {
-            if host_service != service || total(&values) == 0 {
+        for server in servers {
+            if server.service != service || server.total() == 0 {
                 continue;
             }
+            // The last layer keeps the name of its server until a second server joins it.
             if let Some(rest) = layers.get_mut(SERVERS_MAX) {
                 rest.name = "others".into();
-                for (sum, count) in rest.values.iter_mut().zip(values) {
+                for (sum, count) in rest.values.iter_mut().zip(server.bars) {
                     *sum += count;
                 }
             } else {
                 let colour = draw::colour(layers.len());
-                layers.push(Layer { name: host.clone(), colour, values });
+                layers.push(Layer { name: server.host.into(), colour, values: server.bars });
             }
         }
 
@@ -362,21 +447,23 @@ impl<'r> Overview<'r> {
     /// Returns the panel of the outcomes of lookups, or `None` if the period has no lookups.
     fn lookups(&self) -> Option<Panel<'static>> {
         let activity = &self.result.activity;
-        let all = self.bars(&activity.lookups);
-        if all.iter().all(|&count| count == 0.0) {
+        let completed = self.bars(&activity.lookups);
+        if completed.iter().all(|&count| count == 0.0) {
             return None;
         }
+        // Prompt lookups are among the correct ones, which are among the completed ones.
         let correct = self.bars(&activity.correct);
         let prompt = self.bars(&activity.prompt);
 
         let share = |name: &str, colour, count_in: &dyn Fn(usize) -> f64| {
-            let percentages = (0..all.len()).map(|bar| 100.0 * count_in(bar) / all[bar].max(1.0));
+            let percentages =
+                (0..completed.len()).map(|bar| 100.0 * count_in(bar) / completed[bar].max(1.0));
             Layer { name: name.into(), colour, values: percentages.collect() }
         };
         let layers = vec![
             share("answered within 1 s", RGBColor(0x8F, 0xD0, 0xB5), &|bar| prompt[bar]),
             share("answered later", PALETTE[4], &|bar| correct[bar] - prompt[bar]),
-            share("failed or wrong", FAULT, &|bar| all[bar] - correct[bar]),
+            share("failed or wrong", FAULT, &|bar| completed[bar] - correct[bar]),
         ];
         Some(Panel::Bars { title: "Client lookups".into(), unit: "%", layers })
     }
@@ -401,16 +488,11 @@ impl<'r> Overview<'r> {
             }
         }
 
-        let is_telling = |chart: &&Chart| {
-            matches!(chart.kind, ChartKind::Time { .. })
-                && !chart.has_lanes()
-                && FIRST_CHARTS
-                    .iter()
-                    .chain([&DIFFERING_RECORDS, &HOSTS_FOUND])
-                    .all(|caption| caption.id != chart.key)
-                && chart.changes_within(self.from, self.until)
-        };
-        panels.extend(others.iter().filter(is_telling).map(Panel::Lines));
+        for chart in others {
+            if can_fill_spare_panel(chart) && chart.changes_within(self.from, self.until) {
+                panels.push(Panel::Lines(chart));
+            }
+        }
         panels.truncate(PANELS_MAX);
         panels
     }
@@ -423,14 +505,14 @@ impl<'r> Overview<'r> {
             let x = x.min(f64::from(WIDTH) - 6.0 - text_width(&label, TEXT) / 2.0);
             text(out, (x, plot.bottom + 18.0), &label, TEXT, Anchor::Middle, SOFT);
         }
-        text(out, (plot.right, plot.bottom + 42.0), "simulated time", TEXT, Anchor::End, SOFT);
+        let y = plot.bottom + AXIS_NOTE_OFFSET;
+        text(out, (plot.right, y), "simulated time", TEXT, Anchor::End, SOFT);
     }
 
     /// Shades and labels the main fault, and lists the other faults under the time axis.
     fn faults(&self, out: &mut Vec<Shape>, plot: &Plot) {
-        if self.result.faults.is_empty()
-            && (self.result.storms.is_empty() || longest_wait(self.result).is_none())
-        {
+        let shows_storm = !self.result.storms.is_empty() && longest_wait(self.result).is_some();
+        if self.result.faults.is_empty() && !shows_storm {
             return;
         }
         let (from, until) = (plot.x(self.fault.from), plot.x(self.fault.until));
@@ -454,7 +536,7 @@ impl<'r> Overview<'r> {
         if !others.is_empty() {
             let note = format!("Other faults in this period: {}", others.join(", "));
             let note = shorten(&note, TEXT, 950.0);
-            text(out, (MARGIN, plot.bottom + 42.0), &note, TEXT, Anchor::Start, SOFT);
+            text(out, (MARGIN, plot.bottom + AXIS_NOTE_OFFSET), &note, TEXT, Anchor::Start, SOFT);
         }
     }
 
@@ -478,7 +560,8 @@ impl<'r> Overview<'r> {
             // The note that databases differ comes last, and explains the bar's color.
             let clause = if tone == LaneTone::Diverged { clauses.last() } else { clauses.next() };
             let clause = clause.unwrap_or_default();
-            let mut choices = [(description, TEXT), (clause, TEXT), (clause, 12.0)].into_iter();
+            let mut choices =
+                [(description, TEXT), (clause, TEXT), (clause, SMALL_TEXT)].into_iter();
             if let Some((label, size)) =
                 choices.find(|&(label, size)| text_width(label, size) + 10.0 < right - left)
             {
@@ -533,11 +616,11 @@ impl<'r> Overview<'r> {
 
         let kind = ChartKind::Time { from: self.from, until: self.until };
         draw::lines(out, &plot, kind, &chart.lines);
-        if let Some((_, found)) = longest_wait(self.result)
+        if let Some((_, found_at)) = longest_wait(self.result)
             && chart.key == HOSTS_FOUND.id
-            && found < self.until
+            && found_at < self.until
         {
-            mark(out, &plot, found, "the host that waited longest is found", INK);
+            mark(out, &plot, found_at, "the host that waited longest is found", INK);
         }
     }
 
@@ -568,6 +651,14 @@ impl<'r> Overview<'r> {
             mark(out, &plot, self.fault.until + time, &label, INK);
         }
     }
+}
+
+/// Returns whether `chart` may take the place of a panel that has no data.
+fn can_fill_spare_panel(chart: &Chart) -> bool {
+    let mut excluded = FIRST_CHARTS.iter().chain([&DIFFERING_RECORDS, &HOSTS_FOUND]);
+    matches!(chart.kind, ChartKind::Time { .. })
+        && !chart.has_lanes()
+        && excluded.all(|caption| caption.id != chart.key)
 }
 
 /// Returns whether `lane` shows a resource that is not online at the end of the run.

@@ -13,12 +13,7 @@ const COLUMNS: f64 = 2.0;
 
 /// Returns the paths of a step function, in which each value holds until the next point. A
 /// non-finite value breaks the line.
-pub(super) fn step_paths(
-    plot: &Plot,
-    line: &ChartLine,
-    from: f64,
-    until: f64,
-) -> Vec<Vec<(f64, f64)>> {
+pub(super) fn step_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<Point>> {
     let mut paths = vec![Vec::new()];
     let nexts = line.points.iter().skip(1).map(|&(at, _)| at).chain([f64::INFINITY]);
     for (&(at, value), next) in line.points.iter().zip(nexts) {
@@ -40,20 +35,22 @@ pub(super) fn window_paths(
     line: &ChartLine,
     from: f64,
     until: f64,
-) -> Vec<Vec<(f64, f64)>> {
+) -> Vec<Vec<Point>> {
     let ends = line.points.iter().map(|&(end, _)| end);
     let gaps = ascending(ends.clone().zip(ends.skip(1)).map(|(end, next)| next - end));
-    let usual = gaps.get(gaps.len() / 2).copied().unwrap_or(f64::INFINITY);
+    // A line has only the ends of its windows, so the median distance stands for their length.
+    let window = gaps.get(gaps.len() / 2).copied().unwrap_or(f64::INFINITY);
     let mut paths = vec![Vec::new()];
-    let mut before = f64::NEG_INFINITY;
+    let mut previous_end = f64::NEG_INFINITY;
     for &(end, value) in &line.points {
-        let start = if end - before <= usual * 1.5 { before } else { end - usual };
-        let joined = start == before;
-        before = end;
+        // A distance that is nearer to two windows than to one means that a window is missing.
+        let start = if end - previous_end <= window * 1.5 { previous_end } else { end - window };
+        let is_joined = start == previous_end;
+        previous_end = end;
         if !value.is_finite() {
             paths.push(Vec::new());
         } else if end >= from && start <= until {
-            if !joined {
+            if !is_joined {
                 paths.push(Vec::new());
             }
             let path = paths.last_mut().expect("the list starts with one path");
@@ -65,7 +62,7 @@ pub(super) fn window_paths(
 }
 
 /// Returns the path of a cumulative distribution, in percent.
-pub(super) fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<(f64, f64)> {
+pub(super) fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<Point> {
     let count = line.points.len() as f64;
     let mut path = vec![(plot.left, plot.y(0.0))];
     let mut height = plot.y(0.0);
@@ -85,6 +82,7 @@ pub(super) fn decimate(points: Vec<Point>) -> Vec<Point> {
     let column = |&(x, _): &Point| (x * COLUMNS).round() as i64;
     let mut kept: Vec<Point> = Vec::new();
     for group in points.chunk_by(|a, b| column(a) == column(b)) {
+        // Vertical positions grow downward.
         let low = first_extreme(group, |y, best| y > best);
         let high = first_extreme(group, |y, best| y < best);
         let mut order = vec![0, low.min(high), low.max(high), group.len() - 1];

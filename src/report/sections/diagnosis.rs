@@ -1,11 +1,15 @@
 //! The output of `winstorm why`, also with `--diff`, `--onset` and `--metric`.
+//!
+//! This file only formats results. The `why_*` functions serve the plain command and `--metric`,
+//! the `diff_*` functions serve `--diff`, and the `when_*` functions serve `--onset`. The parameter
+//! `full` stands for `--verbose`.
 
 use super::causes;
 use super::summary::brief;
 use crate::charts::chart::{Chart, ChartLine, chart_files};
 use crate::command::failure_command;
-use crate::document::{Column, Document, Text, row};
-use crate::files::json::reason_json;
+use crate::document::{Column, Document, Row, Text, row};
+use crate::files::json::{indented, reason_json};
 use crate::files::output::FileSet;
 use crate::format::{metric_label_in, title_of};
 use crate::style::{Paint, Style};
@@ -17,9 +21,10 @@ use winstorm_scenario::metrics::{
     RunResult,
 };
 
-/// The maximum number of rows that `--diff` prints without `--verbose`. `--onset` lists at most half this
-/// many events.
+/// The maximum number of rows that `--diff` prints without `--verbose`.
 const ROWS_MAX: usize = 16;
+/// The maximum number of events that `--onset` lists.
+const ONSET_EVENTS_MAX: usize = 8;
 /// The length, in columns, of the bar that `--onset` prints if every run fails.
 const BAR: u32 = 40;
 
@@ -98,11 +103,13 @@ fn causes_and_events(out: &mut Document, why: &Explanation, full: bool) {
     out.section("cause");
     causes::describe(out, why, true);
     causes::relevant_events(out, why);
-    let chain = match (full, why.findings.fix.is_empty()) {
-        (true, _) => &why.all,
-        (false, true) => &why.chain,
+    let chain = if full {
+        &why.all
+    } else if why.findings.fix.is_empty() {
+        &why.chain
+    } else {
         // A confirmed fix leaves nothing to search for among the events.
-        (false, false) => &why.brief,
+        &why.brief
     };
     if chain.len() > why.brief.len() {
         out.section(&format!("causal chain, backward from {}", why.at));
@@ -140,52 +147,23 @@ pub fn diff_text(
     full: bool,
     style: Style,
 ) -> String {
-    let (other, short) = match &divergence.other {
-        ComparisonRun::WithoutStep(_, step) => {
-            (format!("the same seed without this step: {step}"), "without that step".into())
-        }
-        ComparisonRun::WithSettings(sets) => {
-            let sets = sets.join(" and ");
-            (format!("the same seed with {sets}"), "with that setting".into())
-        }
-        ComparisonRun::Seed(seed) => (format!("seed {seed}"), format!("seed {seed}")),
-        ComparisonRun::WithoutFault(place) => {
-            let fault = &result.faults[*place];
-            let at = SimTime((fault.from * 1e9).round() as u64);
-            let other = format!("the same seed without this fault: {} at {at}", fault.title());
-            (other, "without that fault".into())
-        }
-    };
     let mut out = opening(result, &divergence.failure);
     out.gap();
-    out.item(row![divergence.verdict, other]);
+    out.item(row![divergence.verdict, describe_other_run(result, &divergence.other)]);
     out.gap();
     if divergence.rows.is_empty() {
         out.paragraph("The two runs do not differ in any relevant event before the failure.");
         return out.terminal(style);
     }
-    let cell = |event: &Option<Reason>| match event {
-        Some(event) => format!("{} {}: {}", event.at, event.who, event.description),
-        None => String::new(),
-    };
-    let mut rows = Vec::new();
-    for [ours, theirs] in &divergence.rows {
-        // Identical rows would hide the next difference.
-        if ours == theirs && !full && !rows.is_empty() {
-            continue;
-        }
-        let mark = match (ours, theirs) {
-            (_, None) => "<",
-            (None, _) => ">",
-            _ if ours == theirs => "=",
-            _ => "~",
-        };
-        rows.push(row![cell(ours), mark, cell(theirs)]);
-    }
-    let (all, shown) = (rows.len(), if full { rows.len() } else { ROWS_MAX });
+
+    let mut rows = diff_rows(divergence, full);
+    let total = rows.len();
+    let shown = if full { total } else { ROWS_MAX };
     rows.truncate(shown);
-    out.table(Column::all(&[&format!("seed {}", result.seed), "", &short], &[]), rows);
-    out.more(all, shown, &format!(" until {} (use --verbose)", divergence.at));
+    let failing_heading = format!("seed {}", result.seed);
+    let other_heading = other_run_heading(&divergence.other);
+    out.table(Column::all(&[&failing_heading, "", &other_heading], &[]), rows);
+    out.more(total, shown, &format!(" until {} (use --verbose)", divergence.at));
     out.gap();
     out.paragraph(
         Paint::Dim.text("< > only in one run · ~ different time or values · = in both runs"),
@@ -193,14 +171,65 @@ pub fn diff_text(
     out.terminal(style)
 }
 
+/// Says how the `other` run differs from the failing run `result`.
+fn describe_other_run(result: &RunResult, other: &ComparisonRun) -> String {
+    match other {
+        ComparisonRun::Seed(seed) => format!("seed {seed}"),
+        ComparisonRun::WithoutStep(_, step) => format!("the same seed without this step: {step}"),
+        ComparisonRun::WithSettings(sets) => format!("the same seed with {}", sets.join(" and ")),
+        ComparisonRun::WithoutFault(index) => {
+            let fault = &result.faults[*index];
+            let at = SimTime((fault.from * 1e9).round() as u64);
+            format!("the same seed without this fault: {} at {at}", fault.title())
+        }
+    }
+}
+
+/// Returns a column heading that refers back to the text of [`describe_other_run`].
+fn other_run_heading(other: &ComparisonRun) -> String {
+    match other {
+        ComparisonRun::Seed(seed) => format!("seed {seed}"),
+        ComparisonRun::WithoutStep(..) => "without that step".into(),
+        ComparisonRun::WithSettings(_) => "with that setting".into(),
+        ComparisonRun::WithoutFault(_) => "without that fault".into(),
+    }
+}
+
+/// Returns the events of both runs in pairs, with the marks that the legend in [`diff_text`]
+/// explains.
+fn diff_rows(divergence: &RunDivergence, full: bool) -> Vec<Row> {
+    let cell = |event: &Option<Reason>| match event {
+        Some(event) => format!("{} {}: {}", event.at, event.who, event.description),
+        None => String::new(),
+    };
+    let mut rows = Vec::new();
+    for [failing, other] in &divergence.rows {
+        // Identical rows would hide the next difference.
+        if failing == other && !full && !rows.is_empty() {
+            continue;
+        }
+        let mark = match (failing, other) {
+            (_, None) => "<",
+            (None, _) => ">",
+            _ if failing == other => "=",
+            _ => "~",
+        };
+        rows.push(row![cell(failing), mark, cell(other)]);
+    }
+    rows
+}
+
 /// Returns the comparison of two runs as a JSON object. Each item of its `rows` key is a pair: an
 /// event of the failing run, and the corresponding event of the run it is compared with.
 pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
-    let (mut seed, mut without, mut step, mut sets) = (result.seed, None, None, &[][..]);
+    let mut seed = result.seed;
+    let mut without_fault = None;
+    let mut without_step = None;
+    let mut sets: &[String] = &[];
     match &divergence.other {
         ComparisonRun::Seed(other) => seed = *other,
-        ComparisonRun::WithoutFault(place) => without = Some(&result.faults[*place]),
-        ComparisonRun::WithoutStep(_, description) => step = Some(description),
+        ComparisonRun::WithoutFault(place) => without_fault = Some(&result.faults[*place]),
+        ComparisonRun::WithoutStep(_, description) => without_step = Some(description),
         ComparisonRun::WithSettings(overrides) => sets = overrides,
     }
     let rows =
@@ -211,8 +240,8 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
         "failure": divergence.failure,
         "other": {
             "seed": seed,
-            "without": without,
-            "without_step": step,
+            "without": without_fault,
+            "without_step": without_step,
             "set": sets,
             "verdict": divergence.verdict,
         },
@@ -222,28 +251,24 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
 
 /// Formats the failure probability over time as bars, and marks its steepest rise.
 pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String {
-    let (mut out, tries) = (opening(result, &curve.failure), curve.tries);
-    let title = format!("failures in {tries} re-seeded runs, by branch time");
-    out.section(&title);
-    let step = curve.step();
-    let time = curve.points.last().map_or(0, |point| columns(&point.0.to_string()));
-    for &(at, failed) in &curve.points {
-        let bar = "#".repeat((failed * BAR).div_ceil(tries) as usize);
-        let mark =
-            if step.is_some_and(|step| step[1].0 == at) { "  <- largest increase" } else { "" };
-        out.lines(&format!("{:>time$}  {failed:>4}  {bar}{mark}", at.to_string()));
-    }
-    let Some([(from, before), (until, after)]) = step else {
+    let tries = curve.tries;
+    let mut out = opening(result, &curve.failure);
+    out.section(&format!("failures in {tries} re-seeded runs, by branch time"));
+    failure_bars(&mut out, curve);
+    let Some([(from, before), (until, after)]) = curve.step() else {
         out.gap();
-        out.paragraph("The failure is inevitable from the start: every re-seeded run fails. Omit --onset to see the cause.");
+        out.paragraph(
+            "The failure is inevitable from the start: every re-seeded run fails. Omit --onset to \
+             see the cause.",
+        );
         return out.terminal(style);
     };
     let title = format!(
         "became likely between {from} and {until} (from {before} to {after} of {tries} runs)"
     );
     out.section(&title);
-    causes::events(&mut out, &curve.reasons[..curve.reasons.len().min(ROWS_MAX / 2)]);
-    out.more(curve.reasons.len(), ROWS_MAX / 2, "");
+    causes::events(&mut out, &curve.reasons[..curve.reasons.len().min(ONSET_EVENTS_MAX)]);
+    out.more(curve.reasons.len(), ONSET_EVENTS_MAX, "");
     if from == SimTime::ZERO {
         out.paragraph(
             "clock settings and a swarm's fault families are chosen at random at the start",
@@ -260,6 +285,18 @@ pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String
     out.terminal(style)
 }
 
+/// Appends a line for each branch time, with a bar for the number of runs that failed.
+fn failure_bars(out: &mut Document, curve: &Likelihood) {
+    let end_of_rise = curve.step().map(|[_, (until, _)]| until);
+    let time_width = curve.points.last().map_or(0, |(at, _)| columns(&at.to_string()));
+    for &(at, failed) in &curve.points {
+        // Rounding up keeps a single failure visible.
+        let bar = "#".repeat((failed * BAR).div_ceil(curve.tries) as usize);
+        let mark = if end_of_rise == Some(at) { "  <- largest increase" } else { "" };
+        out.lines(&format!("{:>time_width$}  {failed:>4}  {bar}{mark}", at.to_string()));
+    }
+}
+
 /// Returns the failure probability over time as a JSON object.
 pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
     let points =
@@ -270,7 +307,7 @@ pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
         "failure": curve.failure,
         "tries": curve.tries,
         "points": Value::from_iter(points),
-        "born_ns": curve.step().map(|step| step.map(|point| point.0.0)),
+        "born_ns": curve.step().map(|step| step.map(|(at, _)| at.0)),
         "certain_from_ns": curve.certain_from().map(|at| at.0),
     })
 }
@@ -281,7 +318,7 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     let share = |&(at, failed): &(SimTime, u32)| {
         (at.as_secs_f64(), f64::from(failed) * 100.0 / f64::from(curve.tries))
     };
-    let last = curve.points.last().map_or(0.0, |point| point.0.as_secs_f64());
+    let last = curve.points.last().map_or(0.0, |(at, _)| at.as_secs_f64());
     // Leave some room after the failure, because a rise at the very edge would be invisible.
     let until = (last * 1.1).clamp(1e-9, result.sim_time.as_secs_f64());
     let mut chart = Chart::over_time(&Default::default(), "when", "", "%", until);
@@ -292,9 +329,9 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     chart.faults = result.faults.iter().filter(|fault| fault.from <= last).cloned().collect();
     let points = curve.points.iter().map(share).collect();
     chart.lines = vec![ChartLine::new("re-seeded at this time".into(), true, points)];
-    let numbers = (
-        "when.json".to_string(),
-        crate::files::json::indented(&when_json(result, curve)).into_bytes(),
-    );
-    chart_files(vec![chart.render()], FileSet::Main).into_iter().chain([numbers]).collect()
+
+    let json = indented(&when_json(result, curve));
+    let mut files = chart_files(vec![chart.render()], FileSet::Main);
+    files.push(("when.json".to_string(), json.into_bytes()));
+    files
 }

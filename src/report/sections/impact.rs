@@ -1,9 +1,15 @@
 //! The impact table, which shows the hosts that cannot reach a name after a change. The same table
 //! is written to the terminal, the page, CSV and JSON.
+//!
+//! A *plan* is a setting of the sweep, and a *need* is a name that a host entry looks up. CSV and
+//! JSON keep the order of the plans, and have a line for each affected need. Text for people lists
+//! the worst plan first, and merges similar needs into one row (see [`rows`]).
+//!
+//! A result that is not conclusive must never read as "nothing breaks".
 
 use super::certainty::{self, basis, gaps, settled_by};
 use super::rows::{self, Cells, Row, affected_hosts, explanation, listed, root_cause, seconds};
-use crate::document::{Column, Document, row};
+use crate::document::{self, Column, Document, row};
 use crate::format::{clock, grouped, pluralize, sorted_by_key, unique_in_order};
 use crate::limits::Limits;
 use crate::style::Paint;
@@ -29,6 +35,15 @@ const LEGEND: &str = "Each plan lists its most urgent finding first. \"Starts\" 
 /// The impact of a change under each setting of a sweep, paired with the name of the setting. A
 /// single run has one entry, with an empty name.
 pub(crate) type Impacts = [(String, Impact)];
+
+/// How a sentence refers to the affected hosts and names.
+#[derive(Copy, Clone, PartialEq)]
+enum Wording {
+    /// The sentence only counts them, because rows with the details follow.
+    Counts,
+    /// The sentence stands alone, and also lists the first few.
+    Names,
+}
 
 /// A row of the CSV and JSON output, for one host entry and one name. Times are in seconds, and
 /// instants are relative to the change.
@@ -67,9 +82,9 @@ pub(crate) struct ImpactLine {
 
 /// Returns the rows of the impact table for CSV and JSON output. The rows are grouped by setting,
 /// and each group starts with its most urgent row.
-pub(crate) fn lines(all: &Impacts) -> Vec<ImpactLine> {
+pub(crate) fn lines(plans: &Impacts) -> Vec<ImpactLine> {
     let mut lines = Vec::new();
-    for (plan, impact) in all {
+    for (plan, impact) in plans {
         let since = |at: u64| seconds(at.saturating_sub(impact.since_ns));
         for (effect, needs) in impact.findings() {
             lines.extend(needs.into_iter().map(|need| ImpactLine {
@@ -109,20 +124,22 @@ pub(crate) struct ImpactSummary {
 }
 
 /// Returns the result of each setting as a whole.
-pub(crate) fn summaries(all: &Impacts) -> Vec<ImpactSummary> {
+pub(crate) fn summaries(plans: &Impacts) -> Vec<ImpactSummary> {
     let summary = |(plan, impact): &(String, Impact)| ImpactSummary {
         plan: plan.clone(),
-        summary: qualified_outcome(impact, true),
+        summary: qualified_outcome(impact, Wording::Names),
         conclusive: impact.is_conclusive(),
         healthy_before: impact.health.is_good(),
         unread: impact.unread.clone(),
         caveats: impact.caveats.clone(),
     };
-    all.iter().map(summary).collect()
+    plans.iter().map(summary).collect()
 }
 
 /// Returns the header and all rows as text cells.
-pub(crate) fn cells(all: &Impacts) -> Vec<[String; 16]> {
+pub(crate) fn cells(plans: &Impacts) -> Vec<[String; 16]> {
+    // Each column is looked up by name in the serialized `ImpactLine`. A name that matches no field
+    // gives empty cells.
     let head = [
         "plan",
         "effect",
@@ -141,7 +158,7 @@ pub(crate) fn cells(all: &Impacts) -> Vec<[String; 16]> {
         "other_if",
         "settled_by",
     ];
-    let rows = lines(all).into_iter().map(|line| {
+    let rows = lines(plans).into_iter().map(|line| {
         let line = serde_json::json!(line);
         head.map(|column| match &line[column] {
             serde_json::Value::Number(number) => number.to_string(),
@@ -168,13 +185,12 @@ fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
     ]
 }
 
-/// Summarizes an impact in a sentence. If `has_names` is set, the sentence lists the first few
-/// hosts and names.
-fn outcome(impact: &Impact, has_names: bool) -> String {
+/// Summarizes an impact in a sentence.
+fn outcome(impact: &Impact, wording: Wording) -> String {
     if impact.lookups == 0 {
         return "INCONCLUSIVE: no lookup tested the change".into();
     }
-    let outcome = Outcome { impact, findings: impact.findings(), has_names };
+    let outcome = Outcome { impact, findings: impact.findings(), wording };
     outcome.main_clause() + &outcome.further_clauses()
 }
 
@@ -182,7 +198,7 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
 struct Outcome<'a> {
     impact: &'a Impact,
     findings: Vec<(ImpactKind, Vec<&'a NameNeed>)>,
-    has_names: bool,
+    wording: Wording,
 }
 
 impl Outcome<'_> {
@@ -221,8 +237,11 @@ impl Outcome<'_> {
         let failing = self.impact.needs.iter().filter(|need| {
             need.harm() == Some(ImpactKind::FailedBefore) || need.before.always_failed()
         });
-        let misdirected =
-            if self.has_names { self.names(&[ImpactKind::Elsewhere]).len() } else { 0 };
+        let misdirected = if self.wording == Wording::Names {
+            self.names(&[ImpactKind::Elsewhere]).len()
+        } else {
+            0
+        };
 
         let mut text = String::new();
         for (count, effect) in [
@@ -246,7 +265,7 @@ impl Outcome<'_> {
         }
         // Over several runs, the count is the maximum of one run, whereas the list has the hosts of
         // all runs.
-        if !self.has_names || hosts.is_empty() {
+        if self.wording == Wording::Counts || hosts.is_empty() {
             return format!("up to {count} per run");
         }
         hosts.truncate(NAMED_MAX);
@@ -254,7 +273,7 @@ impl Outcome<'_> {
     }
 
     fn with_list(&self, text: String, items: Vec<String>) -> String {
-        if self.has_names && !items.is_empty() {
+        if self.wording == Wording::Names && !items.is_empty() {
             format!("{text} ({})", listed(items, NAMED_MAX))
         } else {
             text
@@ -281,8 +300,8 @@ impl Outcome<'_> {
 }
 
 /// Returns the [`outcome`], followed by what is uncertain about it.
-fn qualified_outcome(impact: &Impact, has_names: bool) -> String {
-    let outcome = outcome(impact, has_names);
+fn qualified_outcome(impact: &Impact, wording: Wording) -> String {
+    let outcome = outcome(impact, wording);
     if impact.lookups == 0 { outcome } else { outcome + &gaps(impact) + estimate_mark(impact) }
 }
 
@@ -291,8 +310,8 @@ fn estimate_mark(impact: &Impact) -> &'static str {
 }
 
 /// Returns the settings in the order in which the terminal and the page list them.
-fn worst_first(all: &Impacts) -> Vec<(String, Impact)> {
-    sorted_by_key(all.iter().cloned(), |(_, impact)| {
+fn worst_first(plans: &Impacts) -> Vec<(String, Impact)> {
+    sorted_by_key(plans.iter().cloned(), |(_, impact)| {
         Reverse((
             impact.cut_off,
             impact.names_lost(),
@@ -305,54 +324,51 @@ fn worst_first(all: &Impacts) -> Vec<(String, Impact)> {
 
 /// Appends a warning if the network is unhealthy before the change. It belongs at the top of a
 /// summary, because it puts everything else in doubt.
-pub(crate) fn health(out: &mut Document, all: &Impacts) {
-    if let Some(warning) = certainty::ill_health(all) {
+pub(crate) fn health(out: &mut Document, plans: &Impacts) {
+    if let Some(warning) = certainty::ill_health(plans) {
         out.paragraph(Paint::Open.text(warning));
     }
 }
 
 /// Appends the impact of each setting, and the caveats, to the report on a run or sweep.
-pub(crate) fn sections(out: &mut Document, all: &Impacts, limits: Limits) {
-    let all = &worst_first(all);
-    let Some((_, first)) = all.first() else { return };
+pub(crate) fn sections(out: &mut Document, plans: &Impacts, limits: Limits) {
+    let plans = &worst_first(plans);
+    let Some((_, first)) = plans.first() else { return };
     let mut title = "what breaks".to_string();
-    if all.iter().all(|(_, impact)| impact.since_ns == first.since_ns) {
+    if plans.iter().all(|(_, impact)| impact.since_ns == first.since_ns) {
         title += &format!(" after {}", clock(seconds(first.since_ns)));
     }
-    out.section(&(title + if all.len() > 1 { ", worst plan first" } else { "" }));
+    out.section(&(title + if plans.len() > 1 { ", worst plan first" } else { "" }));
     if limits.verbose {
-        tables(out, all, limits);
+        tables(out, plans, limits);
     } else {
-        sentences(out, all, limits);
+        sentences(out, plans, limits);
     }
     out.gap();
-    for caveat in certainty::warnings(all) {
+    for caveat in certainty::warnings(plans) {
         out.paragraph(Paint::Open.text(caveat));
     }
 }
 
 /// Appends a sentence for each setting, and one for each of its most urgent findings.
-fn sentences(out: &mut Document, all: &Impacts, limits: Limits) {
+fn sentences(out: &mut Document, plans: &Impacts, limits: Limits) {
     // The result of a single setting always has a row for each effect.
-    let has_rows = limits.findings > 0 || all.len() == 1;
-    for (plan, impact) in all.iter().take(limits.settings) {
-        let label = |text: &str| {
-            crate::document::Row::new((!plan.is_empty()).then(|| Paint::Strong.text(text)))
-        };
-        let sentence = if all.len() == 1 {
-            qualified_outcome(impact, false)
+    let has_rows = limits.findings > 0 || plans.len() == 1;
+    for (plan, impact) in plans.iter().take(limits.settings) {
+        // The column of plans is absent from a single run, whose plan has no name.
+        let label =
+            |text: &str| document::Row::new((!plan.is_empty()).then(|| Paint::Strong.text(text)));
+        let sentence = if plans.len() == 1 {
+            qualified_outcome(impact, Wording::Counts)
         } else {
-            outcome(impact, !has_rows)
+            outcome(impact, if has_rows { Wording::Counts } else { Wording::Names })
         };
         out.item(label(plan).and([sentence]));
         if !has_rows {
             continue;
         }
 
-        let mut rows = rows::all(impact, NAMED_MAX, false);
-        if rows.len() > DETAILED_ROWS_MAX {
-            rows = rows::all(impact, NAMED_MAX, true);
-        }
+        let rows = short_summary_rows(impact);
         let (rows, rest) = rows::shown(&rows, limits.findings, NAMED_MAX);
         for Row { cells: Cells { effect, names, hosts, cause, .. }, .. } in rows {
             out.item(label("").and(["-", &format!("{names} {effect} for {hosts}: {cause}")]));
@@ -361,69 +377,74 @@ fn sentences(out: &mut Document, all: &Impacts, limits: Limits) {
             out.item(label("").and(["", &rest]));
         }
     }
-    out.more(all.len(), limits.settings, " with no greater impact");
-    if all.len() > 1
-        && let Some(line) = certainty::of_all_settings(all)
+    out.more(plans.len(), limits.settings, " with no greater impact");
+    if plans.len() > 1
+        && let Some(line) = certainty::of_all_settings(plans)
     {
         out.paragraph(Paint::Open.text(line));
     }
 }
 
+/// Returns detailed rows if there are only a few, and brief rows otherwise.
+fn short_summary_rows(impact: &Impact) -> Vec<Row> {
+    let detailed = rows::all(impact, NAMED_MAX, false);
+    if detailed.len() <= DETAILED_ROWS_MAX { detailed } else { rows::all(impact, NAMED_MAX, true) }
+}
+
 /// Appends an overview if there are several settings, and a table of findings for each setting.
-fn tables(out: &mut Document, all: &Impacts, limits: Limits) {
-    if all.len() > 1 {
+fn tables(out: &mut Document, plans: &Impacts, limits: Limits) {
+    if plans.len() > 1 {
         let columns = Column::all(
             &["plan"],
             &["hosts that lose names", "names lost", "hosts slowed or interrupted"],
         );
-        out.table(
-            columns,
-            all.iter().map(|one| crate::document::Row::new(overview(one))).collect(),
-        );
+        out.table(columns, plans.iter().map(overview).map(document::Row::new).collect());
     }
 
-    let listed = if limits.is_page { PAGE_LISTED_MAX } else { LISTED_MAX };
+    let listed_max = if limits.is_page { PAGE_LISTED_MAX } else { LISTED_MAX };
     let mut reported = Vec::new();
-    for (plan, impact) in all {
+    for (plan, impact) in plans {
         out.gap();
         let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
         out.paragraph(Paint::Strong.text(format!(
             "{plan}after {}: {}",
             clock(seconds(impact.since_ns)),
-            qualified_outcome(impact, false)
+            qualified_outcome(impact, Wording::Counts)
         )));
 
         // Report a failure that predates the change only once, since no plan caused it.
-        let mut rows = rows::all(impact, listed, false);
-        rows.retain(|row| {
-            let Cells { names, hosts, .. } = &row.cells;
-            row.kind != ImpactKind::FailedBefore || !reported.contains(&format!("{names}{hosts}"))
-        });
-        let (shown, _) = rows::shown(&rows, limits.findings, listed);
-        let mut table = Vec::new();
-        for Row { kind, cells, .. } in &shown {
-            let Cells { effect, names, hosts, starts, lookup_time, cause } = cells;
-            let paint = match kind {
-                ImpactKind::NotFound | ImpactKind::Elsewhere => Paint::Bad,
-                ImpactKind::FailedBefore => Paint::Dim,
-                _ => Paint::Open,
-            };
-            if *kind == ImpactKind::FailedBefore {
-                reported.push(format!("{names}{hosts}"));
-            }
-            table.push(
-                row![paint.text(effect), names, hosts, starts, lookup_time]
-                    .with_notes(vec![cause.clone()]),
-            );
-        }
-        out.table(
-            Column::all(&["effect", "name", "hosts", "starts", "lookup time (before)"], &[]),
-            table,
-        );
+        let mut rows = rows::all(impact, listed_max, false);
+        rows.retain(|row| earlier_failure_key(row).is_none_or(|key| !reported.contains(&key)));
+        let (shown, _) = rows::shown(&rows, limits.findings, listed_max);
+        reported.extend(shown.iter().copied().filter_map(earlier_failure_key));
+        findings_table(out, &shown);
         out.more(rows.len(), shown.len(), " in impact.csv");
     }
-    if all.iter().any(|(_, impact)| !impact.needs.is_empty()) {
+    if plans.iter().any(|(_, impact)| !impact.needs.is_empty()) {
         out.gap();
         out.paragraph(Paint::Dim.text(LEGEND));
     }
+}
+
+/// Returns a key that identifies `row` across plans, if the row is a failure that predates the
+/// change.
+fn earlier_failure_key(row: &Row) -> Option<String> {
+    let Cells { names, hosts, .. } = &row.cells;
+    (row.kind == ImpactKind::FailedBefore).then(|| format!("{names}{hosts}"))
+}
+
+fn findings_table(out: &mut Document, findings: &[&Row]) {
+    let mut table = Vec::new();
+    for Row { kind, cells, .. } in findings {
+        let Cells { effect, names, hosts, starts, lookup_time, cause } = cells;
+        let paint = match kind {
+            ImpactKind::NotFound | ImpactKind::Elsewhere => Paint::Bad,
+            ImpactKind::FailedBefore => Paint::Dim,
+            _ => Paint::Open,
+        };
+        let row = row![paint.text(effect), names, hosts, starts, lookup_time];
+        table.push(row.with_notes(vec![cause.clone()]));
+    }
+    let columns = Column::all(&["effect", "name", "hosts", "starts", "lookup time (before)"], &[]);
+    out.table(columns, table);
 }

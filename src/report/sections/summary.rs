@@ -1,6 +1,10 @@
 //! The report on a run: the verdict, the headline figures, the expectations, the cost of each fault and
 //! the metrics. The short summary, the full summary and the page differ only in their [`Limits`], and in
 //! the pictures that a page adds.
+//!
+//! [`document`] fixes the order of the sections. A section that stays empty is not rendered, so a
+//! function may start one without knowing whether it has content. A list that is cut must say how
+//! many items it omits.
 
 use super::timeline::{self, describe_cost, fault_figures};
 use super::{causes, headline, impact};
@@ -97,12 +101,7 @@ pub(crate) fn document(
         out.paragraph(explanation);
     }
     impact::health(&mut out, &impacts);
-    if !result.missing.is_zero() {
-        let at = clock(result.sim_time.as_secs_f64());
-        let rest = duration(result.missing.as_secs_f64());
-        let warning = format!("interrupted at {at}: the results do not cover the remaining {rest}");
-        out.paragraph(Paint::Open.text(warning));
-    }
+    interruption_warning(&mut out, result);
     out.charts(charts, Placement::Lead);
     if let Some(swarm) = &result.swarm {
         out.paragraph(swarm.describe());
@@ -112,14 +111,7 @@ pub(crate) fn document(
     }
 
     expectations(&mut out, result, limits);
-    if let Some(why) = &result.why {
-        out.section_with("why", &why.failure.title());
-        causes::describe(&mut out, why, limits.is_page);
-        causes::fix(&mut out, result, why);
-        if limits.is_page {
-            causes::relevant_events(&mut out, why);
-        }
-    }
+    failure_causes(&mut out, result, limits);
     out.section("warnings");
     for warning in &result.warnings {
         out.paragraph(warning);
@@ -141,6 +133,26 @@ pub(crate) fn document(
     out
 }
 
+fn interruption_warning(out: &mut Document, result: &RunResult) {
+    if result.missing.is_zero() {
+        return;
+    }
+    let at = clock(result.sim_time.as_secs_f64());
+    let rest = duration(result.missing.as_secs_f64());
+    let warning = format!("interrupted at {at}: the results do not cover the remaining {rest}");
+    out.paragraph(Paint::Open.text(warning));
+}
+
+fn failure_causes(out: &mut Document, result: &RunResult, limits: Limits) {
+    let Some(why) = &result.why else { return };
+    out.section_with("why", &why.failure.title());
+    causes::describe(out, why, limits.is_page);
+    causes::fix(out, result, why);
+    if limits.is_page {
+        causes::relevant_events(out, why);
+    }
+}
+
 /// Appends the files that were written, and the commands with which to go on.
 fn footer(out: &mut Document, result: &RunResult, extras: &SummaryExtras) {
     out.gap();
@@ -150,7 +162,8 @@ fn footer(out: &mut Document, result: &RunResult, extras: &SummaryExtras) {
         if extras.files.is_empty() {
             hint += ", or --out DIR for a report with charts";
         }
-        let failures = result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
+        let failures =
+            result.expectations.iter().filter(|expectation| expectation.verdict == Verdict::Fail);
         if result.why.is_some() && failures.count() > 1 {
             hint += "; `why --failure TEXT` explains another failure";
         }
@@ -163,8 +176,8 @@ fn footer(out: &mut Document, result: &RunResult, extras: &SummaryExtras) {
 }
 
 fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
-    let all = &result.expectations;
-    if all.is_empty() {
+    let expectations = &result.expectations;
+    if expectations.is_empty() {
         if limits.verbose || !result.is_impact_only() {
             out.section("expectations");
             out.paragraph(
@@ -173,24 +186,26 @@ fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
         }
         return;
     }
-    let passed = all.iter().filter(|one| one.verdict == Verdict::Pass).count();
-    let problems = all.len() - passed;
-    let mut shown = Vec::from_iter(all);
+    let passed =
+        expectations.iter().filter(|expectation| expectation.verdict == Verdict::Pass).count();
+    let problems = expectations.len() - passed;
+    let mut shown = Vec::from_iter(expectations);
     if limits.verbose {
         out.section("expectations");
     } else {
-        out.section_with(
-            "expectations",
-            &count_verdicts(&Vec::from_iter(all.iter().map(|one| one.verdict))),
-        );
+        let verdicts = Vec::from_iter(expectations.iter().map(|expectation| expectation.verdict));
+        out.section_with("expectations", &count_verdicts(&verdicts));
         // The earliest failure comes first, because it is the one that the summary explains.
         let first = result.first_failure();
-        winstorm_base::sort_by_key(&mut shown, |one| (Some(*one) != first, Reverse(one.verdict)));
+        winstorm_base::sort_by_key(&mut shown, |expectation| {
+            (Some(*expectation) != first, Reverse(expectation.verdict))
+        });
+        // Passes are sorted last, and are listed either all or not at all.
         if passed > limits.passed || problems > limits.failures {
             shown.truncate(problems.min(limits.failures));
         }
     }
-    out.list(shown.iter().map(|one| expectation_row(one, limits)).collect());
+    out.list(shown.iter().map(|expectation| expectation_row(expectation, limits)).collect());
     out.more(problems, shown.len(), " that did not pass");
 }
 
@@ -213,7 +228,7 @@ pub(crate) fn count_verdicts(verdicts: &[Verdict]) -> String {
         (Verdict::Inconclusive, "inconclusive"),
         (Verdict::Pass, "passed"),
     ] {
-        let count = verdicts.iter().filter(|&&own| own == verdict).count();
+        let count = verdicts.iter().filter(|&&other| other == verdict).count();
         if count > 0 {
             counts.push(format!("{count} {word}"));
         }
@@ -234,17 +249,20 @@ pub(crate) fn mark(verdict: Verdict) -> Text {
 pub(crate) fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
     let is_failover_time =
         metric.name == FAILOVER.name || FAILOVER_TIME.parts(&metric.name).is_some();
-    match result.catalogue.prominence(&metric.name) {
+    let is_prominent = match result.catalogue.prominence(&metric.name) {
         // The downtimes of a cluster are its failover times, and also name the groups.
-        Prominence::Headline
-            if !is_failover_time || result.subject() != Some(Subject::Availability) =>
-        {
-            true
-        }
-        Prominence::Unfinished if metric.is_lower_bound => true,
-        Prominence::Cost if metric.max > 0.0 || metric.is_lower_bound => true,
-        _ => result.expected_metrics.contains(&metric.name),
-    }
+        Prominence::Headline if is_failover_time => result.subject() != Some(Subject::Availability),
+        Prominence::Headline => true,
+        Prominence::Unfinished => metric.is_lower_bound,
+        Prominence::Cost => metric.max > 0.0 || metric.is_lower_bound,
+        _ => false,
+    };
+    is_prominent || result.expected_metrics.contains(&metric.name)
+}
+
+/// Returns whether `metric` is a key metric of the run as a whole, and not of one fault.
+fn is_key_run_metric(result: &RunResult, metric: &Metric) -> bool {
+    !metric.name.starts_with("fault.") && is_key_metric(result, metric)
 }
 
 fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
@@ -263,40 +281,45 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
     out.more(result.storms.len(), limits.faults, "");
 }
 
+/// Appends the faults in the order of the run. If there are too many, the short summary keeps the
+/// costliest, and the full summary the first.
 fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
-    let all = result.faults.len();
+    let total = result.faults.len();
     let metrics = result.fault_metrics();
     let ranking = result.faults_by_cost();
     let is_ranked =
         !limits.verbose && ranking.first().is_some_and(|(_, cost)| *cost > FaultCost::default());
     let mut shown = if limits.verbose {
-        Vec::from_iter(0..all.min(limits.faults))
+        Vec::from_iter(0..total.min(limits.faults))
     } else {
         ranking.iter().take(limits.faults).map(|&(index, _)| index).collect()
     };
     shown.sort_unstable();
 
-    let row = |&index: &usize| {
-        let fault = &result.faults[index];
-        let figures = if limits.verbose {
-            fault_figures(result, fault, &metrics[index])
-        } else {
-            key_fault_figures(result, fault, &metrics[index])
-        };
-        let period =
-            TextKind::Fault { from: fault.from, until: fault.until, hit: fault.hit.clone() };
-        row![Text::of_kind(period, fault_time(fault, result)), fault.title()].with_notes(figures)
-    };
-    let title = if is_ranked && all > shown.len() { "costliest faults" } else { "faults" };
+    let title = if is_ranked && total > shown.len() { "costliest faults" } else { "faults" };
     out.section(title);
-    out.list(shown.iter().map(row).collect());
+    let rows = shown
+        .iter()
+        .map(|&index| fault_row(result, &result.faults[index], &metrics[index], limits));
+    out.list(rows.collect());
 
-    let ineffective = (0..all).filter(|i| result.faults[*i].had_no_effect && !shown.contains(i));
+    let ineffective =
+        (0..total).filter(|index| result.faults[*index].had_no_effect && !shown.contains(index));
     let rest = match ineffective.count() {
         0 => String::new(),
         count => format!(", of which {count} had no effect"),
     };
-    out.more(all, shown.len(), &rest);
+    out.more(total, shown.len(), &rest);
+}
+
+fn fault_row(result: &RunResult, fault: &FaultSpan, metrics: &[&Metric], limits: Limits) -> Row {
+    let figures = if limits.verbose {
+        fault_figures(result, fault, metrics)
+    } else {
+        key_fault_figures(result, fault, metrics)
+    };
+    let period = TextKind::Fault { from: fault.from, until: fault.until, hit: fault.hit.clone() };
+    row![Text::of_kind(period, fault_time(fault, result)), fault.title()].with_notes(figures)
 }
 
 /// Formats the cost of `fault` with those of its `metrics` that the short summary shows.
@@ -392,9 +415,11 @@ fn most_informative<'a>(
 ) -> Vec<&'a Metric> {
     select(rows, limit, |metric| {
         // A zero is informative for a metric where more is better.
-        let is_wanted =
+        let is_more_better =
             || catalogue.find(&metric.name).is_some_and(|known| known.better == Better::More);
-        (metric.max == 0.0 && !is_wanted(), matches!(catalogue.rank(&metric.name), Rank::Detail(_)))
+        let is_plain_zero = metric.max == 0.0 && !is_more_better();
+        let is_detail = matches!(catalogue.rank(&metric.name), Rank::Detail(_));
+        (is_plain_zero, is_detail)
     })
 }
 
@@ -404,8 +429,7 @@ fn most_informative<'a>(
 fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
     let headlines = headline::shown(result);
     let is_key = |metric: &&Metric| {
-        !metric.name.starts_with("fault.")
-            && is_key_metric(result, metric)
+        is_key_run_metric(result, metric)
             && headlines.iter().all(|headline| headline.metric != metric.name)
     };
     let rows = Vec::from_iter(result.metrics.iter().filter(is_key));
@@ -415,16 +439,12 @@ fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
             metric.max > 0.0 && result.catalogue.prominence(&metric.name) == Prominence::Cost;
         let is_count = is_cost && seconds_per(&metric.unit).is_none();
         let is_expected = result.expected_metrics.contains(&metric.name);
-        (!is_shortfall, !is_count, !is_cost, !is_expected, result.catalogue.rank(&metric.name))
+        let importance = (is_shortfall, is_count, is_cost, is_expected);
+        (Reverse(importance), result.catalogue.rank(&metric.name))
     });
 
     out.section(if result.faults.is_empty() { "metrics" } else { "metrics of the whole run" });
-    out.list(
-        shown
-            .iter()
-            .map(|metric| row![metric_label_in(result, &metric.name), brief(metric)])
-            .collect(),
-    );
+    list_briefly(out, result, &shown);
     out.more(rows.len(), shown.len(), "");
 }
 
@@ -432,28 +452,34 @@ fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
 fn all_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
     let with_faults =
         Vec::from_iter(result.fault_metrics().into_iter().take(limits.faults).flatten());
-    let is_free = |metric: &&Metric| !with_faults.iter().any(|other| other.name == metric.name);
-    let rows: Vec<&Metric> = result.metrics.iter().filter(is_free).collect();
+    let mut rows = Vec::from_iter(&result.metrics);
+    rows.retain(|metric| with_faults.iter().all(|other| other.name != metric.name));
     let informative = most_informative(&result.catalogue, &rows, limits.metrics);
     // The full summary must not lack a metric that the short one has.
-    let is_key =
-        |metric: &Metric| !metric.name.starts_with("fault.") && is_key_metric(result, metric);
-    let shown = Vec::from_iter(
-        rows.iter().copied().filter(|metric| informative.contains(metric) || is_key(metric)),
-    );
-    let (single, spread): (Vec<&Metric>, Vec<&Metric>) =
-        shown.iter().copied().partition(|metric| is_single(metric));
+    let (numbers, distributions): (Vec<&Metric>, Vec<&Metric>) = rows
+        .iter()
+        .copied()
+        .filter(|metric| informative.contains(metric) || is_key_run_metric(result, metric))
+        .partition(|metric| is_single(metric));
 
     out.section("metrics");
-    out.list(
-        single
-            .iter()
-            .map(|metric| row![metric_label_in(result, &metric.name), brief(metric)])
-            .collect(),
-    );
-    if !spread.is_empty() {
+    list_briefly(out, result, &numbers);
+    // Without distributions, the line on omitted metrics must stay in the section above.
+    if !distributions.is_empty() {
         out.section("distributions");
+        distribution_table(out, result, &distributions);
     }
+    out.more(rows.len(), numbers.len() + distributions.len(), " in the files that --out writes");
+}
+
+fn list_briefly(out: &mut Document, result: &RunResult, metrics: &[&Metric]) {
+    let rows =
+        metrics.iter().map(|metric| row![metric_label_in(result, &metric.name), brief(metric)]);
+    out.list(rows.collect());
+}
+
+fn distribution_table(out: &mut Document, result: &RunResult, metrics: &[&Metric]) {
+    // A narrow terminal drops the optional column with the lowest number first.
     let columns = vec![
         Column::text("metric"),
         Column::optional("min", 0),
@@ -470,8 +496,7 @@ fn all_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
             .and(quantiles)
             .and([maximum(metric), grouped(metric.n)])
     };
-    out.table(columns, spread.iter().map(row).collect());
-    out.more(rows.len(), shown.len(), " in the files that --out writes");
+    out.table(columns, metrics.iter().map(row).collect());
 }
 
 /// Appends a line that names the report, and counts the other files that were written.

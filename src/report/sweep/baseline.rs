@@ -1,4 +1,12 @@
 //! Compares new results with a baseline, and reports only what differs.
+//!
+//! Scenarios are paired by name, settings by their varied values, and runs by seed. Both sides of a
+//! scenario are joined into one sweep, with the settings of the base first, so that they share the
+//! numbers of their expectations and metrics.
+//!
+//! A finding's verdict judges the change and not the run, so a failure that the base has too is a
+//! pass. Verdicts are ordered `Pass < Inconclusive < Fail`. Every finding must be added through
+//! [`Comparison::note`], which keeps the verdict of the comparison at the worst one.
 
 use super::advice::{missing, replay_command};
 use super::charts::is_selected;
@@ -55,6 +63,7 @@ struct MetricChange {
     ratio: Option<Bounds>,
     /// The ratios that the 95 % confidence intervals of both medians allow.
     interval: Option<Bounds>,
+    /// The medians of the base and of the new side, as the table shows them.
     #[serde(skip)]
     printed: [String; 2],
     #[serde(skip)]
@@ -65,8 +74,27 @@ struct MetricChange {
 struct Pair<'a> {
     sweep: &'a Sweep,
     place: String,
+    /// `None` if only the new side has this setting.
     base: Option<usize>,
     new: usize,
+}
+
+/// What has become of one expectation under one setting.
+enum VerdictChange {
+    NewFailure,
+    BecameInconclusive,
+    NoLongerChecked,
+    Cured,
+    KnownFailure,
+}
+
+/// The runs of both sides under one setting, as judged by one expectation.
+struct JudgedRuns<'a> {
+    /// `None` stands for the expectation that winstorm has no internal error.
+    expectation: Option<u32>,
+    /// The runs of the base, sorted by seed.
+    base: &'a [Run],
+    new: &'a [Run],
 }
 
 impl Comparison {
@@ -124,8 +152,10 @@ impl Comparison {
             self.note(Verdict::Pass, name, format!("known failure: did not run: {error}"));
             return;
         }
+        // The error replaces the finding that only the base has this scenario.
         self.findings.retain(|finding| finding.place != name);
         self.note(Verdict::Fail, name, format!("did not run: {error}"));
+        // Move the failure to the front, so that the worst findings still come first.
         self.findings.rotate_right(1);
     }
 
@@ -166,32 +196,29 @@ impl Comparison {
         if let Some(missing) = missing(sweep) {
             self.note(Verdict::Inconclusive, name, missing);
         }
-        let places = Vec::from_iter(sweep.combinations.iter().map(|combination| {
-            let mut setting = combination.clone();
-            setting.values[0].clear();
-            format!("{name} {}", setting.label(&sweep.axes)).trim().to_string()
-        }));
-        for place in places[..first_new].iter().filter(|place| !places[first_new..].contains(place))
-        {
+        let places = place_names(name, sweep);
+        let (base_places, new_places) = places.split_at(first_new);
+        for place in base_places.iter().filter(|place| !new_places.contains(place)) {
             self.note(Verdict::Inconclusive, place, "only the base has this setting".into());
         }
+
         let metrics = compared_metrics(sweep);
         let key = key_metrics(sweep, &metrics, chosen);
-        for (new, place) in places.iter().enumerate().skip(first_new) {
-            let base = places[..first_new].iter().position(|other| other == place);
+        for (new, place) in (first_new..).zip(new_places) {
+            let base = base_places.iter().position(|other| other == place);
             let pair = Pair { sweep, place: place.clone(), base, new };
             self.compare_verdicts(&pair);
-            self.metrics.extend(key.iter().filter_map(|metric| pair.change(metric, true)));
+            for metric in &key {
+                if let Some(change) = pair.change(metric) {
+                    self.metrics.push(MetricChange { is_key: true, ..change });
+                }
+            }
             if chosen.is_empty() {
-                let others =
-                    metrics.iter().filter(|other| key.iter().all(|own| own.name != other.name));
-                self.metrics.extend(others.filter_map(|metric| pair.change(metric, false)));
+                let others = metrics.iter().filter(|metric| !metric.is_among(&key));
+                self.metrics.extend(others.filter_map(|metric| pair.change(metric)));
             }
             for threshold in thresholds {
-                for metric in metrics.iter().filter(|metric| {
-                    metric.statistic != Statistic::Median
-                        && is_selected(sweep, metric, &threshold.metric)
-                }) {
+                for metric in metrics.iter().filter(|metric| applies_to(threshold, sweep, metric)) {
                     unused.retain(|other| other.text != threshold.text);
                     self.apply(threshold, &pair, metric);
                 }
@@ -210,6 +237,7 @@ impl Comparison {
         }
     }
 
+    /// Notes missing runs, and each expectation whose verdict has changed or that still fails.
     fn compare_verdicts(&mut self, pair: &Pair<'_>) {
         let Pair { sweep, place, .. } = pair;
         let (before, after) =
@@ -225,65 +253,35 @@ impl Comparison {
             );
             self.note(Verdict::Inconclusive, place, text);
         }
-        // `None` stands for the expectation that winstorm has no internal error.
-        for id in (0..sweep.expectations.len() as u32).map(Some).chain([None]) {
-            let name = sweep.expectation_name(id);
-            let worst = |runs: &[Run]| runs.iter().filter_map(|run| verdict_of(run, id)).max();
-            let (worst_before, worst_after) = (worst(before), worst(after));
-            let is_worse = |run: &&Run| {
-                // A seed that the base has not run is held against the base's worst run.
-                let same_seed = before.binary_search_by_key(&run.seed, |old| old.seed);
-                let old = same_seed.map_or(worst_before, |index| verdict_of(&before[index], id));
-                verdict_of(run, id) > old.or(Some(Verdict::Pass))
-            };
-            let [failed_before, failed_after] = [before, after].map(|runs| {
-                let failed =
-                    runs.iter().filter(|run| verdict_of(run, id) == Some(Verdict::Fail)).count();
-                format!("{} of {}", grouped(failed as u64), pluralize(runs.len() as u64, "run"))
-            });
-            let counts = format!("\"{name}\" fails in {failed_after}; before, in {failed_before}");
-            let worse = after.iter().rev().filter(is_worse).max_by_key(|run| verdict_of(run, id));
-            let (verdict, text) =
-                match (worse.and_then(|run| verdict_of(run, id)), worst_before, worst_after) {
-                    (Some(Verdict::Fail), ..) => (Verdict::Fail, format!("new failure: {counts}")),
-                    (Some(_), ..) | (None, Some(Verdict::Fail), Some(Verdict::Inconclusive)) => {
-                        (Verdict::Inconclusive, format!("\"{name}\" has become inconclusive"))
-                    }
-                    (None, Some(_), None) => {
-                        (Verdict::Inconclusive, format!("\"{name}\" is no longer checked"))
-                    }
-                    (None, Some(Verdict::Fail), Some(Verdict::Pass)) => {
-                        (Verdict::Pass, format!("cured: {counts}"))
-                    }
-                    (None, _, Some(Verdict::Fail)) => {
-                        (Verdict::Pass, format!("known failure: {counts}"))
-                    }
-                    _ => continue,
-                };
-            self.note(verdict, place, text).rerun =
-                worse.map(|run| replay_command(sweep, pair.new, run.seed));
+        for expectation in (0..sweep.expectations.len() as u32).map(Some).chain([None]) {
+            let runs = JudgedRuns { expectation, base: before, new: after };
+            let regression = runs.worst_regression();
+            if let Some(change) = runs.change(regression) {
+                let text = runs.describe(&change, sweep);
+                let finding = self.note(change.verdict(), place, text);
+                finding.rerun = regression.map(|run| replay_command(sweep, pair.new, run.seed));
+            }
         }
     }
 
+    /// Notes whether the change of `metric` is within `threshold`.
     fn apply(&mut self, threshold: &Threshold, pair: &Pair<'_>, metric: &ComparedMetric) {
-        let (verdict, what) =
-            match (pair.base.and_then(|base| metric.spread(base)), metric.spread(pair.new)) {
-                (None, None) => return,
-                _ if !threshold.fits(&metric.unit) => {
-                    (Verdict::Inconclusive, "is not a time".into())
-                }
-                (None, _) => (Verdict::Inconclusive, format!("was not measured in {}", self.base)),
-                (_, None) => (Verdict::Inconclusive, format!("was not measured in {}", self.new)),
-                (Some(base), Some(new)) => {
-                    let [from, to] = [base, new].map(|spread| metric.describe(spread.median));
-                    let change = if from == to {
-                        format!("stays at {to}")
-                    } else {
-                        format!("went from {from} to {to}")
-                    };
-                    (threshold.judge(base.median, new.median), change)
-                }
-            };
+        let base = pair.base.and_then(|base| metric.spread(base));
+        let (verdict, what) = match (base, metric.spread(pair.new)) {
+            (None, None) => return,
+            _ if !threshold.fits(&metric.unit) => (Verdict::Inconclusive, "is not a time".into()),
+            (None, _) => (Verdict::Inconclusive, format!("was not measured in {}", self.base)),
+            (_, None) => (Verdict::Inconclusive, format!("was not measured in {}", self.new)),
+            (Some(base), Some(new)) => {
+                let [from, to] = [base, new].map(|spread| metric.describe(spread.median));
+                let change = if from == to {
+                    format!("stays at {to}")
+                } else {
+                    format!("went from {from} to {to}")
+                };
+                (threshold.judge(base.median, new.median), change)
+            }
+        };
         self.note(verdict, &pair.place, format!("{}: {} {what}", threshold.text, metric.name));
     }
 
@@ -305,6 +303,14 @@ impl Comparison {
         if self.metrics.is_empty() {
             out.paragraph("No metric differs.");
         }
+        self.list_findings(&mut out, limits);
+        self.list_metrics(&mut out, limits);
+        out.gap();
+        files(&mut out, extras);
+        out
+    }
+
+    fn list_findings(&self, out: &mut Document, limits: Limits) {
         out.section("verdicts");
         for Finding { verdict, place, text, rerun } in self.findings.iter().take(limits.failures) {
             out.item(row![
@@ -316,7 +322,11 @@ impl Comparison {
             }
         }
         out.more(self.findings.len(), limits.failures, "");
+    }
 
+    /// Appends the metrics that differ, by place. If a key metric differs, the short summary shows
+    /// only key metrics.
+    fn list_metrics(&self, out: &mut Document, limits: Limits) {
         let has_key = self.metrics.iter().any(|change| change.is_key);
         let mut shown = Vec::from_iter(&self.metrics);
         if !limits.verbose {
@@ -342,17 +352,17 @@ impl Comparison {
         );
         out.more(self.metrics.len(), shown.len(), " (use --verbose)");
         if shown.iter().any(|change| change.interval.is_some()) {
-            out.paragraph(Paint::Dim.text("The interval holds the ratios that the 95 % confidence intervals of both medians allow."));
+            out.paragraph(Paint::Dim.text(
+                "The interval holds the ratios that the 95 % confidence intervals of both medians \
+                 allow.",
+            ));
         }
-        out.gap();
-        files(&mut out, extras);
-        out
     }
 }
 
 impl Pair<'_> {
     /// Returns how `metric` has changed, or `None` if both sides print the same.
-    fn change(&self, metric: &ComparedMetric, is_key: bool) -> Option<MetricChange> {
+    fn change(&self, metric: &ComparedMetric) -> Option<MetricChange> {
         let sides = [self.base?, self.new];
         let printed = sides.map(|side| describe_median(self.sweep, metric, side));
         if printed[0] == printed[1] {
@@ -373,17 +383,105 @@ impl Pair<'_> {
             ratio: ratio(|spread| Some(spread.median)),
             interval: interval.filter(|interval| !interval.is_exact()),
             printed,
-            is_key,
+            is_key: false,
         })
     }
 }
 
-/// Returns the verdict of one expectation in `run`, or `None` if the run does not decide it.
-fn verdict_of(run: &Run, expectation: Option<u32>) -> Option<Verdict> {
-    let Some(id) = expectation else {
-        return Some(if run.panicked() { Verdict::Fail } else { Verdict::Pass });
-    };
-    let (_, verdict) =
-        run.verdicts.iter().find(|&&(own, _)| own == id && !run.for_some_run.contains(&id))?;
-    Some(*verdict)
+impl<'a> JudgedRuns<'a> {
+    /// Returns the verdict of the expectation in `run`, or `None` if the run does not decide it.
+    fn verdict(&self, run: &Run) -> Option<Verdict> {
+        let Some(id) = self.expectation else {
+            return Some(if run.panicked() { Verdict::Fail } else { Verdict::Pass });
+        };
+        // `compare_some_run` judges what only some run has to reach.
+        if run.for_some_run.contains(&id) {
+            return None;
+        }
+        let (_, verdict) = run.verdicts.iter().find(|&&(judged, _)| judged == id)?;
+        Some(*verdict)
+    }
+
+    fn worst_verdict(&self, runs: &[Run]) -> Option<Verdict> {
+        runs.iter().filter_map(|run| self.verdict(run)).max()
+    }
+
+    /// Returns the worst of the new runs that are worse than in the base. The lowest seed wins a
+    /// tie.
+    fn worst_regression(&self) -> Option<&'a Run> {
+        let worst_of_base = self.worst_verdict(self.base);
+        let regressions = self.new.iter().filter(|run| {
+            let before = match self.base.binary_search_by_key(&run.seed, |old| old.seed) {
+                Ok(index) => self.verdict(&self.base[index]),
+                // A seed that the base has not run is held against the base's worst run.
+                Err(_) => worst_of_base,
+            };
+            self.verdict(run).is_some_and(|after| after > before.unwrap_or(Verdict::Pass))
+        });
+        regressions.min_by_key(|run| Reverse(self.verdict(run)))
+    }
+
+    /// Classifies the change, or returns `None` if there is nothing to report. A `regression` in
+    /// one run takes precedence over any improvement in the others.
+    fn change(&self, regression: Option<&Run>) -> Option<VerdictChange> {
+        if let Some(run) = regression {
+            return Some(match self.verdict(run) {
+                Some(Verdict::Fail) => VerdictChange::NewFailure,
+                _ => VerdictChange::BecameInconclusive,
+            });
+        }
+        Some(match (self.worst_verdict(self.base), self.worst_verdict(self.new)) {
+            (Some(Verdict::Fail), Some(Verdict::Inconclusive)) => VerdictChange::BecameInconclusive,
+            (Some(Verdict::Fail), Some(Verdict::Pass)) => VerdictChange::Cured,
+            (Some(_), None) => VerdictChange::NoLongerChecked,
+            (_, Some(Verdict::Fail)) => VerdictChange::KnownFailure,
+            _ => return None,
+        })
+    }
+
+    fn describe(&self, change: &VerdictChange, sweep: &Sweep) -> String {
+        let name = sweep.expectation_name(self.expectation);
+        let before = self.describe_failures(self.base);
+        let after = self.describe_failures(self.new);
+        let counts = format!("\"{name}\" fails in {after}; before, in {before}");
+        match change {
+            VerdictChange::NewFailure => format!("new failure: {counts}"),
+            VerdictChange::BecameInconclusive => format!("\"{name}\" has become inconclusive"),
+            VerdictChange::NoLongerChecked => format!("\"{name}\" is no longer checked"),
+            VerdictChange::Cured => format!("cured: {counts}"),
+            VerdictChange::KnownFailure => format!("known failure: {counts}"),
+        }
+    }
+
+    /// Returns text such as `3 of 20 runs`.
+    fn describe_failures(&self, runs: &[Run]) -> String {
+        let failed = runs.iter().filter(|run| self.verdict(run) == Some(Verdict::Fail)).count();
+        format!("{} of {}", grouped(failed as u64), pluralize(runs.len() as u64, "run"))
+    }
+}
+
+impl VerdictChange {
+    fn verdict(&self) -> Verdict {
+        match self {
+            Self::NewFailure => Verdict::Fail,
+            Self::BecameInconclusive | Self::NoLongerChecked => Verdict::Inconclusive,
+            Self::Cured | Self::KnownFailure => Verdict::Pass,
+        }
+    }
+}
+
+/// Returns the [`Finding::place`] of each setting of a sweep that holds both sides of `scenario`.
+fn place_names(scenario: &str, sweep: &Sweep) -> Vec<String> {
+    let mut places = Vec::new();
+    for mut setting in sweep.combinations.iter().cloned() {
+        // The first axis names the side. Without it, a setting has the same label on both sides.
+        setting.values[0].clear();
+        places.push(format!("{scenario} {}", setting.label(&sweep.axes)).trim().to_string());
+    }
+    places
+}
+
+/// Returns whether `threshold` judges `metric`. Of several values in a run, only the worst counts.
+fn applies_to(threshold: &Threshold, sweep: &Sweep, metric: &ComparedMetric) -> bool {
+    metric.statistic != Statistic::Median && is_selected(sweep, metric, &threshold.metric)
 }

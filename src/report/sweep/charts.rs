@@ -1,5 +1,12 @@
 //! The charts of a sweep: how each important metric depends on the setting, and the median of each time
 //! series over all runs.
+//!
+//! A metric is drawn as a [`curve`] where that is possible, and otherwise as a strip of dots for
+//! each setting. A time chart takes the median over the runs in each of the [`CELLS`] cells of a
+//! series. The position of a line decides its colour, so a setting without data still gets a line,
+//! and [`Chart::close_up_lines`] must stay parallel to [`Chart::lines`].
+//!
+//! [`is_selected`] decides which metrics a `--metric` argument stands for.
 
 use super::contrasts::difference_charts;
 use super::curve::curve;
@@ -25,12 +32,14 @@ const KEY_METRICS_MAX: usize = 2;
 /// The maximum number of further metrics that have a chart among all files.
 const METRICS_MAX: usize = 10;
 /// The maximum number of time charts.
-const LINES_MAX: usize = 10;
+const TIME_CHARTS_MAX: usize = 10;
 /// The maximum number of settings whose lines are drawn on top of each other. More lines and their
 /// bands would cover each other, so each gets its own row.
 const OVERLAID_MAX: usize = 4;
 /// The same limit for the share of correct lookups, which jumps from one time window to the next.
 const OVERLAID_SHARES_MAX: usize = 2;
+/// The key of the chart that shows the share of correct lookups.
+const CORRECT_LOOKUPS_CHART: &str = catalogue::FIRST_CHARTS[0].id;
 
 /// Returns the charts of a sweep, of which the first opens its page.
 ///
@@ -44,50 +53,56 @@ pub(super) fn charts(report: &SweepReport<'_>, files: FileSet) -> Vec<Chart> {
     let chart = |metric| curve(sweep, metric).unwrap_or_else(|| strip(sweep, metric));
 
     let mut key = Vec::from_iter(report.key.iter().filter(varies));
-    let mut rest = Vec::new();
-    if report.extras.metrics.is_empty() {
+    let has_chosen_metrics = !report.extras.metrics.is_empty();
+    if !has_chosen_metrics {
         key.truncate(KEY_METRICS_MAX);
-        rest.extend(losses::chart(sweep, metrics, subtitle(sweep)));
-        if files == FileSet::All {
-            let others = further_metrics(sweep, metrics).into_iter();
-            rest.extend(
-                others.filter(|other| key.iter().all(|own| own.name != other.name)).map(chart),
-            );
-            rest.extend(difference_charts(sweep, metrics));
-            rest.extend(over_time(sweep));
-        } else {
-            rest.extend(main_time_chart(report));
+    }
+    let mut charts = Vec::from_iter(key.iter().copied().map(chart));
+    match files {
+        FileSet::Main if has_chosen_metrics => {}
+        FileSet::All if has_chosen_metrics => {
+            charts.extend(report.key.iter().filter(|metric| !varies(metric)).map(chart));
         }
-    } else if files == FileSet::All {
-        rest.extend(report.key.iter().filter(|metric| !varies(metric)).map(chart));
+        FileSet::Main => {
+            charts.extend(losses::chart(sweep, metrics, subtitle(sweep)));
+            charts.extend(main_time_chart(report));
+        }
+        FileSet::All => {
+            charts.extend(losses::chart(sweep, metrics, subtitle(sweep)));
+            for metric in further_metrics(sweep, metrics) {
+                if !metric.is_among(key.iter().copied()) {
+                    charts.push(chart(metric));
+                }
+            }
+            charts.extend(difference_charts(sweep, metrics));
+            charts.extend(over_time(sweep));
+        }
     }
 
-    let mut all = Vec::from_iter(key.into_iter().map(chart).chain(rest));
     // The answer of an impact analysis is its table.
     if !report.key.is_empty()
-        && let Some(first) = all.first_mut()
+        && let Some(first) = charts.first_mut()
     {
         first.placement = Placement::Lead;
     }
-    with_unique_names(all)
+    with_unique_names(charts)
 }
 
-/// Returns the one time chart that is among the main files.
+/// Returns the one time chart that is among the main files: the chart that suits the first key
+/// metric, or else that of the hosts found, or else the first. In a comparison, a chart whose lines
+/// have been merged into one does not qualify.
 fn main_time_chart(report: &SweepReport<'_>) -> Option<Chart> {
     let is_about_convergence = report
         .key
         .first()
         .is_some_and(|metric| faults::CONVERGENCE_TIME.parts(&metric.key).is_some());
-    let wanted = if is_about_convergence {
-        catalogue::DIFFERING_RECORDS
-    } else {
-        catalogue::FIRST_CHARTS[0]
-    };
+    let wanted =
+        if is_about_convergence { catalogue::DIFFERING_RECORDS.id } else { CORRECT_LOOKUPS_CHART };
     let is_compared = report.sweep.combinations.len() > 1;
     over_time(report.sweep)
         .into_iter()
         .filter(|chart| !is_compared || chart.lines.len() > 1)
-        .min_by_key(|chart| (chart.key != wanted.id, chart.key != catalogue::HOSTS_FOUND.id))
+        .min_by_key(|chart| (chart.key != wanted, chart.key != catalogue::HOSTS_FOUND.id))
 }
 
 pub(super) fn subtitle(sweep: &Sweep) -> String {
@@ -108,9 +123,9 @@ fn further_metrics<'a>(sweep: &Sweep, metrics: &'a [ComparedMetric]) -> Vec<&'a 
         !is_detail(&sweep.catalogue, &metric.key) && !metric.is_constant() && !is_elsewhere
     });
     // Metrics that differ only in whether they were measured make the least informative charts.
-    let mut all = sorted_by_key(wanted, |metric| !metric.has_different_values());
-    all.truncate(METRICS_MAX);
-    all
+    let mut further = sorted_by_key(wanted, |metric| !metric.has_different_values());
+    further.truncate(METRICS_MAX);
+    further
 }
 
 /// Returns whether any run has data for the `--metric` argument `wanted`.
@@ -124,14 +139,16 @@ pub(super) fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) 
     // A name that is copied from a table may end with a caveat.
     let wanted = wanted.strip_suffix(&metric.mark).unwrap_or(wanted);
     let is_named = |name: &String| is_wanted(&sweep.catalogue, name, wanted);
+    if names.chain([&metric.key]).any(is_named) {
+        return true;
+    }
     // The title or pattern of a definition, such as `Convergence time`, selects it for every fault or group,
     // unless it is the whole title of another metric.
-    let has_definition = sweep.catalogue.find(&metric.key).is_some_and(|definition| {
+    let names_definition = sweep.catalogue.find(&metric.key).is_some_and(|definition| {
         definition.display_pattern() == wanted
             || slug(definition.title) == slug(printed_name(wanted))
     });
-    names.chain([&metric.key]).any(is_named)
-        || has_definition && !sweep.metrics.iter().any(|(name, _)| is_named(name))
+    names_definition && !sweep.metrics.iter().any(|(name, _)| is_named(name))
 }
 
 /// Returns whether `wanted` selects the metric `name`: by its name, by a prefix followed by `*`, or
@@ -152,6 +169,7 @@ pub fn printed_name(text: &str) -> &str {
     figures.iter().find_map(|figure| text.strip_suffix(figure.as_str())).unwrap_or(text)
 }
 
+/// Draws `metric` with a strip for each setting and a dot for each run.
 fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
     let title = capitalize(&metric.name);
     let what = metric.name.clone();
@@ -234,10 +252,10 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
 
     charts.retain(|chart| !is_flat(chart));
     // Put overall charts before those of a single site or server.
-    let first = catalogue::FIRST_CHARTS[0].id;
-    charts =
-        sorted_by_key(charts, |chart| (chart.key != first, !chart.title.contains("all sites")));
-    charts.truncate(LINES_MAX);
+    charts = sorted_by_key(charts, |chart| {
+        (chart.key != CORRECT_LOOKUPS_CHART, !chart.title.contains("all sites"))
+    });
+    charts.truncate(TIME_CHARTS_MAX);
     for chart in &mut charts {
         builder.tidy(chart);
     }
@@ -263,6 +281,7 @@ impl TimeCharts<'_> {
         let lines = self.sweep.rows.iter().flat_map(|row| &row.lines);
         let mut keys = unique_in_order(lines.map(SeriesKey::of));
         if self.has_several_runs {
+            // Only a quantity has a median over the runs.
             keys.retain(|key| catalogue::is_quantity(key.unit));
         }
         if self.is_compared {
@@ -286,7 +305,7 @@ impl TimeCharts<'_> {
         }
         chart.subtitle = subtitle(sweep);
 
-        let is_share = key.chart == catalogue::FIRST_CHARTS[0].id;
+        let is_share = key.chart == CORRECT_LOOKUPS_CHART;
         let overlaid_max = if is_share { OVERLAID_SHARES_MAX } else { OVERLAID_MAX };
         chart.has_rows = !chart.has_lanes() && sweep.combinations.len() > overlaid_max;
         if let Some(at) = common_change(sweep) {
@@ -347,6 +366,7 @@ fn are_all_equal(lines: &[ChartLine]) -> bool {
     let numbers = |line: &ChartLine| {
         let points = line.points.iter().flat_map(|&(at, value)| [at, value]);
         let band = line.band.iter().flat_map(|&(_, low, high)| [low, high]);
+        // A gap is NaN, which equals itself only as bits.
         Vec::from_iter(points.chain(band).map(f64::to_bits))
     };
     lines.windows(2).all(|pair| numbers(&pair[0]) == numbers(&pair[1]))
@@ -398,15 +418,19 @@ fn common_faults(sweep: &Sweep) -> Vec<FaultSpan> {
 /// Picks the last fault for which every run recorded close-up data, or the first fault if there is
 /// none.
 fn common_close_up_fault(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> usize {
-    let is_seen = |fault: &FaultSpan| {
-        sweep.rows.iter().all(|row| {
-            let end = sweep.combinations[row.combination as usize].duration.as_secs_f64();
-            let mut lines = row.lines.iter().filter(|line| line.chart == chart).peekable();
-            let span = close_up(chart, fault, end);
-            lines.peek().is_none() || span.is_some_and(|span| lines.any(|line| line.has_span(span)))
-        })
-    };
-    faults.iter().rposition(is_seen).unwrap_or(0)
+    faults.iter().rposition(|fault| has_close_up_in_every_run(sweep, chart, fault)).unwrap_or(0)
+}
+
+/// Returns whether every run that has `chart` also sampled it closely around `fault`.
+fn has_close_up_in_every_run(sweep: &Sweep, chart: &str, fault: &FaultSpan) -> bool {
+    sweep.rows.iter().all(|row| {
+        let mut lines = row.lines.iter().filter(|line| line.chart == chart).peekable();
+        if lines.peek().is_none() {
+            return true;
+        }
+        let end = sweep.combinations[row.combination as usize].duration.as_secs_f64();
+        close_up(chart, fault, end).is_some_and(|span| lines.any(|line| line.has_span(span)))
+    })
 }
 
 /// Returns a chart line that shows the median of a series across all runs of `combination`. `span`
@@ -424,15 +448,13 @@ fn median_line(
     let mut line = ChartLine::new(String::new(), true, Vec::new());
     let mut values = Vec::new();
     for (cell, &at) in first.times()[..CELLS].iter().enumerate() {
-        // Most series are steps, and keep their value for many cells.
-        if cell == 0
-            || runs.iter().any(|run| run.values[cell].to_bits() != run.values[cell - 1].to_bits())
-        {
-            values = ascending(
-                runs.iter()
-                    .map(|run| f64::from(run.values[cell]))
-                    .filter(|value| value.is_finite()),
-            );
+        // Most series are steps, and keep their value for many cells, so `values` is sorted again
+        // only after a change. Bits are compared because a missing value is NaN.
+        let has_changed = cell == 0
+            || runs.iter().any(|run| run.values[cell].to_bits() != run.values[cell - 1].to_bits());
+        if has_changed {
+            let in_cell = runs.iter().map(|run| f64::from(run.values[cell]));
+            values = ascending(in_cell.filter(|value| value.is_finite()));
         }
         // A median is not representative if fewer than half of the runs have a value.
         let [low, middle, high] = if values.len() * 2 >= runs.len() && !values.is_empty() {

@@ -172,7 +172,7 @@ fn failed_share(sweep: &Sweep, combinations: &[usize]) -> Option<HeatCell> {
     let mut failures = 0;
     let mut runs = 0;
     for &combination in combinations {
-        let [_, failed, _] = tally(sweep, combination);
+        let failed = tally(sweep, combination).failed;
         failures += failed;
         runs += sweep.rows_of(combination).len();
     }

@@ -2,6 +2,10 @@
 //!
 //! The first part ([`SweepHeader`]) is also the header of the rows. Its times are whole
 //! nanoseconds, which every parser preserves.
+//!
+//! The structs in this file are the format: their field names are the keys, in the same order. Only
+//! the header is read back. A sweep resumes only if its header matches the stored one byte for
+//! byte, so a change to the header's form makes unfinished folders unusable.
 
 use super::advice::replay_command;
 use super::intervals::{Bounds, Interval, NoInterval, Rate};
@@ -10,8 +14,8 @@ use super::notes::notes;
 use super::reach::{CoverageItem, reached};
 use super::some_run::{SomeRunLine, some_run_lines};
 use super::stats::{
-    ComparedMetric, Difference, Spread, Statistic, compared_metrics, failure_rate,
-    failure_rate_difference, has_identical_runs, rate, tally,
+    ComparedMetric, Difference, Spread, Statistic, VerdictCounts, compared_metrics, failure_rate,
+    failure_rate_difference, has_identical_runs, label, rate, tally,
 };
 use crate::files::json::{OrderedObject, compact, indented};
 use crate::sections::coverage::coverage_json;
@@ -19,8 +23,13 @@ use crate::sections::impact::{self, ImpactLine, ImpactSummary};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::studies::failures::FailureGroup;
 use winstorm_scenario::metrics::studies::sweep::{Combination, CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, ProgramIdentity, Verdict};
+
+/// The keywords of [`FaultsJson::Word`].
+const NO_RUN: &str = "no run";
+const DIFFERENT: &str = "different";
 
 #[derive(Serialize)]
 struct SweepSummary<'a> {
@@ -63,7 +72,9 @@ struct SweepSummary<'a> {
 pub(crate) struct SweepHeader {
     pub scenario: String,
     pub title: String,
+    /// The first and the last seed.
     pub seeds: (u64, u64),
+    /// I and N of `--shard I/N`.
     pub shard: Option<(u32, u32)>,
     options: Vec<String>,
     pub vary: Vec<String>,
@@ -71,6 +82,7 @@ pub(crate) struct SweepHeader {
     pub expectations: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     expected_metrics: Vec<String>,
+    /// The name and unit of each metric. Rows refer to a metric by its index in this list.
     pub units: Vec<(String, String)>,
     /// See [`Sweep::compared`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -223,19 +235,52 @@ impl RateJson {
     }
 }
 
-fn figures(sweep: &Sweep, metric: &ComparedMetric) -> (String, MetricJson) {
-    let which = match metric.statistic {
-        Statistic::Value => "",
-        Statistic::Median => ".median",
-        Statistic::Worst => ".worst",
-    };
-    let spread = |c| {
-        let Spread { n, unfinished, median, interval, p10, p90, worst } = metric.spread(c)?;
+impl TallyJson {
+    fn of(sweep: &Sweep, setting: usize) -> TallyJson {
+        let VerdictCounts { passed, failed, inconclusive } = tally(sweep, setting);
+        let runs = passed + failed + inconclusive;
+        TallyJson {
+            combination: label(sweep, setting),
+            runs,
+            passed,
+            failed,
+            inconclusive,
+            identical_runs: has_identical_runs(sweep, setting),
+            failure_rate: failure_rate(sweep, setting).map(RateJson::of),
+            failure_rate_difference: failure_rate_difference(sweep, setting).map(RateJson::of),
+        }
+    }
+}
+
+impl FailureJson {
+    fn of(sweep: &Sweep, group: FailureGroup) -> FailureJson {
+        let setting = group.combination as usize;
+        FailureJson {
+            share_percent: group.share(),
+            share_ci95: rate(sweep, setting, group.count, group.runs)
+                .and_then(|rate| rate.interval.ok()),
+            combination: label(sweep, setting),
+            rerun: replay_command(sweep, setting, group.first_seed),
+            expectation: group.expectation,
+            what: group.signature,
+            cause: group.cause,
+            detail: group.detail,
+            count: group.count,
+            of: group.runs,
+            first_seed: group.first_seed,
+        }
+    }
+}
+
+impl SpreadJson {
+    /// Returns `None` if no run of `setting` recorded the metric.
+    fn of(metric: &ComparedMetric, setting: usize) -> Option<SpreadJson> {
+        let Spread { n, unfinished, median, interval, p10, p90, worst } = metric.spread(setting)?;
         let named =
             [("median", Some(median)), ("p10", Some(p10)), ("p90", Some(p90)), ("worst", worst)];
         let inexact =
             named.iter().filter(|(_, figure)| figure.is_some_and(|figure| !figure.is_exact()));
-        let difference = metric.difference(c).map(|Difference { n, median, interval }| {
+        let difference = metric.difference(setting).map(|Difference { n, median, interval }| {
             DifferenceJson { n, median, interval: IntervalJson::of(interval) }
         });
         Some(SpreadJson {
@@ -246,17 +291,25 @@ fn figures(sweep: &Sweep, metric: &ComparedMetric) -> (String, MetricJson) {
             p90: p90.low,
             worst: worst.map(|worst| worst.low),
             lower_bounds: inexact.map(|&(name, _)| name).collect(),
-            caveat: metric.caveat(c).map(String::from),
+            caveat: metric.caveat(setting).map(String::from),
             text: metric.describe(median),
             interval: IntervalJson::of(interval),
             difference,
         })
+    }
+}
+
+/// Returns the key and the value of `metric` in [`SweepSummary::metrics`].
+fn metric_entry(sweep: &Sweep, metric: &ComparedMetric) -> (String, MetricJson) {
+    let suffix = match metric.statistic {
+        Statistic::Value => "",
+        Statistic::Median => ".median",
+        Statistic::Worst => ".worst",
     };
-    let combinations = (0..sweep.combinations.len()).map(spread).collect();
-    (
-        metric.key.clone() + which,
-        MetricJson { unit: metric.unit.clone(), better: metric.better, combinations },
-    )
+    let settings = 0..sweep.combinations.len();
+    let combinations = settings.map(|setting| SpreadJson::of(metric, setting)).collect();
+    let value = MetricJson { unit: metric.unit.clone(), better: metric.better, combinations };
+    (metric.key.clone() + suffix, value)
 }
 
 /// Returns the summary as one line of JSON. `wall_s` is the wall time of the sweep in seconds.
@@ -274,37 +327,10 @@ fn summary<'a>(
     metrics: &[ComparedMetric],
     wall_s: Option<f64>,
 ) -> SweepSummary<'a> {
-    let label = |c: usize| super::stats::label(sweep, c);
-    let outcome = |c: usize| {
-        let [passed, failed, inconclusive] = tally(sweep, c);
-        let runs = passed + failed + inconclusive;
-        TallyJson {
-            combination: label(c),
-            runs,
-            passed,
-            failed,
-            inconclusive,
-            identical_runs: has_identical_runs(sweep, c),
-            failure_rate: failure_rate(sweep, c).map(RateJson::of),
-            failure_rate_difference: failure_rate_difference(sweep, c).map(RateJson::of),
-        }
-    };
-    let failures = sweep.failure_groups().into_iter().map(|g| FailureJson {
-        share_percent: g.share(),
-        share_ci95: rate(sweep, g.combination as usize, g.count, g.runs)
-            .and_then(|rate| rate.interval.ok()),
-        combination: label(g.combination as usize),
-        rerun: replay_command(sweep, g.combination as usize, g.first_seed),
-        expectation: g.expectation,
-        what: g.signature,
-        cause: g.cause,
-        detail: g.detail,
-        count: g.count,
-        of: g.runs,
-        first_seed: g.first_seed,
-    });
-    let open = sweep.always_inconclusive().into_iter();
-    let open = open.map(|(id, setting, why)| InconclusiveJson {
+    let results = (0..sweep.combinations.len()).map(|setting| TallyJson::of(sweep, setting));
+    let failures = sweep.failure_groups().into_iter().map(|group| FailureJson::of(sweep, group));
+    let inconclusive = sweep.always_inconclusive().into_iter();
+    let inconclusive = inconclusive.map(|(id, setting, why)| InconclusiveJson {
         expectation: &sweep.expectations[id as usize],
         setting,
         why,
@@ -318,13 +344,13 @@ fn summary<'a>(
         planned: sweep.planned(),
         events: sweep.rows.iter().map(|row| row.events).sum(),
         notes: notes(sweep, metrics, &key_metrics(sweep, metrics, &[])),
-        results: (0..sweep.combinations.len()).map(outcome).collect(),
+        results: results.collect(),
         failures: failures.collect(),
-        always_inconclusive: open.collect(),
+        always_inconclusive: inconclusive.collect(),
         some_run: some_run_lines(sweep),
         state_coverage: coverage.map(|coverage| coverage_json(&coverage, &sweep.catalogue)),
         coverage: reached(sweep),
-        metrics: OrderedObject(metrics.iter().map(|metric| figures(sweep, metric)).collect()),
+        metrics: OrderedObject(metrics.iter().map(|metric| metric_entry(sweep, metric)).collect()),
         impact_summary: impact::summaries(&impacts),
         impact: (!impacts.is_empty()).then(|| impact::lines(&impacts)),
         wall_s,
@@ -334,7 +360,10 @@ fn summary<'a>(
 impl SweepHeader {
     pub(crate) fn of(sweep: &Sweep) -> SweepHeader {
         SweepHeader {
-            scenario: sweep.combinations.first().map_or(String::new(), |c| c.scenario.clone()),
+            scenario: sweep
+                .combinations
+                .first()
+                .map_or(String::new(), |setting| setting.scenario.clone()),
             title: sweep.title.clone(),
             seeds: (*sweep.seeds.start(), *sweep.seeds.end()),
             shard: sweep.shard,
@@ -358,10 +387,13 @@ impl SweepHeader {
     pub(crate) fn sweep(self, catalogue: Catalogue) -> Sweep {
         let combinations =
             self.combinations.into_iter().map(CombinationJson::combination).collect();
-        let seeds = self.seeds.0..=self.seeds.1;
+        let (first_seed, last_seed) = self.seeds;
+        let seeds = first_seed..=last_seed;
         let mut sweep =
             Sweep::new(catalogue, self.title, seeds, self.vary, combinations, self.expectations);
-        (sweep.shard, sweep.options, sweep.compared) = (self.shard, self.options, self.compared);
+        sweep.shard = self.shard;
+        sweep.options = self.options;
+        sweep.compared = self.compared;
         sweep.expected_metrics = self.expected_metrics;
         sweep.ended_early = self.ended_early;
         sweep
@@ -388,22 +420,22 @@ impl StoredFault {
 }
 
 impl CombinationJson {
-    fn of(c: &Combination) -> CombinationJson {
+    fn of(setting: &Combination) -> CombinationJson {
         CombinationJson {
-            scenario: c.scenario.clone(),
-            plan: c.plan.map(|digest| format!("{digest:016x}")),
-            version: c.version.clone(),
-            programs: c.programs.clone(),
-            values: c.values.clone(),
-            overrides: c.overrides.clone(),
-            changes: c.changes.clone(),
-            duration_ns: c.duration.nanos(),
-            faults: match &c.faults {
-                CommonFaults::Unknown => FaultsJson::Word("no run".into()),
+            scenario: setting.scenario.clone(),
+            plan: setting.plan.map(|digest| format!("{digest:016x}")),
+            version: setting.version.clone(),
+            programs: setting.programs.clone(),
+            values: setting.values.clone(),
+            overrides: setting.overrides.clone(),
+            changes: setting.changes.clone(),
+            duration_ns: setting.duration.nanos(),
+            faults: match &setting.faults {
+                CommonFaults::Unknown => FaultsJson::Word(NO_RUN.into()),
                 CommonFaults::Same(spans) => {
                     FaultsJson::Spans(spans.iter().map(StoredFault::of).collect())
                 }
-                CommonFaults::Different => FaultsJson::Word("different".into()),
+                CommonFaults::Different => FaultsJson::Word(DIFFERENT.into()),
             },
         }
     }
@@ -419,7 +451,7 @@ impl CombinationJson {
             changes: self.changes,
             duration: SimDuration(self.duration_ns),
             faults: match self.faults {
-                FaultsJson::Word(word) if word == "no run" => CommonFaults::Unknown,
+                FaultsJson::Word(word) if word == NO_RUN => CommonFaults::Unknown,
                 FaultsJson::Word(_) => CommonFaults::Different,
                 FaultsJson::Spans(faults) => {
                     CommonFaults::Same(faults.into_iter().map(StoredFault::span).collect())

@@ -5,6 +5,11 @@
 //!
 //! The first line identifies the sweep, so rows of another sweep are never accepted by accident.
 //! Metrics are numbered in the order in which the lines first name them.
+//!
+//! [`RowJson`] is the file format. Its tuples are JSON arrays, so the order of their items is part
+//! of the format, and a new field needs `serde(default)` for existing files to stay readable. A
+//! file may be damaged, and the reports use a row's indexes without checking them, so [`read_row`]
+//! must check every index that a row holds.
 
 use super::json::{StoredFault, SweepHeader};
 use crate::command::sweep_command;
@@ -34,6 +39,11 @@ pub struct ReadError(String);
 /// dispersion.
 type StoredDistribution = (u32, u64, [f64; 5], Option<Box<Dispersion>>);
 
+/// A stored time series: chart name, line name, unit, start and end time in seconds, and the values
+/// as encoded by [`pack_values`].
+type StoredSeries = (String, String, String, f64, f64, String);
+
+/// The stored form of a [`Row`], which documents the fields that both have.
 #[derive(Serialize, Deserialize)]
 struct RowJson {
     combination: u32,
@@ -47,7 +57,7 @@ struct RowJson {
     verdicts: Vec<(u32, Verdict)>,
     /// The expectation index and the detail of each failure.
     failures: Vec<(Option<u32>, String)>,
-    /// The signature of each failure.
+    /// The signature of each item of `failures`, in the same order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     signatures: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -67,9 +77,7 @@ struct RowJson {
     metric_caveats: Vec<(u32, Box<str>)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     faults: Vec<StoredFault>,
-    /// The time series of the run. Each tuple holds the chart name, the line name, the unit, the
-    /// start and end time in seconds, and the values as encoded by [`pack_values`].
-    series: Vec<(String, String, String, f64, f64, String)>,
+    series: Vec<StoredSeries>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     impact: Option<Impact>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -196,6 +204,8 @@ pub(crate) fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
     format!("it contains an unfinished sweep; {how}, or remove the folder")
 }
 
+/// Returns the line for `row`. `metrics` has the name and unit of each metric that the line
+/// declares.
 fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
     let mut numbers = Vec::new();
     let mut distributions = Vec::new();
@@ -216,9 +226,6 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         }
     }
 
-    let series = |SampledSeries { chart, line, unit, from, until, values }: &SampledSeries| {
-        (chart.clone(), line.clone(), unit.clone(), *from, *until, pack_values(values))
-    };
     let line = RowJson {
         combination: row.combination,
         seed: row.seed,
@@ -227,8 +234,12 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         events: row.events,
         metrics,
         verdicts: row.verdicts.clone(),
-        failures: row.failures.iter().map(|one| (one.expectation, one.detail.clone())).collect(),
-        signatures: row.failures.iter().map(|one| one.signature.clone()).collect(),
+        failures: row
+            .failures
+            .iter()
+            .map(|failure| (failure.expectation, failure.detail.clone()))
+            .collect(),
+        signatures: row.failures.iter().map(|failure| failure.signature.clone()).collect(),
         causes: row.causes.clone(),
         inconclusive: row.inconclusive.clone(),
         caveats: row.caveats.clone(),
@@ -241,7 +252,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         lower_bounds,
         metric_caveats,
         faults: faults.iter().map(StoredFault::of).collect(),
-        series: row.lines.iter().map(series).collect(),
+        series: row.lines.iter().map(encode_series).collect(),
     };
     compact(&line) + "\n"
 }
@@ -262,9 +273,6 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         return None;
     }
     let figures = line.take_figures(named + line.metrics.len())?;
-    let series = line.series.into_iter().map(|(chart, line, unit, from, until, values)| {
-        Some(SampledSeries { chart, line, unit, from, until, values: unpack_values(&values)? })
-    });
     let mut signatures = line.signatures.into_iter();
     let failures = line.failures.into_iter().map(|(expectation, detail)| RowFailure {
         expectation,
@@ -287,7 +295,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         headlines: line.headlines,
         coverage: line.coverage,
         figures,
-        lines: series.collect::<Option<_>>()?,
+        lines: line.series.into_iter().map(decode_series).collect::<Option<_>>()?,
     };
     let faults = line.faults.into_iter().map(StoredFault::span).collect();
     Some(ReadRow { row, new_metrics: line.metrics, faults })
@@ -350,17 +358,29 @@ fn values_of(figures: &mut [(u32, MetricValues)], metric: u32) -> Option<&mut Me
     Some(values)
 }
 
+fn encode_series(series: &SampledSeries) -> StoredSeries {
+    let SampledSeries { chart, line, unit, from, until, values } = series;
+    (chart.clone(), line.clone(), unit.clone(), *from, *until, pack_values(values))
+}
+
+fn decode_series((chart, line, unit, from, until, values): StoredSeries) -> Option<SampledSeries> {
+    Some(SampledSeries { chart, line, unit, from, until, values: unpack_values(&values)? })
+}
+
 /// Run-length encodes `values`, separated by spaces: `v*n` stands for `n` repetitions of `v`, and
 /// `-` for a missing value.
 fn pack_values(values: &[f32]) -> String {
     let mut text = String::new();
     for (value, count) in runs_of(values) {
         let space = if text.is_empty() { "" } else { " " };
-        let value: &dyn Display = match value as i32 {
-            _ if !value.is_finite() => &"-",
+        let whole = value as i32;
+        let value: &dyn Display = if !value.is_finite() {
+            &"-"
+        } else if (1..1_000_000).contains(&whole) && whole as f32 == value {
             // Most values are counts, which are much faster to format as integers.
-            whole @ 1..1_000_000 if whole as f32 == value => &{ whole },
-            _ => &value,
+            &whole
+        } else {
+            &value
         };
         let written = match count {
             1 => write!(text, "{space}{value}"),
@@ -371,12 +391,14 @@ fn pack_values(values: &[f32]) -> String {
     text
 }
 
+/// Reverses [`pack_values`]. Returns `None` unless `text` holds exactly the values of one series.
 fn unpack_values(text: &str) -> Option<Vec<f32>> {
     let mut values = Vec::new();
     for part in text.split(' ') {
         let (value, times) = part.split_once('*').unwrap_or((part, "1"));
         let value = if value == "-" { f32::NAN } else { value.parse().ok()? };
         let times: usize = times.parse().ok()?;
+        // Refuse a damaged count before memory is allocated for it.
         if times > CELLS + 1 {
             return None;
         }

@@ -1,4 +1,12 @@
 //! Statistics across the seeds of each combination of a sweep.
+//!
+//! A metric is reduced in two steps. A [`Statistic`] gives one value for each run, and a [`Spread`]
+//! summarizes those values over the seeds. Each value is a [`Bounds`], because a measurement that
+//! the end of the run cut short is only a lower bound.
+//!
+//! The rows of the sweep must be sorted by combination and then by seed. Differences are paired by
+//! seed, and are always taken from the first combination. Spreads and differences are cached on
+//! first use, so the values of a [`ComparedMetric`] must not change after it has been built.
 
 use super::intervals::{Bounds, Interval, NoInterval, Rate, Sample, describe_interval};
 use crate::format::{grouped, metric_label, pluralize, sorted_by_key, value};
@@ -90,71 +98,106 @@ pub(super) struct Difference {
     pub interval: Interval,
 }
 
+/// The numbers of a combination's runs with each verdict.
+#[derive(PartialEq)]
+pub(super) struct VerdictCounts {
+    pub passed: u64,
+    pub failed: u64,
+    pub inconclusive: u64,
+}
+
+/// The quantile of the values within a run that a [`Statistic`] stands for.
+#[derive(Copy, Clone)]
+enum RunQuantile {
+    Min,
+    Median,
+    Max,
+}
+
+/// The index of a row and the values of a metric in that row, as [`Sweep::columns`] returns them.
+type RowFigure<'a> = (usize, &'a MetricValues);
+
+/// A metric of the sweep, or the same metric of all occurrences of a repeating fault.
+struct MetricGroup<'a> {
+    key: String,
+    /// The indexes in [`Sweep::metrics`]. There is at least one.
+    ids: Vec<u32>,
+    unit: &'a str,
+    better: Better,
+}
+
 /// Returns every statistic by which settings can be compared, most important first.
 pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
-    let better: Vec<Better> =
-        sweep.metrics.iter().map(|(name, _)| preferred_direction(&sweep.catalogue, name)).collect();
     let columns = sweep.columns();
-    // If the median equals the worst value in every run, one statistic is enough.
-    let is_single = |metric: usize| {
-        columns[metric].iter().all(|(_, values)| {
-            let worst = if better[metric] == Better::More { values.min } else { values.max };
-            values.p50 == worst
-        })
-    };
-
-    let mut groups: SortedMap<String, Vec<u32>> = SortedMap::new();
-    for (id, (name, _)) in (0..).zip(&sweep.metrics) {
-        groups.entry(without_occurrence(name)).or_default().push(id);
-    }
-    // Metrics with a preferred direction are more informative, so they come first.
-    let order = sorted_by_key(groups, |(key, ids)| {
-        let is_neutral = better[ids[0] as usize] == Better::Neither;
-        (is_detail(&sweep.catalogue, key), is_neutral, sweep.catalogue.rank(key))
-    });
-
-    let mut all = Vec::new();
-    for (key, metrics) in order {
-        let first = metrics[0] as usize;
-        let (_, unit) = &sweep.metrics[first];
-        let better = better[first];
-        let mut figures = Vec::new();
-        for &id in &metrics {
-            figures.extend_from_slice(&columns[id as usize]);
-        }
-        if metrics.len() > 1 {
-            sort_by_key(&mut figures, |(row, _)| *row);
-        }
+    let mut compared = Vec::new();
+    for group in metric_groups(sweep) {
+        let figures = group.figures(&columns);
         let caveats = first_caveats(sweep, &figures);
         let caveat = caveats.iter().flatten().next();
         let mark = caveat.map(|caveat| format!(" ({caveat})")).unwrap_or_default();
-
-        let mut add = |statistic: Statistic, name: String| {
-            all.push(ComparedMetric {
-                metrics: metrics.clone(),
-                key: key.clone(),
+        let title = metric_label(&sweep.catalogue, &group.key);
+        let better = group.better;
+        for &statistic in group.statistics(&figures) {
+            compared.push(ComparedMetric {
+                metrics: group.ids.clone(),
+                key: group.key.clone(),
                 statistic,
-                name: name + &mark,
+                name: format!("{title}{}{mark}", statistic.suffix(better)),
                 mark: mark.clone(),
-                unit: unit.clone(),
+                unit: group.unit.to_string(),
                 better,
-                settings: values_by_setting(sweep, &figures, statistic.per_mille(better), &caveats),
+                settings: values_by_setting(sweep, &figures, statistic.quantile(better), &caveats),
             });
-        };
-        let name = metric_label(&sweep.catalogue, &key);
-        if metrics.len() == 1 && is_single(first) {
-            add(Statistic::Value, name);
-        } else {
-            add(Statistic::Median, format!("{name}{MEDIAN_SUFFIX}"));
-            let end = if better == Better::Neither { "highest" } else { "worst" };
-            add(Statistic::Worst, format!("{name}, {end} per run"));
         }
     }
-    all
+    compared
+}
+
+/// Groups the metrics of `sweep`, and returns the most important group first.
+fn metric_groups(sweep: &Sweep) -> Vec<MetricGroup<'_>> {
+    let catalogue = &sweep.catalogue;
+    let mut ids_by_key: SortedMap<String, Vec<u32>> = SortedMap::new();
+    for (id, (name, _)) in (0..).zip(&sweep.metrics) {
+        ids_by_key.entry(without_occurrence(name)).or_default().push(id);
+    }
+    let groups = ids_by_key.into_iter().map(|(key, ids)| {
+        let (name, unit) = &sweep.metrics[ids[0] as usize];
+        MetricGroup { key, ids, unit, better: preferred_direction(catalogue, name) }
+    });
+    // Metrics with a preferred direction are more informative, so they come first.
+    sorted_by_key(groups, |group| {
+        let is_neutral = group.better == Better::Neither;
+        (is_detail(catalogue, &group.key), is_neutral, catalogue.rank(&group.key))
+    })
+}
+
+impl MetricGroup<'_> {
+    /// Merges the group's `columns` in the order of the rows.
+    fn figures<'a>(&self, columns: &[Vec<RowFigure<'a>>]) -> Vec<RowFigure<'a>> {
+        let mut figures = Vec::new();
+        for &id in &self.ids {
+            figures.extend_from_slice(&columns[id as usize]);
+        }
+        if self.ids.len() > 1 {
+            sort_by_key(&mut figures, |(row, _)| *row);
+        }
+        figures
+    }
+
+    /// Returns the statistics that describe the group's `figures`. If the median equals the worst
+    /// value in every run, one statistic is enough.
+    fn statistics(&self, figures: &[RowFigure<'_>]) -> &'static [Statistic] {
+        let worst = Statistic::Worst.quantile(self.better);
+        if self.ids.len() == 1 && figures.iter().all(|(_, values)| values.p50 == worst.of(values)) {
+            &[Statistic::Value]
+        } else {
+            &[Statistic::Median, Statistic::Worst]
+        }
+    }
 }
 
 /// Returns, for each combination, the first caveat among the `figures` of its rows.
-fn first_caveats<'a>(sweep: &Sweep, figures: &[(usize, &'a MetricValues)]) -> Vec<Option<&'a str>> {
+fn first_caveats<'a>(sweep: &Sweep, figures: &[RowFigure<'a>]) -> Vec<Option<&'a str>> {
     let mut caveats = vec![None; sweep.combinations.len()];
     for &(row, values) in figures {
         if let Some(caveat) = values.caveat.as_deref() {
@@ -164,36 +207,38 @@ fn first_caveats<'a>(sweep: &Sweep, figures: &[(usize, &'a MetricValues)]) -> Ve
     caveats
 }
 
-/// Reduces the `figures` of each run to their `per_mille` quantile, which is 0, 500 or 1000.
+/// Reduces the `figures` of each run to their `quantile`.
 /// `figures` is ordered by its row indices, and `caveats` has an item for each combination.
 fn values_by_setting(
     sweep: &Sweep,
-    mut figures: &[(usize, &MetricValues)],
-    per_mille: usize,
+    mut figures: &[RowFigure<'_>],
+    quantile: RunQuantile,
     caveats: &[Option<&str>],
 ) -> Rc<[SettingValues]> {
-    let bounds = |(_, values): &(usize, &MetricValues)| {
-        let low = [values.min, values.p50, values.max][per_mille / 500];
+    let bounds = |(_, values): &RowFigure<'_>| {
+        let low = quantile.of(values);
         let high = if values.is_lower_bound { f64::INFINITY } else { low };
         low.is_finite().then_some(Bounds { low, high })
     };
 
     let mut settings = Vec::with_capacity(caveats.len());
-    let mut end = 0;
+    let mut rows_end = 0;
     for (combination, caveat) in caveats.iter().enumerate() {
         // The rows of a combination are adjacent, so its figures lead those that remain.
         let rows = sweep.rows_of(combination);
-        end += rows.len();
-        let (own, rest) = figures.split_at(figures.partition_point(|&(row, _)| row < end));
+        rows_end += rows.len();
+        let (of_combination, rest) =
+            figures.split_at(figures.partition_point(|&(row, _)| row < rows_end));
         figures = rest;
 
         let mut seeds = Vec::new();
         let mut values = Vec::new();
-        for run in own.chunk_by(|(row, _), (next_row, _)| row == next_row) {
+        for run in of_combination.chunk_by(|(row, _), (next_row, _)| row == next_row) {
+            // A run has one figure for each occurrence of a repeating fault.
             let value = match run {
                 [only] => bounds(only),
                 _ => Sample::new(run.iter().filter_map(bounds))
-                    .map(|sample| sample.quantile(per_mille)),
+                    .map(|sample| sample.quantile(quantile.per_mille())),
             };
             if let Some(value) = value {
                 let (row, _) = run[0];
@@ -256,11 +301,40 @@ fn preferred_direction(catalogue: &Catalogue, name: &str) -> Better {
 
 impl Statistic {
     /// Returns the quantile of the values within a run that this statistic is.
-    fn per_mille(self, better: Better) -> usize {
+    fn quantile(self, better: Better) -> RunQuantile {
         match (self, better) {
-            (Statistic::Value | Statistic::Median, _) => 500,
-            (Statistic::Worst, Better::More) => 0,
-            (Statistic::Worst, Better::Less | Better::Neither) => 1000,
+            (Statistic::Value | Statistic::Median, _) => RunQuantile::Median,
+            (Statistic::Worst, Better::More) => RunQuantile::Min,
+            (Statistic::Worst, Better::Less | Better::Neither) => RunQuantile::Max,
+        }
+    }
+
+    /// Returns the text that follows the title of a metric. [`super::printed_name`] must know each
+    /// suffix, so that `--metric` accepts a name that is copied from a table.
+    fn suffix(self, better: Better) -> &'static str {
+        match (self, better) {
+            (Statistic::Value, _) => "",
+            (Statistic::Median, _) => MEDIAN_SUFFIX,
+            (Statistic::Worst, Better::Neither) => ", highest per run",
+            (Statistic::Worst, Better::Less | Better::More) => ", worst per run",
+        }
+    }
+}
+
+impl RunQuantile {
+    fn of(self, values: &MetricValues) -> f64 {
+        match self {
+            RunQuantile::Min => values.min,
+            RunQuantile::Median => values.p50,
+            RunQuantile::Max => values.max,
+        }
+    }
+
+    fn per_mille(self) -> usize {
+        match self {
+            RunQuantile::Min => 0,
+            RunQuantile::Median => 500,
+            RunQuantile::Max => 1000,
         }
     }
 }
@@ -275,9 +349,14 @@ impl ComparedMetric {
             a == b || is_close() && self.describe(a) == self.describe(b)
         };
         let [first, others @ ..] = &*self.settings else { return false };
-        others.iter().any(|own| {
-            own.seeds != first.seeds || !own.values.iter().zip(&first.values).all(is_same)
+        others.iter().any(|setting| {
+            setting.seeds != first.seeds || !setting.values.iter().zip(&first.values).all(is_same)
         })
+    }
+
+    /// Returns whether one of `metrics` has the same display name as this metric.
+    pub(super) fn is_among<'a>(&self, metrics: impl IntoIterator<Item = &'a Self>) -> bool {
+        metrics.into_iter().any(|other| other.name == self.name)
     }
 
     /// Returns the combinations that need a row or a strip, with their labels. If the setting does
@@ -307,14 +386,14 @@ impl ComparedMetric {
     /// Summarizes the values of a combination's runs, or returns `None` if no run recorded the
     /// metric.
     pub(super) fn spread(&self, combination: usize) -> Option<Spread> {
-        let own = &self.settings[combination];
-        *own.spread.get_or_init(|| {
-            let sample = Sample::new(own.values.iter().copied())?;
+        let setting = &self.settings[combination];
+        *setting.spread.get_or_init(|| {
+            let sample = Sample::new(setting.values.iter().copied())?;
             Some(Spread {
                 n: sample.len() as u64,
-                unfinished: own.values.iter().filter(|value| !value.is_exact()).count() as u64,
+                unfinished: setting.values.iter().filter(|value| !value.is_exact()).count() as u64,
                 median: sample.quantile(500),
-                interval: unless_identical(own.has_identical_runs, sample.median_interval()),
+                interval: unless_identical(setting.has_identical_runs, sample.median_interval()),
                 p10: sample.quantile(100),
                 p90: sample.quantile(900),
                 worst: match self.better {
@@ -328,8 +407,9 @@ impl ComparedMetric {
 
     /// Returns whether the metric is the time until an event, which a run may end without reaching.
     pub(super) fn is_time_until_event(&self) -> bool {
-        let all = [&faults::CONVERGENCE_TIME, &faults::RECOVERY_TIME, &faults::DETECTION_TIME];
-        all.iter().any(|definition| definition.parts(&self.key).is_some())
+        let definitions =
+            [&faults::CONVERGENCE_TIME, &faults::RECOVERY_TIME, &faults::DETECTION_TIME];
+        definitions.iter().any(|definition| definition.parts(&self.key).is_some())
     }
 
     /// Formats a value of this metric, as in `30 s`, `at least 1 h` or `not within the run (over
@@ -368,20 +448,20 @@ impl ComparedMetric {
     /// Returns text such as `3 of 12 runs` if only some of a combination's runs have a value. A run
     /// has no value if the measured event never occurred.
     pub(crate) fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {
-        let all = sweep.rows_of(combination).len();
+        let runs = sweep.rows_of(combination).len();
         let measured = self.values(combination).len();
-        (0 < measured && measured < all)
-            .then(|| format!("{} of {}", grouped(measured as u64), pluralize(all as u64, "run")))
+        (0 < measured && measured < runs)
+            .then(|| format!("{} of {}", grouped(measured as u64), pluralize(runs as u64, "run")))
     }
 
     /// Returns how much the value under `combination` exceeds the value under the first
     /// combination, for each seed that has a value under both.
     pub(super) fn differences(&self, combination: usize) -> Vec<Bounds> {
-        let (first, own) = (&self.settings[0], &self.settings[combination]);
-        let mut differences = Vec::with_capacity(own.seeds.len());
+        let (first, setting) = (&self.settings[0], &self.settings[combination]);
+        let mut differences = Vec::with_capacity(setting.seeds.len());
         // Both lists of seeds ascend, so one pass finds the pairs.
         let mut place = 0;
-        for (seed, value) in own.seeds.iter().zip(&own.values) {
+        for (seed, value) in setting.seeds.iter().zip(&setting.values) {
             while first.seeds.get(place).is_some_and(|other| other < seed) {
                 place += 1;
             }
@@ -398,10 +478,10 @@ impl ComparedMetric {
         if combination == 0 {
             return None;
         }
-        let own = self.settings.get(combination)?;
-        *own.difference.get_or_init(|| {
+        let setting = self.settings.get(combination)?;
+        *setting.difference.get_or_init(|| {
             let sample = Sample::new(self.differences(combination))?;
-            let are_identical = self.settings[0].has_identical_runs && own.has_identical_runs;
+            let are_identical = self.settings[0].has_identical_runs && setting.has_identical_runs;
             let interval = unless_identical(are_identical, sample.median_interval());
             Some(Difference { n: sample.len() as u64, median: sample.quantile(500), interval })
         })
@@ -410,15 +490,16 @@ impl ComparedMetric {
     /// Returns whether all runs have the same value. A value that some run lacks is a difference,
     /// unless that run panicked.
     pub(crate) fn is_constant(&self) -> bool {
-        self.settings.iter().all(|setting| setting.values.is_empty())
-            || !self.settings.iter().any(|setting| setting.has_gaps) && !self.has_different_values()
+        let is_unmeasured = self.settings.iter().all(|setting| setting.values.is_empty());
+        let has_gaps = self.settings.iter().any(|setting| setting.has_gaps);
+        is_unmeasured || (!has_gaps && !self.has_different_values())
     }
 
     /// Returns whether any two runs that recorded the metric have different values.
     pub(super) fn has_different_values(&self) -> bool {
-        let mut all = self.settings.iter().flat_map(|setting| &setting.values);
-        let first = all.next();
-        all.any(|figure| Some(figure) != first)
+        let mut values = self.settings.iter().flat_map(|setting| &setting.values);
+        let first = values.next();
+        values.any(|figure| Some(figure) != first)
     }
 
     /// Returns the value that means that nothing was lost.
@@ -460,11 +541,15 @@ fn unless_identical(are_identical: bool, interval: Interval) -> Interval {
     if are_identical { Err(NoInterval::IdenticalRuns) } else { interval }
 }
 
-/// Returns the numbers of passed, failed and inconclusive runs of a combination, in that order.
-pub(super) fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
+/// Counts the runs of a combination by verdict.
+pub(super) fn tally(sweep: &Sweep, combination: usize) -> VerdictCounts {
     let rows = sweep.rows_of(combination);
     let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
-    [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count)
+    VerdictCounts {
+        passed: count(Verdict::Pass),
+        failed: count(Verdict::Fail),
+        inconclusive: count(Verdict::Inconclusive),
+    }
 }
 
 /// Returns the rate of `count` in `of` runs of a combination, or `None` if `of` is zero.
@@ -480,7 +565,7 @@ pub(super) fn failure_rate(sweep: &Sweep, combination: usize) -> Option<Rate> {
     if sweep.expectations.is_empty() {
         return None;
     }
-    let [passed, failed, _] = tally(sweep, combination);
+    let VerdictCounts { passed, failed, .. } = tally(sweep, combination);
     rate(sweep, combination, failed, passed + failed)
 }
 

@@ -1,5 +1,12 @@
 //! The report on a sweep: the verdict, the headline figure, the result of each setting, the failures and
 //! how to reproduce them, and the metrics that differ.
+//!
+//! The short summary, the full summary and the page are one [`Document`], built with different
+//! [`Limits`]. [`fit`] builds the short summary repeatedly until it is short enough, so statistics
+//! that do not depend on the limits belong in [`SweepReport`].
+//!
+//! A setting is an index into [`Sweep::combinations`]. The first setting is the one with which the
+//! others are compared. Where not all settings fit, [`setting_ranks`] decides which are kept.
 
 use super::advice::{missing, replay_command, why_command, why_metric_command};
 use super::charts::run_length;
@@ -10,11 +17,12 @@ use super::metric_tables::{all_metrics, intervals, metric_table, same_everywhere
 use super::notes::{are_settings_alike, differs_visibly, notes};
 use super::some_run::some_run_lines;
 use super::stats::{
-    ComparedMetric, compared_metrics, failure_rate, failure_rate_difference, label, tally,
+    ComparedMetric, VerdictCounts, compared_metrics, failure_rate, failure_rate_difference, label,
+    tally,
 };
 use super::{contrasts, details, losses, reach, state_coverage};
 use crate::charts::chart::{Placement, RenderedChart};
-use crate::document::{Column, Document, Text, row};
+use crate::document::{Column, Document, Row, Text, row};
 use crate::format::{grouped, pluralize, sorted_by_key, unique_in_order, value};
 use crate::limits::{Limits, PAGE, fit, select};
 use crate::sections::impact;
@@ -98,24 +106,18 @@ impl<'a> SweepReport<'a> {
         failures(&mut out, sweep, &ranks, limits);
         always_inconclusive(&mut out, sweep, limits);
         some_run(&mut out, sweep, limits);
-        if !is_compared && (limits.is_page || !limits.verbose) {
+        let is_full_summary = limits.verbose && !limits.is_page;
+        if !is_compared && !is_full_summary {
             out.gap();
             metric_table(&mut out, sweep, key, limits.metrics, false);
         }
-        let unused = reach::families_never_injected(sweep);
-        if !unused.is_empty() {
-            out.gap();
-            out.paragraph(
-                Paint::Open
-                    .text(format!("Warning: no run injected these faults: {}", unused.join(", "))),
-            );
-        }
+        faults_never_injected(&mut out, sweep);
         impact::sections(&mut out, &impacts, limits);
         out.fold(true);
         out.section("more charts");
         out.charts(charts, Placement::Charts);
         // An impact analysis shows its metrics on the page only.
-        if limits.is_page || limits.verbose && impacts.is_empty() {
+        if limits.is_page || (is_full_summary && impacts.is_empty()) {
             self.details(&mut out, limits);
         }
         state_coverage::section(&mut out, sweep, limits);
@@ -175,6 +177,16 @@ impl<'a> SweepReport<'a> {
     }
 }
 
+/// Appends a warning about the fault families that no run injected, if there are any.
+fn faults_never_injected(out: &mut Document, sweep: &Sweep) {
+    let families = reach::families_never_injected(sweep);
+    if !families.is_empty() {
+        let warning = format!("Warning: no run injected these faults: {}", families.join(", "));
+        out.gap();
+        out.paragraph(Paint::Open.text(warning));
+    }
+}
+
 /// Describes in one line what was run.
 pub(super) fn facts(sweep: &Sweep) -> String {
     let scenarios =
@@ -207,7 +219,7 @@ pub(super) fn facts(sweep: &Sweep) -> String {
 
 /// Appends the verdicts of the first setting, which stands for all.
 fn verdict_counts(out: &mut Document, sweep: &Sweep) {
-    let [passed, failed, inconclusive] = tally(sweep, 0);
+    let VerdictCounts { passed, failed, inconclusive } = tally(sweep, 0);
     let (failed, inconclusive) = (grouped(failed), grouped(inconclusive));
     let mut counts = format!(
         "{} passed, {failed} failed, {inconclusive} inconclusive",
@@ -244,7 +256,7 @@ fn setting_ranks(sweep: &Sweep, metric: Option<&ComparedMetric>) -> Vec<usize> {
 
     let mut scores = Vec::new();
     for setting in 0..sweep.combinations.len() {
-        let [_, failed, inconclusive] = tally(sweep, setting);
+        let VerdictCounts { failed, inconclusive, .. } = tally(sweep, setting);
         let badness = badness(metric, setting).unwrap_or(f64::INFINITY);
         scores.push(Score { setting, failed, inconclusive, badness });
     }
@@ -252,6 +264,7 @@ fn setting_ranks(sweep: &Sweep, metric: Option<&ComparedMetric>) -> Vec<usize> {
         let by_verdicts = (b.failed, b.inconclusive).cmp(&(a.failed, a.inconclusive));
         by_verdicts.then(b.badness.total_cmp(&a.badness))
     });
+    // `scores` maps ranks to settings. Invert that order.
     sorted_by_key(0..scores.len(), |&rank| scores[rank].setting)
 }
 
@@ -278,66 +291,114 @@ fn comparison(
         key.iter().partition(|metric| differs_visibly(sweep, metric));
     metrics.truncate(COMPARED_MAX.min(limits.metrics / 2));
     same.truncate(limits.metrics / 2);
-    let all = Vec::from_iter(0..sweep.combinations.len());
+    let settings = Vec::from_iter(0..sweep.combinations.len());
     let extremes = extreme_settings(sweep, metrics.first().copied());
-    let shown = select(&all, limits.settings, |setting| {
-        (setting > 0 && !extremes.contains(&setting), ranks[setting])
+    let shown = select(&settings, limits.settings, |setting| {
+        let is_essential = setting == 0 || extremes.contains(&setting);
+        (!is_essential, ranks[setting])
     });
 
-    let has_run =
-        |setting, verdict| sweep.rows_of(setting).iter().any(|row| row.verdict == verdict);
-    let has_inconclusive = all.iter().any(|&setting| has_run(setting, Verdict::Inconclusive));
-    let has_interval_table = all.len() <= PAIRED_SETTINGS_MAX && !limits.verbose;
-    let has_rates = has_rate_intervals(sweep)
-        && (has_interval_table || all.iter().any(|&setting| has_run(setting, Verdict::Fail)));
+    let table = SettingsTable::new(sweep, &metrics, limits);
+    table.append_to(out, &shown);
+    let omitted = settings.iter().filter(|setting| !shown.contains(setting));
+    let failing = omitted.filter(|&&setting| has_verdict(sweep, setting, Verdict::Fail)).count();
+    out.more(settings.len(), shown.len(), &format!(", of which {failing} had failures"));
+    same_everywhere(out, sweep, "The same with every setting", &same);
 
-    let mut columns =
-        Column::all(&["setting"], &["passed", "failed", "failure rate", "inconclusive"]);
-    if let [first, others @ ..] = &metrics[..] {
-        columns.extend([Column::number(&first.name), Column::optional("95 % interval", u8::MAX)]);
-        for (place, metric) in (1..).zip(others) {
-            columns.push(Column::optional(&metric.name, u8::MAX - place));
+    let paired = select(&shown, limits.settings / 3, |setting| (setting > 0, ranks[setting]));
+    // The first setting alone would compare nothing.
+    if paired.len() > 1
+        && table.has_separate_intervals
+        && let Some(metric) = metrics.first()
+    {
+        intervals(out, sweep, metric, &paired, limits);
+    }
+}
+
+/// Returns whether any run of `setting` ended with `verdict`.
+fn has_verdict(sweep: &Sweep, setting: usize, verdict: Verdict) -> bool {
+    sweep.rows_of(setting).iter().any(|row| row.verdict == verdict)
+}
+
+/// The table that has a row for each setting.
+///
+/// [`Document::table`] drops a column whose cells are all empty, which is how columns are hidden.
+struct SettingsTable<'a> {
+    sweep: &'a Sweep,
+    /// The metrics that have a column, most important first.
+    metrics: &'a [&'a ComparedMetric],
+    limits: Limits,
+    shows_rates: bool,
+    shows_inconclusive: bool,
+    /// Whether the confidence intervals of the first metric are left to a table of their own.
+    has_separate_intervals: bool,
+}
+
+impl<'a> SettingsTable<'a> {
+    fn new(sweep: &'a Sweep, metrics: &'a [&'a ComparedMetric], limits: Limits) -> Self {
+        let count = sweep.combinations.len();
+        let occurs = |verdict| (0..count).any(|setting| has_verdict(sweep, setting, verdict));
+        let has_separate_intervals = count <= PAIRED_SETTINGS_MAX && !limits.verbose;
+        SettingsTable {
+            sweep,
+            metrics,
+            limits,
+            shows_rates: has_rate_intervals(sweep)
+                && (has_separate_intervals || occurs(Verdict::Fail)),
+            shows_inconclusive: occurs(Verdict::Inconclusive),
+            has_separate_intervals,
         }
     }
 
-    let row = |&setting: &usize| {
-        let [passed, failed, inconclusive] = tally(sweep, setting).map(grouped);
-        let rate =
-            if has_rates { describe_rate(failure_rate(sweep, setting)) } else { String::new() };
-        let inconclusive = if has_inconclusive { inconclusive } else { String::new() };
-        let mut medians =
-            Vec::from_iter(metrics.iter().map(|metric| describe_median(sweep, metric, setting)));
-        if let Some(first) = metrics.first() {
-            let spread = first
-                .spread(setting)
-                .filter(|spread| spread.interval.is_ok() && !has_interval_table);
-            medians.insert(
-                1,
-                spread.map(|spread| first.describe_interval(&spread)).unwrap_or_default(),
-            );
+    /// Starts a section with the rows of `settings`.
+    fn append_to(&self, out: &mut Document, settings: &[usize]) {
+        let title = if self.metrics.is_empty() {
+            "runs by setting"
+        } else {
+            "runs and median metrics by setting"
+        };
+        let remark = "the failure rate is given as its 95 % confidence interval";
+        out.section_with(title, if self.shows_rates { remark } else { "" });
+        out.table(self.columns(), settings.iter().map(|&setting| self.row(setting)).collect());
+    }
+
+    fn columns(&self) -> Vec<Column> {
+        let mut columns =
+            Column::all(&["setting"], &["passed", "failed", "failure rate", "inconclusive"]);
+        if let [first, others @ ..] = self.metrics {
+            columns.push(Column::number(&first.name));
+            // A narrow terminal drops the last metric first, and the interval last.
+            columns.push(Column::optional("95 % interval", u8::MAX));
+            for (place, metric) in (1..).zip(others) {
+                columns.push(Column::optional(&metric.name, u8::MAX - place));
+            }
         }
-        row![setting_label(sweep, setting, limits), passed, failed, rate, inconclusive].and(medians)
-    };
+        columns
+    }
 
-    let title =
-        if metrics.is_empty() { "runs by setting" } else { "runs and median metrics by setting" };
-    out.section_with(
-        title,
-        if has_rates { "the failure rate is given as its 95 % confidence interval" } else { "" },
-    );
-    out.table(columns, shown.iter().map(row).collect());
-    let omitted = all.iter().filter(|setting| !shown.contains(setting));
-    let failing = omitted.filter(|&&setting| has_run(setting, Verdict::Fail)).count();
-    out.more(all.len(), shown.len(), &format!(", of which {failing} had failures"));
-    same_everywhere(out, sweep, "The same with every setting", &same);
-
-    let settings = select(&shown, limits.settings / 3, |setting| (setting > 0, ranks[setting]));
-    // The first setting alone would compare nothing.
-    if settings.len() > 1
-        && has_interval_table
-        && let Some(metric) = metrics.first()
-    {
-        intervals(out, sweep, metric, &settings, limits);
+    /// Returns the cells of `setting`, in the order of [`Self::columns`].
+    fn row(&self, setting: usize) -> Row {
+        let sweep = self.sweep;
+        let counts = tally(sweep, setting);
+        let rate = self.shows_rates.then(|| describe_rate(failure_rate(sweep, setting)));
+        let inconclusive = self.shows_inconclusive.then(|| grouped(counts.inconclusive));
+        let mut cells = vec![
+            grouped(counts.passed),
+            grouped(counts.failed),
+            rate.unwrap_or_default(),
+            inconclusive.unwrap_or_default(),
+        ];
+        if let [first, others @ ..] = self.metrics {
+            cells.push(describe_median(sweep, first, setting));
+            cells.push(match first.spread(setting) {
+                Some(spread) if spread.interval.is_ok() && !self.has_separate_intervals => {
+                    first.describe_interval(&spread)
+                }
+                _ => String::new(),
+            });
+            cells.extend(others.iter().map(|metric| describe_median(sweep, metric, setting)));
+        }
+        row![setting_label(sweep, setting, self.limits)].and(cells)
     }
 }
 
@@ -386,56 +447,72 @@ fn failure_rates(out: &mut Document, sweep: &Sweep, limits: Limits) {
     out.table(Column::all(&["setting"], &["failure rate", "difference from the first"]), rows);
 }
 
+/// The failures of one expectation that have the same signature, under any setting.
+struct FailureKind<'a> {
+    /// The failures under the affected setting that has the lowest rank.
+    example: &'a FailureGroup,
+    /// The rank of that setting.
+    rank: usize,
+    /// The number of further settings that are affected.
+    other_settings: u64,
+}
+
+/// Merges `groups` across the settings, and returns the kinds in the order of their first groups.
+fn failure_kinds<'a>(groups: &'a [FailureGroup], ranks: &[usize]) -> Vec<FailureKind<'a>> {
+    let mut kinds = Vec::new();
+    let mut places = SortedMap::new();
+    for group in groups {
+        let rank = ranks[group.combination as usize];
+        let place = *places.entry((&group.expectation, &group.signature)).or_insert(kinds.len());
+        if place == kinds.len() {
+            kinds.push(FailureKind { example: group, rank, other_settings: 0 });
+            continue;
+        }
+        let kind = &mut kinds[place];
+        kind.other_settings += 1;
+        if rank < kind.rank {
+            kind.example = group;
+            kind.rank = rank;
+        }
+    }
+    kinds
+}
+
+fn is_internal_error(group: &FailureGroup) -> bool {
+    group.expectation == INTERNAL_EXPECTATION
+}
+
 /// Appends the kinds of failure. If there are too many, those of the settings with the lowest
 /// `ranks` are kept.
 fn failures(out: &mut Document, sweep: &Sweep, ranks: &[usize], limits: Limits) {
-    let is_internal = |group: &FailureGroup| group.expectation == INTERNAL_EXPECTATION;
-    let rank = |group: &FailureGroup| ranks[group.combination as usize];
     // Internal errors come first, so that they are never omitted.
-    let groups = sorted_by_key(sweep.failure_groups(), |group| !is_internal(group));
+    let groups = sorted_by_key(sweep.failure_groups(), |group| !is_internal_error(group));
     if groups.is_empty() {
         return;
     }
-    // A kind of failure has one group for each setting under which it occurs, lowest rank first.
-    let mut kinds: Vec<Vec<&FailureGroup>> = Vec::new();
-    let mut places = SortedMap::new();
-    for group in &groups {
-        let place = *places.entry((&group.expectation, &group.signature)).or_insert(kinds.len());
-        if place == kinds.len() {
-            kinds.push(Vec::new());
-        }
-        kinds[place].push(group);
-    }
-    for kind in &mut kinds {
-        winstorm_base::sort_by_key(kind, |group| rank(group));
-    }
-
-    out.section("failures");
+    let kinds = failure_kinds(&groups, ranks);
     let most = most_failures(limits);
     let shown =
-        select(&Vec::from_iter(&kinds), most, |kind| (!is_internal(kind[0]), rank(kind[0])));
+        select(&Vec::from_iter(&kinds), most, |kind| (!is_internal_error(kind.example), kind.rank));
+
+    out.section("failures");
     let mut has_cause_command = false;
-    for kind in &shown {
-        let example = kind[0];
-        let seen = example.cause.as_ref().unwrap_or(&example.detail);
-        out.item(
-            row![Verdict::Fail, failure_heading(sweep, kind, &groups, limits)]
-                .with_notes(vec![seen.clone()]),
-        );
-        out.labelled(
-            "rerun",
-            Text::code(replay_command(sweep, example.combination as usize, example.first_seed)),
-        );
-        if !is_internal(example) && (limits.is_page || !has_cause_command) {
+    for kind in shown {
+        let example = kind.example;
+        let heading = failure_heading(sweep, kind, &groups, limits);
+        let reason = example.cause.as_ref().unwrap_or(&example.detail);
+        out.item(row![Verdict::Fail, heading].with_notes(vec![reason.clone()]));
+        let rerun = replay_command(sweep, example.combination as usize, example.first_seed);
+        out.labelled("rerun", Text::code(rerun));
+        // A summary shows the `why` command once, and a page for every kind.
+        if !is_internal_error(example) && (limits.is_page || !has_cause_command) {
             out.labelled("cause", Text::code(why_command(sweep, example)));
             has_cause_command = true;
         }
     }
     if kinds.len() > most {
-        out.paragraph(format!(
-            "and {} of failure",
-            pluralize((kinds.len() - most) as u64, "more kind")
-        ));
+        let omitted = pluralize((kinds.len() - most) as u64, "more kind");
+        out.paragraph(format!("and {omitted} of failure"));
     }
 }
 
@@ -443,17 +520,17 @@ fn most_failures(limits: Limits) -> usize {
     if limits.is_page { limits.failures } else { limits.failures.min(FAILURES_MAX) }
 }
 
-/// Says how often a kind of failure occurs under the setting of its first group, and under how many
+/// Says how often a kind of failure occurs under the setting of its example, and under how many
 /// other settings it occurs too.
 fn failure_heading(
     sweep: &Sweep,
-    kind: &[&FailureGroup],
-    all: &[FailureGroup],
+    kind: &FailureKind<'_>,
+    groups: &[FailureGroup],
     limits: Limits,
 ) -> String {
-    let example = kind[0];
+    let example = kind.example;
     // Without a remark, the count would seem to contradict the table of settings.
-    let has_other_causes = all.iter().any(|other| {
+    let has_other_causes = groups.iter().any(|other| {
         (other.combination, &other.expectation) == (example.combination, &example.expectation)
             && other.signature != example.signature
     });
@@ -470,8 +547,8 @@ fn failure_heading(
         if has_other_causes { " for the reason below" } else { "" },
         example.first_seed
     );
-    if kind.len() > 1 {
-        let others = pluralize(kind.len() as u64 - 1, "other setting");
+    if kind.other_settings > 0 {
+        let others = pluralize(kind.other_settings, "other setting");
         text += &format!(" · the same failure under {others}");
     }
     text
@@ -479,17 +556,17 @@ fn failure_heading(
 
 /// Lists the expectations that were inconclusive in every run of a setting, with the reasons.
 fn always_inconclusive(out: &mut Document, sweep: &Sweep, limits: Limits) {
-    let open = sweep.always_inconclusive();
+    let expectations = sweep.always_inconclusive();
     let most = most_failures(limits);
     out.section("inconclusive in every run");
-    for (id, setting, why) in open.iter().take(most) {
+    for (id, setting, why) in expectations.iter().take(most) {
         let setting = setting.as_ref().map(|label| format!("{label}: ")).unwrap_or_default();
         out.item(
             row![mark(Verdict::Inconclusive), setting + &sweep.expectations[*id as usize]]
                 .with_notes(vec![why.to_string()]),
         );
     }
-    out.more(open.len(), most, "");
+    out.more(expectations.len(), most, "");
 }
 
 /// Lists the expectations that only some run has to reach.
