@@ -2,6 +2,13 @@
 //!
 //! Every key is the long name of an option. The file's entries are converted to command-line
 //! arguments and parsed together with the real ones, so a new option needs no code here.
+//!
+//! [`WinsArguments::load`] reports as many errors as it can, each at its place in the file:
+//!
+//! 1. [`read_entry`] checks each entry alone, and drops the invalid ones.
+//! 2. Options on the command line replace entries, as decided by [`overrides`].
+//! 3. [`validate`] parses the rest together. These errors have no location, so [`remove_culprit`]
+//!    finds the entry by trial, and [`subject_of`] by the wording of the message.
 
 use clap::builder::Resettable;
 use clap::error::ErrorKind;
@@ -135,22 +142,11 @@ impl Args for WinsArguments {
 
 impl FromArgMatches for WinsArguments {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let flag = |arg: &Arg| {
-            let id = arg.get_id().as_str();
-            let long = arg.get_long()?;
-            if matches.value_source(id) != Some(ValueSource::CommandLine) {
-                return None;
-            }
-            let words = if is_switch(arg) {
-                vec![format!("--{long}").into()]
-            } else {
-                matches.get_raw(id)?.map(|value| word(long, value)).collect()
-            };
-            Some(GivenOption { long: long.into(), words, span: None })
-        };
+        let command = options_command();
+        let flags = command.get_arguments().filter_map(|arg| given_on_command_line(arg, matches));
         Ok(WinsArguments {
             check_config: matches.get_flag("check_config"),
-            flags: options_command().get_arguments().filter_map(flag).collect(),
+            flags: flags.collect(),
             config: matches.get_one("config").cloned(),
         })
     }
@@ -159,6 +155,22 @@ impl FromArgMatches for WinsArguments {
         *self = WinsArguments::from_arg_matches(matches)?;
         Ok(())
     }
+}
+
+/// Converts the option `arg` back to arguments. A default is left out, so that it cannot override
+/// the file.
+fn given_on_command_line(arg: &Arg, matches: &ArgMatches) -> Option<GivenOption> {
+    let id = arg.get_id().as_str();
+    let long = arg.get_long()?;
+    if matches.value_source(id) != Some(ValueSource::CommandLine) {
+        return None;
+    }
+    let words = if is_switch(arg) {
+        vec![format!("--{long}").into()]
+    } else {
+        matches.get_raw(id)?.map(|value| word(long, value)).collect()
+    };
+    Some(GivenOption { long: long.into(), words, span: None })
 }
 
 /// Adds the server's options to `command`. The settings hold only the first `--listen` address.
@@ -172,6 +184,7 @@ fn options_command() -> Command {
 
 /// Parses the merged options and checks their values. Fails if `errors` is not empty afterward.
 fn validate(mut given: Vec<GivenOption>, mut errors: Diagnostics) -> Result<LiveOptions, String> {
+    // clap reports one error at a time. Each round removes an entry, so the loop ends.
     let parsed = loop {
         let why = match parse(&given) {
             Err(why) => why,
@@ -203,6 +216,7 @@ fn validate(mut given: Vec<GivenOption>, mut errors: Diagnostics) -> Result<Live
 /// An entry causes a conflict or an unmet requirement if the error disappears without it.
 fn remove_culprit(given: &mut Vec<GivenOption>, why: &str) -> Option<Span> {
     for (index, option) in given.iter().enumerate().rev() {
+        // `store` is required, so removing it would only cause another error.
         if option.span.is_none() || option.long == "store" {
             continue;
         }
@@ -219,13 +233,15 @@ fn remove_culprit(given: &mut Vec<GivenOption>, why: &str) -> Option<Span> {
 fn subject_of(message: &str, given: &[GivenOption]) -> Option<Span> {
     let start = message.trim_start_matches('-').replace('_', "-");
     let named = given.iter().filter(|option| start.starts_with(&option.long));
-    let quoted = message.split('`').nth(1).map(OsStr::new);
-    let is_quoted = |option: &&GivenOption| {
-        quoted.is_some_and(|text| option.words == [word(&option.long, text)])
-    };
-    named.max_by_key(|option| option.long.len()).or_else(|| given.iter().find(is_quoted))?.span
+    // The name of one option may start with that of another, so the longest match counts.
+    if let Some(option) = named.max_by_key(|option| option.long.len()) {
+        return option.span;
+    }
+    let quoted = OsStr::new(message.split('`').nth(1)?);
+    given.iter().find(|option| option.words == [word(&option.long, quoted)])?.span
 }
 
+/// Parses `given` as one command line. Returns the first error as one line of text.
 fn parse(given: &[GivenOption]) -> Result<LiveOptions, String> {
     let mut command = options_command();
     let words = given.iter().flat_map(|option| &option.words);
@@ -256,12 +272,14 @@ fn summary(error: &clap::Error) -> String {
 /// Returns `true` if `flag` on the command line replaces `entry` in the file: if both are the same
 /// option, or if `flag` selects another mode, as `--verbose` does for `quiet`.
 fn overrides(flag: &GivenOption, entry: &GivenOption, command: &Command) -> bool {
-    let Some((one, other)) = find(command, &flag.long).zip(find(command, &entry.long)) else {
+    let Some((flag_arg, entry_arg)) = find(command, &flag.long).zip(find(command, &entry.long))
+    else {
         return false;
     };
     let excludes = |a: &Arg, b: &Arg| command.get_arg_conflicts_with(a).contains(&b);
-    let is_mode = is_switch(one) || COMMAND_LINE_ONLY.contains(&flag.long.as_str());
-    one == other || (is_mode && (excludes(one, other) || excludes(other, one)))
+    let is_mode = is_switch(flag_arg) || COMMAND_LINE_ONLY.contains(&flag.long.as_str());
+    flag_arg == entry_arg
+        || (is_mode && (excludes(flag_arg, entry_arg) || excludes(entry_arg, flag_arg)))
 }
 
 /// Converts an entry of the file to arguments. Adds every error in the entry to `errors`.
@@ -308,7 +326,8 @@ fn read_entry(
     Some(GivenOption { long: key.clone(), words, span: Some(*key_span) })
 }
 
-/// Converts one value to an argument. A switch that is `false` has no argument.
+/// Converts one value to an argument. A switch that is `false` has no argument. A relative path
+/// starts at `folder`, the folder of the configuration file.
 fn read_value(
     item: &Item,
     arg: &Arg,
@@ -329,24 +348,39 @@ fn read_value(
         }
     };
 
-    // Parse the value alone, so that an error can point at its place in the file.
+    if let Err(error) = parse_alone(arg, &text) {
+        return Err(explain_rejection(&error, arg, &text, bad).into());
+    }
+    let value = if is_path { folder.join(text).into_os_string() } else { text.into() };
+    Ok(Some(word(key, &value)))
+}
+
+/// Parses `text` as a value of `arg` without the other options, so that an error can point at the
+/// value's place in the file.
+fn parse_alone(arg: &Arg, text: &str) -> Result<(), clap::Error> {
     let alone = Arg::new("value").long("value").value_parser(arg.get_value_parser().clone());
     let alone = alone.value_delimiter(arg.get_value_delimiter()).action(ArgAction::Append);
     let command = Command::new("wins").no_binary_name(true).arg(alone);
-    let Err(error) = command.try_get_matches_from([word("value", text.as_ref())]) else {
-        let value = if is_path { folder.join(text).into_os_string() } else { text.into() };
-        return Ok(Some(word(key, &value)));
-    };
+    command.try_get_matches_from([word("value", text.as_ref())]).map(drop)
+}
+
+/// Words the `error` of [`parse_alone`] for a file. `bad` turns a reason into a diagnostic.
+fn explain_rejection(
+    error: &clap::Error,
+    arg: &Arg,
+    text: &str,
+    bad: impl Fn(&str) -> Diagnostic,
+) -> Diagnostic {
     let choices = arg.get_possible_values();
     let choices = Vec::from_iter(choices.iter().map(|choice| choice.get_name()));
-    Err(Box::new(match error.source() {
+    match error.source() {
         Some(why) => bad(&why.to_string()),
         None if !choices.is_empty() => {
-            bad(&format!("`{text}` is not a choice")).suggest_among(&text, "choices", &choices)
+            bad(&format!("`{text}` is not a choice")).suggest_among(text, "choices", &choices)
         }
         None if error.kind() == ErrorKind::InvalidValue => bad("the value is empty"),
-        None => bad(&summary(&error)),
-    }))
+        None => bad(&summary(error)),
+    }
 }
 
 fn find<'a>(command: &'a Command, long: &str) -> Option<&'a Arg> {

@@ -1,4 +1,14 @@
 //! `winstorm compare`: compares new results with a baseline, or merges the output folders of sweeps.
+//!
+//! [`main`] takes the first of these that applies:
+//!
+//! 1. A folder holds a search, which can only be shown again.
+//! 2. Two folders without `--merge` are BASE and NEW, unless they are parts of one sweep and there
+//!    is no `--fail-if`.
+//! 3. The folders are merged: parts of one sweep into the whole, and other sweeps side by side.
+//!
+//! An input folder is never overwritten, except for a single folder of `sweep --share` without
+//! `--out`, which is locked before its blocks are read.
 
 use super::share::share_failure;
 use super::stored::{InputCopies, StoredInputs};
@@ -12,7 +22,6 @@ use crate::cli::files::{PathArgument, ensure_distinct};
 use crate::cli::output::{ReportFormat, ReportOptions, SummaryFormat};
 use crate::cli::reference::metrics::{MetricSelection, known_name};
 use clap::Args;
-use std::iter::once;
 use std::path::{Path, PathBuf};
 use winstorm_report::{
     Comparison, Folder, ReadError, SavedSearch, SharedSweep, SummaryExtras, Threshold, are_parts,
@@ -56,6 +65,13 @@ pub(crate) struct CompareArguments {
     report: ReportOptions,
 }
 
+/// BASE or NEW.
+struct Side<'a> {
+    folder: &'a Path,
+    /// The results by the name of their subfolder. Results in `folder` itself have an empty name.
+    results: Vec<(String, Sweep)>,
+}
+
 pub(crate) fn main(plugins: &Plugins, arguments: &CompareArguments) -> Result<Exit, Exit> {
     let metrics = &arguments.metrics.resolve(plugins)?;
     if !arguments.fail_if.is_empty() && arguments.folders.len() != 2 {
@@ -67,13 +83,14 @@ pub(crate) fn main(plugins: &Plugins, arguments: &CompareArguments) -> Result<Ex
     if let [base, new] = &arguments.folders[..]
         && !arguments.merge
     {
-        let sides = [read_side(plugins, base)?, read_side(plugins, new)?];
-        let is_one_sweep = match [&sides[0][..], &sides[1][..]] {
+        let base = read_side(plugins, base)?;
+        let new = read_side(plugins, new)?;
+        let is_one_sweep = match [&base.results[..], &new.results[..]] {
             [[(name, first)], [(_, second)]] => name.is_empty() && are_parts(&[first, second]),
             _ => false,
         };
         if !is_one_sweep || !arguments.fail_if.is_empty() {
-            return compare_with_baseline(plugins, arguments, metrics, sides);
+            return compare_with_baseline(plugins, arguments, metrics, &base, &new);
         }
     }
     merge(plugins, arguments, metrics)
@@ -105,25 +122,26 @@ fn show_search(
 
 /// Reads the results in `folder`, which have no name, or those in its subfolders, which `run` writes for
 /// several scenarios.
-fn read_side(plugins: &Plugins, folder: &Path) -> Result<Vec<(String, Sweep)>, Exit> {
+fn read_side<'a>(plugins: &Plugins, folder: &'a Path) -> Result<Side<'a>, Exit> {
     let read = |folder: &Path| -> Result<Sweep, Exit> {
         let share = SharedSweep::find(plugins.catalogue(), folder).map_err(share_failure)?;
-        let mut sweep = share.as_ref().map_or_else(|| from_tables(plugins, folder), from_blocks)?;
+        let mut sweep = read_results(plugins, folder, share.as_ref())?;
         use_stored_scenario(&mut sweep, folder);
         Ok(sweep)
     };
     let runs = inner_runs(folder)?;
     if runs.is_empty() {
-        return Ok(vec![(String::new(), read(folder)?)]);
+        return Ok(Side { folder, results: vec![(String::new(), read(folder)?)] });
     }
     let mut results = Vec::new();
     for run in runs.into_iter().filter(|run| run.error.is_none()) {
         let sweep = read(&folder.join(&run.subfolder))?;
         results.push((run.subfolder, sweep));
     }
-    Ok(results)
+    Ok(Side { folder, results })
 }
 
+/// Returns the runs in the subfolders of `folder`, or none if `folder` itself holds results.
 fn inner_runs(folder: &Path) -> Result<Vec<ListedRun>, Exit> {
     if folder.is_dir() && !is_results_folder(folder) { runs_in(folder) } else { Ok(Vec::new()) }
 }
@@ -142,42 +160,29 @@ fn compare_with_baseline(
     plugins: &Plugins,
     arguments: &CompareArguments,
     metrics: &[String],
-    sides: [Vec<(String, Sweep)>; 2],
+    base: &Side<'_>,
+    new: &Side<'_>,
 ) -> Result<Exit, Exit> {
     let mut thresholds = arguments.fail_if.clone();
     for threshold in &mut thresholds {
         threshold.metric = known_name(plugins, "--fail-if", &threshold.metric)?;
     }
     for wanted in metrics {
-        if !sides.iter().flatten().any(|(_, sweep)| winstorm_report::is_measured(sweep, wanted)) {
+        let mut results = base.results.iter().chain(&new.results);
+        if !results.any(|(_, sweep)| winstorm_report::is_measured(sweep, wanted)) {
             return Err(usage_error!("--metric {wanted}: no run recorded this metric"));
         }
     }
 
-    let names = [0, 1].map(|side| arguments.folders[side].display().to_string());
+    let names = [base, new].map(|side| side.folder.display().to_string());
+    let results = [base, new].map(|side| side.results.clone());
     let mut extras = SummaryExtras { metrics: metrics.to_vec(), ..arguments.report.extras() };
-    let mut comparison = Comparison::new(names, sides.clone(), metrics, &thresholds);
-    let base_runs = inner_runs(&arguments.folders[0])?;
-    for run in inner_runs(&arguments.folders[1])? {
-        if let Some(error) = &run.error {
-            let is_known =
-                base_runs.iter().any(|old| old.subfolder == run.subfolder && old.error.is_some());
-            comparison.add_error(&run.subfolder, error, is_known);
-        }
-    }
+    let mut comparison = Comparison::new(names, results, metrics, &thresholds);
+    add_errors(&mut comparison, base, new)?;
 
     if let Some(out) = &arguments.out {
         ensure_apart_from_inputs(out, arguments)?;
-        let mut all = Vec::new();
-        for (folder, side) in arguments.folders.iter().zip(&sides) {
-            all.extend(side.iter().map(|(name, sweep)| {
-                (format!("{} {name}", name_of(folder)).trim().into(), sweep.clone())
-            }));
-        }
-        if all.is_empty() {
-            return Err(usage_error!("--out: neither folder has results"));
-        }
-        let both = compare_sweeps(all).map_err(merge_failure)?;
+        let both = join_sides(base, new)?;
         let files = comparison.files(&both, &extras, arguments.report.file_set());
         let folder = Folder::open_finished(out).map_err(output_failure)?;
         extras.files = folder.replace(&files, Vec::new()).map_err(report_fatal)?;
@@ -191,6 +196,34 @@ fn compare_with_baseline(
         print_styled(&comparison.text(&extras, style()))?;
     }
     Ok(comparison.verdict().into())
+}
+
+/// Adds the scenarios of `new` that did not run, and are therefore not among its results.
+fn add_errors(comparison: &mut Comparison, base: &Side<'_>, new: &Side<'_>) -> Result<(), Exit> {
+    let base_runs = inner_runs(base.folder)?;
+    for run in inner_runs(new.folder)? {
+        if let Some(error) = &run.error {
+            let is_known =
+                base_runs.iter().any(|old| old.subfolder == run.subfolder && old.error.is_some());
+            comparison.add_error(&run.subfolder, error, is_known);
+        }
+    }
+    Ok(())
+}
+
+/// Joins all results of both sides into one sweep, for the charts and tables of `--out`.
+fn join_sides(base: &Side<'_>, new: &Side<'_>) -> Result<Sweep, Exit> {
+    let mut sweeps = Vec::new();
+    for side in [base, new] {
+        for (subfolder, sweep) in &side.results {
+            let name = format!("{} {subfolder}", name_of(side.folder));
+            sweeps.push((name.trim().to_string(), sweep.clone()));
+        }
+    }
+    if sweeps.is_empty() {
+        return Err(usage_error!("--out: neither folder has results"));
+    }
+    compare_sweeps(sweeps).map_err(merge_failure)
 }
 
 fn ensure_apart_from_inputs(out: &Path, arguments: &CompareArguments) -> Result<(), Exit> {
@@ -215,6 +248,7 @@ fn merge(
     let find = |dir: &PathBuf| SharedSweep::find(plugins.catalogue(), dir).map_err(share_failure);
     let shares = arguments.folders.iter().map(find).collect::<Result<Vec<_>, _>>()?;
     let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
+    // With a guard, the results are written to the shared folder instead of `out`.
     let guard = match (&shares[..], &arguments.out) {
         ([Some(share)], None) => Some(share.store.lock_for_merge().map_err(|error| {
             report_fatal(format_args!("{error}; use --out to write the results to another folder"))
@@ -228,7 +262,7 @@ fn merge(
     let mut sweeps = Vec::new();
     let mut parts = Vec::new();
     for (folder, share) in arguments.folders.iter().zip(&shares) {
-        let sweep = share.as_ref().map_or_else(|| from_tables(plugins, folder), from_blocks)?;
+        let sweep = read_results(plugins, folder, share.as_ref())?;
         parts.push(SweepPart::of(folder, &sweep, share.is_some()));
         sweeps.push((name_of(folder), sweep));
     }
@@ -266,6 +300,18 @@ pub(crate) fn read_rows(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadE
     read_sweep(plugins.catalogue(), &read)
 }
 
+/// Reads the results in `folder`. `share` is the shared sweep in that folder, if there is one.
+fn read_results(
+    plugins: &Plugins,
+    folder: &Path,
+    share: Option<&SharedSweep>,
+) -> Result<Sweep, Exit> {
+    match share {
+        Some(share) => from_blocks(share),
+        None => from_tables(plugins, folder),
+    }
+}
+
 fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
     read_rows(plugins, folder).map_err(|error| match Folder::unfinished_in(folder) {
         Some(why) => usage_error!("`{}` has no results yet: {why}", folder.display()),
@@ -290,6 +336,7 @@ fn from_blocks(share: &SharedSweep) -> Result<Sweep, Exit> {
 /// The output folder of a sweep that may be one part of a larger sweep.
 struct SweepPart<'a> {
     folder: &'a Path,
+    /// I and N of `--shard I/N`.
     shard: Option<(u32, u32)>,
     is_complete: bool,
     is_shared: bool,
@@ -341,25 +388,17 @@ fn completion_commands(
 
     // Each shard that is missing altogether gets a new folder beside the first.
     let mut folders = arguments.folders.clone();
-    let shards: Vec<(u32, u32)> = parts.iter().filter_map(|part| part.shard).collect();
-    if !is_comparison
-        && shards.len() == parts.len()
-        && let Some(&(_, count)) = shards.first()
-    {
-        let beside = parts[0].folder.parent().unwrap_or(Path::new(""));
-        for part in (1..=count).filter(|part| !shards.contains(&(*part, count))) {
+    if !is_comparison {
+        for (number, count) in missing_shards(parts) {
             if commands.len() == COMMANDS_MAX {
                 return commands; // The results cannot be merged until the other parts have run.
             }
-            let numbered = (2..).map(|n: u32| format!("part-{part}-{n}"));
-            let mut paths =
-                once(format!("part-{part}")).chain(numbered).map(|name| beside.join(name));
-            let folder =
-                paths.find(|path| !path.exists()).expect("there are more names than folders");
-            commands.push(sweep_command(whole, Some((part, count)), &[], &folder));
+            let folder = new_shard_folder(parts[0].folder, number);
+            commands.push(sweep_command(whole, Some((number, count)), &[], &folder));
             folders.push(folder);
         }
     }
+    // No part can supply the missing runs, so the whole sweep has to be run.
     if commands.is_empty() {
         return vec![sweep_command(whole, None, metrics, out)];
     }
@@ -371,6 +410,27 @@ fn completion_commands(
     }
     commands.push(command_line("compare", &words));
     commands
+}
+
+/// Returns the shards that `parts` lack, in the form of [`SweepPart::shard`]. There are none unless
+/// every part is a shard.
+fn missing_shards(parts: &[SweepPart<'_>]) -> impl Iterator<Item = (u32, u32)> {
+    let present: Option<Vec<_>> = parts.iter().map(|part| part.shard).collect();
+    let present = present.unwrap_or_default();
+    let count = present.first().map_or(0, |&(_, count)| count);
+    (1..=count).map(move |number| (number, count)).filter(move |shard| !present.contains(shard))
+}
+
+/// Returns an unused path beside `sibling` for the shard `number`.
+fn new_shard_folder(sibling: &Path, number: u32) -> PathBuf {
+    let parent = sibling.parent().unwrap_or(Path::new(""));
+    let mut folder = parent.join(format!("part-{number}"));
+    let mut attempt = 1;
+    while folder.exists() {
+        attempt += 1;
+        folder = parent.join(format!("part-{number}-{attempt}"));
+    }
+    folder
 }
 
 /// Returns the last component of the folder's path, or the whole path if there is none.

@@ -2,6 +2,14 @@
 //!
 //! Finished jobs are saved in blocks, both with `--out` and with `--share`, and the report is always
 //! made from the saved blocks. The report therefore does not depend on threads or interruptions.
+//!
+//! [`main`] first runs the scenario without added faults, which yields the numbered jobs. A
+//! [`SearchWorker`] then works in rounds: it runs the unfinished jobs, and reads all blocks back.
+//! Reading deletes damaged blocks, so the next round repeats their jobs, up to [`ROUNDS_MAX`]
+//! rounds.
+//!
+//! The output files are written under the folder's lock. Only afterward may the blocks be removed
+//! or marked as merged, because [`show_folder`] trusts the files of a merged folder.
 
 use super::memory::{ensure_fits, jobs};
 use super::run_selection::RunSelection;
@@ -17,6 +25,7 @@ use crate::cli::output::SummaryFormat;
 use crate::cli::signals::Signals;
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, value_parser};
+use indicatif::ProgressBar;
 use std::path::{Component, Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -28,7 +37,7 @@ use winstorm_report::{
     SummaryExtras, command_line, path_argument, search_files, search_json, search_text,
 };
 use winstorm_scenario::metrics::studies::search::{Reproduction, SearchOutline};
-use winstorm_scenario::{Plugins, load_sweep, parse_interval};
+use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
 use winstorm_serve::folder_of;
 
 /// The name of the scenario file that shows a failure without an added fault.
@@ -103,6 +112,16 @@ struct SearchWorker<'a> {
     deadline: Option<Duration>,
 }
 
+/// The state that the threads of one round share.
+struct Round {
+    /// The last job to run. With `--until-failure`, a finding lowers it. The earlier jobs are still
+    /// finished, so that the first finding is the same with any number of threads.
+    last_job: AtomicU64,
+    /// The number of jobs that this round has saved.
+    saved_jobs: AtomicU64,
+    bar: ProgressBar,
+}
+
 /// The results that have been read from the saved blocks.
 struct Gathered {
     report: SearchReport,
@@ -110,6 +129,13 @@ struct Gathered {
     stamp: String,
     /// Whether no block was damaged.
     is_intact: bool,
+}
+
+/// A scenario that is written to the output folder.
+struct ScenarioFile {
+    /// The path within the output folder, in the form `SUBFOLDER/FILE`.
+    name: String,
+    text: String,
 }
 
 pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<Exit, Exit> {
@@ -127,20 +153,8 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     ensure_fits(plan.plan.memory())?;
     ensure_output_apart_from(if is_shared { "--share" } else { "--out" }, &dir, &plan.plan.files)?;
 
-    let options = SearchOptions {
-        seed: run.seed,
-        tries_pairs: arguments.depth > 1,
-        is_exhaustive: arguments.exhaustive,
-        only_single_points: arguments.single_points,
-        outage: arguments.outage.unwrap_or(SearchOptions::OUTAGE),
-    };
     let signals = Signals::listen();
-    let bar = progress_bar(1, "running the scenario, {elapsed}");
-    bar.enable_steady_tick(Duration::from_millis(200));
-    let stopped = || signals.received().is_some();
-    let prepared = signals.interruptible(|| Search::prepare(&plan, options, &stopped));
-    bar.finish_and_clear();
-    let search = match prepared {
+    let search = match prepare(&plan, arguments.search_options(), &signals) {
         Ok(search) => search,
         Err(SearchError::FailsAlready { reproduction, baseline, text }) => {
             return fails_already(arguments, &reproduction, &baseline, text, &plan.plan.files);
@@ -177,6 +191,20 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     if is_shared { worker.cooperate() } else { worker.work_alone() }
 }
 
+/// Runs the scenario without added faults and plans the jobs, while showing the elapsed time.
+fn prepare(
+    plan: &SweepPlan,
+    options: SearchOptions,
+    signals: &Signals,
+) -> Result<Search, SearchError> {
+    let bar = progress_bar(1, "running the scenario, {elapsed}");
+    bar.enable_steady_tick(Duration::from_millis(200));
+    let stopped = || signals.received().is_some();
+    let prepared = signals.interruptible(|| Search::prepare(plan, options, &stopped));
+    bar.finish_and_clear();
+    prepared
+}
+
 /// Prints the result of the search in `dir`, and returns the exit code of its verdict.
 pub(crate) fn show_folder(
     plugins: &Plugins,
@@ -185,19 +213,12 @@ pub(crate) fn show_folder(
     verbose: bool,
 ) -> Result<Exit, Exit> {
     let saved = SavedSearch::find(dir).map_err(share_failure)?;
-    let mut gathered = None;
-    if let Some(saved) = &saved {
-        let list = saved.store.list().map_err(report_fatal)?;
-        if !saved.store.is_merged(&SavedSearch::stamp(&list)) {
-            let (report, damaged) = saved.gather(&list, false).map_err(share_failure)?;
-            for path in damaged {
-                noteln!("warning: `{}` is damaged and was skipped", path.display());
-            }
-            gathered = Some(report);
-        }
-    }
+    let unmerged = match &saved {
+        Some(saved) => unmerged_report(saved)?,
+        None => None,
+    };
     // The summary refers to the files in the folder only if they are up to date.
-    let (mut report, folder) = match gathered {
+    let (mut report, folder) = match unmerged {
         Some(report) => (report, None),
         None => (SavedSearch::written_report(dir).map_err(share_failure)?, Some(dir)),
     };
@@ -205,7 +226,8 @@ pub(crate) fn show_folder(
 
     let option = if saved.is_some_and(|saved| saved.is_shared()) { "--share" } else { "--out" };
     let again = report.command(&[option.into(), path_argument(dir)]);
-    if folder.is_none() && (report.missing_jobs() == 0 || !report.results.findings.is_empty()) {
+    let has_result = report.missing_jobs() == 0 || !report.results.findings.is_empty();
+    if folder.is_none() && has_result {
         noteln!("note: the files in this folder are not up to date; `{again}` writes them");
     }
     let summary =
@@ -214,7 +236,32 @@ pub(crate) fn show_folder(
     Ok(exit_code(&report))
 }
 
+/// Reads the report from the saved blocks, or returns `None` if the written files are up to date.
+/// Unlike [`SearchWorker::gather`], this leaves damaged blocks in place.
+fn unmerged_report(saved: &SavedSearch) -> Result<Option<SearchReport>, Exit> {
+    let list = saved.store.list().map_err(report_fatal)?;
+    if saved.store.is_merged(&SavedSearch::stamp(&list)) {
+        return Ok(None);
+    }
+    let until_failure = false;
+    let (report, damaged) = saved.gather(&list, until_failure).map_err(share_failure)?;
+    for path in damaged {
+        noteln!("warning: `{}` is damaged and was skipped", path.display());
+    }
+    Ok(Some(report))
+}
+
 impl SearchArguments {
+    fn search_options(&self) -> SearchOptions {
+        SearchOptions {
+            seed: self.run.seed,
+            tries_pairs: self.depth > 1,
+            is_exhaustive: self.exhaustive,
+            only_single_points: self.single_points,
+            outage: self.outage.unwrap_or(SearchOptions::OUTAGE),
+        }
+    }
+
     fn folder(&self) -> PathBuf {
         let mut name = self.run.file.file_stem().unwrap_or_default().to_os_string();
         name.push("-search");
@@ -298,7 +345,7 @@ impl SearchWorker<'_> {
         }
 
         let is_complete = report.missing_jobs() == 0;
-        if done == 0 && self.is_spent() && !is_complete {
+        if done == 0 && self.is_budget_spent() && !is_complete {
             noteln!("warning: the budget was too short for any progress; use a larger one");
         }
         let interrupted = self.signals.received();
@@ -329,9 +376,9 @@ impl SearchWorker<'_> {
             let guard = guard.map_err(report_fatal)?;
             let stamp = SavedSearch::stamp(&store.list().map_err(report_fatal)?);
             if self.arguments.format == SummaryFormat::Text && store.is_merged(&stamp) {
-                let chart = command_line("compare", &[path_argument(&dir)]);
+                let show = command_line("compare", &[path_argument(&dir)]);
                 noteln!(
-                    "all runs are complete and the results are written; to view them, run `{chart}`"
+                    "all runs are complete and the results are written; to view them, run `{show}`"
                 );
                 return Ok(Exit::Success);
             }
@@ -345,7 +392,7 @@ impl SearchWorker<'_> {
         Err(faulty_disk(&dir))
     }
 
-    fn is_spent(&self) -> bool {
+    fn is_budget_spent(&self) -> bool {
         self.deadline.is_some_and(|deadline| (self.elapsed)() >= deadline)
     }
 
@@ -357,48 +404,56 @@ impl SearchWorker<'_> {
     /// arrives. Returns the number of jobs that this call has finished.
     fn work(&self, last_job: Option<u64>) -> Result<u64, Exit> {
         let Some(last) = last_job.or(self.jobs().checked_sub(1)) else { return Ok(0) };
-        // With `--until-failure`, a finding lowers `last`. The earlier jobs are still finished, so
-        // that the first finding is the same with any number of threads.
-        let last = AtomicU64::new(last);
-        let done = AtomicU64::new(0);
-        let bar = progress_bar(self.jobs(), "{wide_bar} {pos} of {len}, {msg}{eta} left");
-        let next = |stopped: &(dyn Fn() -> bool + Sync)| {
-            let wanted = 0..=last.load(Ordering::Relaxed);
-            let claim = self.saved.store.claim(&wanted).map_err(report_fatal)?;
-            let Some((claim, left)) = claim else { return Ok(false) };
-            bar.set_position(bar.position().max(wanted.end() + 1 - left));
+        let round = Round {
+            last_job: AtomicU64::new(last),
+            saved_jobs: AtomicU64::new(0),
+            bar: progress_bar(self.jobs(), "{wide_bar} {pos} of {len}, {msg}{eta} left"),
+        };
+        let outcome =
+            run_blocks(self.threads, self.signals, &|stopped| self.run_block(&round, stopped));
+        round.bar.finish_and_clear();
+        outcome.map(|()| round.saved_jobs.into_inner())
+    }
 
-            let mut rows = Vec::new();
-            let mut outcome = Ok(());
-            for job in claim.block.from..=claim.block.until {
-                let stopped = || stopped() || self.is_spent() || job > last.load(Ordering::Relaxed);
-                if stopped() || claim.is_superseded() {
+    /// Claims, runs and saves one block of jobs. Returns whether this thread should claim another.
+    fn run_block(&self, round: &Round, stopped: &(dyn Fn() -> bool + Sync)) -> Result<bool, Exit> {
+        let Round { last_job, saved_jobs, bar } = round;
+        let wanted = 0..=last_job.load(Ordering::Relaxed);
+        let claim = self.saved.store.claim(&wanted).map_err(report_fatal)?;
+        let Some((claim, unfinished)) = claim else { return Ok(false) };
+        // The bar also counts the jobs that other processes have finished.
+        bar.set_position(bar.position().max(wanted.end() + 1 - unfinished));
+
+        // Saved rows are numbered from the start of the block, so no job may be skipped.
+        let mut rows = Vec::new();
+        let mut outcome = Ok(());
+        for job in claim.block.from..=claim.block.until {
+            let is_cancelled =
+                || stopped() || self.is_budget_spent() || job > last_job.load(Ordering::Relaxed);
+            if is_cancelled() || claim.is_superseded() {
+                break;
+            }
+            let results = match self.search.run_job(job, &is_cancelled) {
+                Ok(results) => results,
+                Err(SearchError::Stopped) => break,
+                Err(error) => {
+                    // The finished jobs are saved before the error is returned.
+                    outcome = Err(report_fatal(error));
                     break;
                 }
-                let results = match self.search.run_job(job, &stopped) {
-                    Ok(results) => results,
-                    Err(SearchError::Stopped) => break,
-                    Err(error) => {
-                        outcome = Err(report_fatal(error));
-                        break;
-                    }
-                };
-                if !results.findings.is_empty() {
-                    bar.set_message("with findings, ");
-                    if self.arguments.until_failure {
-                        last.fetch_min(job, Ordering::Relaxed);
-                    }
+            };
+            if !results.findings.is_empty() {
+                bar.set_message("with findings, ");
+                if self.arguments.until_failure {
+                    last_job.fetch_min(job, Ordering::Relaxed);
                 }
-                rows.push(SavedSearch::row(&results));
-                bar.inc(1);
             }
-            claim.finish(&rows).map_err(report_fatal)?;
-            done.fetch_add(rows.len() as u64, Ordering::Relaxed);
-            outcome.map(|()| !self.is_spent())
-        };
-        let outcome = run_blocks(self.threads, self.signals, &next);
-        bar.finish_and_clear();
-        outcome.map(|()| done.into_inner())
+            rows.push(SavedSearch::row(&results));
+            bar.inc(1);
+        }
+        claim.finish(&rows).map_err(report_fatal)?;
+        saved_jobs.fetch_add(rows.len() as u64, Ordering::Relaxed);
+        outcome.map(|()| !self.is_budget_spent())
     }
 
     /// Reads the saved jobs, and deletes damaged blocks.
@@ -412,21 +467,32 @@ impl SearchWorker<'_> {
         Ok(Gathered { report, stamp: SavedSearch::stamp(&list), is_intact: damaged.is_empty() })
     }
 
+    /// Writes the report, the tables and the scenarios that reproduce the findings.
+    fn write_files(
+        &self,
+        report: &SearchReport,
+        guard: &MergeGuard<'_>,
+    ) -> Result<Vec<PathBuf>, OutputError> {
+        let home = folder_of(&self.arguments.run.file);
+        let mut files = search_files(report);
+        let mut scenarios = Vec::new();
+        for file in report.reproductions() {
+            // The scenario must refer to the copies that `with_inputs` makes.
+            let rename = &mut |path: &Path| name_beside(home, path);
+            let text = self.search.scenario_text(file.reproduction, rename);
+            scenarios.push(ScenarioFile { name: file.name, text });
+        }
+        files.extend(with_inputs(scenarios, home, self.search.files())?);
+        let written = guard.folder()?.replace(&files, Vec::new())?;
+        keep_modes(self.search.files(), &written);
+        Ok(written)
+    }
+
     /// Writes the output files and prints the summary, even if the files could not be written.
     fn write_and_show(&self, report: &SearchReport, guard: &MergeGuard<'_>) -> Result<(), Exit> {
         let arguments = self.arguments;
         let dir = arguments.folder();
-        let written = self.signals.finishing(|| {
-            let home = folder_of(&arguments.run.file);
-            let scenarios = report.reproductions().into_iter().map(|file| {
-                let rename = &mut |path: &Path| name_beside(home, path);
-                (file.name, self.search.scenario_text(file.reproduction, rename))
-            });
-            let mut files = search_files(report);
-            files.extend(with_inputs(scenarios.collect(), home, self.search.files())?);
-            let written = guard.folder()?.replace(&files, Vec::new());
-            written.inspect(|written| keep_modes(self.search.files(), written))
-        });
+        let written = self.signals.finishing(|| self.write_files(report, guard));
 
         let has_stopped = arguments.until_failure && !report.results.findings.is_empty();
         let stop_reason = match self.signals.received() {
@@ -477,7 +543,8 @@ fn fails_already(
     let dir = arguments.folder();
     let home = folder_of(&arguments.run.file);
     let written = SavedSearch::discard(&dir).and_then(|()| {
-        let files = with_inputs(vec![(BASELINE_FILE.into(), text)], home, &files[1..])?;
+        let scenario = ScenarioFile { name: BASELINE_FILE.into(), text };
+        let files = with_inputs(vec![scenario], home, &files[1..])?;
         Ok(Folder::open_finished(&dir)?.replace(&files, Vec::new())?)
     });
     let written = written.inspect(|written| keep_modes(files, written));
@@ -497,16 +564,16 @@ fn fails_already(
     Ok(arguments.exit(Exit::Failed))
 }
 
-/// Returns the `scenarios`, given as (relative name, text), together with a copy of each of `inputs`
+/// Returns the `scenarios` as (relative name, contents), together with a copy of each of `inputs`
 /// beside them, because a scenario can read only files in its own folder. `home` is the folder of the
 /// original scenario.
 fn with_inputs(
-    scenarios: Vec<(String, String)>,
+    scenarios: Vec<ScenarioFile>,
     home: &Path,
     inputs: &[PathBuf],
 ) -> Result<Vec<(String, Vec<u8>)>, OutputError> {
     let mut files = SortedMap::new();
-    for (name, text) in scenarios {
+    for ScenarioFile { name, text } in scenarios {
         let (folder, _) = name.split_once('/').expect("a scenario is written to a subfolder");
         // An LMHOSTS file may include a file that does not exist.
         for input in inputs.iter().filter(|input| input.is_file()) {

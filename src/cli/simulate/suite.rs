@@ -1,4 +1,9 @@
 //! `winstorm run` as a test runner: finds the scenarios, runs each of them, and reports on all.
+//!
+//! A single scenario prints its own summary and writes directly to `--out`. Several scenarios, or a
+//! folder of them, share one summary, and each gets a subfolder. An error or a panic in one of them
+//! does not stop the others. Every [`Entry`] yields one [`SuiteCase`], in the same order, even
+//! after a signal. The exit code is that of the signal, or else the most serious by [`SEVERITY`].
 
 use super::junit;
 use super::run::{Job, RunArguments, execute};
@@ -14,7 +19,7 @@ use std::path::{Path, PathBuf};
 use winstorm_explore::catch_panic;
 use winstorm_report::{SuiteCase, SummaryExtras, is_results_folder, suite_text};
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Plugins, load_file};
+use winstorm_scenario::{Diagnostics, Plugins, load_file};
 
 /// The exit codes of single scenarios, from the least to the most serious.
 const SEVERITY: [Exit; 6] = [
@@ -44,6 +49,27 @@ pub(crate) struct ListedRun {
     pub error: Option<String>,
 }
 
+/// What the runs of all scenarios have in common.
+struct Runner<'a> {
+    plugins: &'a Plugins,
+    arguments: &'a RunArguments,
+    signals: &'a Signals,
+    /// See [`Job::is_alone`].
+    is_alone: bool,
+}
+
+/// The reason why a scenario has no result.
+struct NoResult {
+    exit: Exit,
+    message: String,
+}
+
+impl From<Exit> for NoResult {
+    fn from(exit: Exit) -> NoResult {
+        NoResult { exit, message: describe(exit).into() }
+    }
+}
+
 pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, Exit> {
     let is_alone = arguments.more.is_empty() && !is_scenario_folder(&arguments.chosen.file);
     let entries = find_entries(plugins, arguments)?;
@@ -60,7 +86,9 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
             out.display()
         ));
     }
+
     let signals = Signals::listen();
+    let runner = Runner { plugins, arguments, signals: &signals, is_alone };
     let mut cases = Vec::new();
     let mut exits = Vec::new();
     for entry in &entries {
@@ -69,42 +97,19 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
             reason = "how long the run took here, shown and never used"
         )]
         let started = std::time::Instant::now();
-        let mut error = None;
-        let mut attempt = || {
-            signals.received().map_or(Ok(()), Err)?;
-            let chosen = &RunSelection { file: entry.path.clone(), ..arguments.chosen.clone() }
-                .resolve(plugins)?;
-            let loaded =
-                signals.interruptible(|| load_file(plugins, &chosen.file, &chosen.overrides()));
-            if let Err(diagnostics) = &loaded {
-                error = diagnostics
-                    .errors()
-                    .first()
-                    .map(|first| format!("{} ({}:{})", first.message, first.file, first.line));
-            }
-            let out = output_folder(entry);
-            execute(Job {
-                arguments,
-                chosen,
-                plan: chosen.accept(loaded)?,
-                out: out.as_deref(),
-                is_alone,
-                signals: &signals,
-            })
-        };
-        let outcome = if is_alone { Ok(attempt()) } else { catch_panic(attempt) };
-        let outcome = outcome.unwrap_or_else(|panic| {
-            error = Some(format!("internal error in winstorm: {panic}"));
-            Err(Exit::Fault)
+        let outcome = runner.run(entry, output_folder(entry).as_deref());
+        exits.push(match &outcome {
+            Ok(result) => result.verdict().into(),
+            Err(error) => error.exit,
         });
-        exits.push(outcome.as_ref().map_or_else(|exit| *exit, |result| result.verdict().into()));
         cases.push(SuiteCase {
             name: entry.path.display().to_string(),
-            error: error.or(outcome.as_ref().err().map(|exit| describe(*exit).into())),
+            error: outcome.as_ref().err().map(|error| error.message.clone()),
             result: outcome.ok().map(without_pictures),
             wall_s: started.elapsed().as_secs_f64(),
         });
     }
+
     if !is_alone {
         show(&cases, arguments)?;
         if let Some(out) = &arguments.out {
@@ -116,6 +121,42 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     }
     let worst = SEVERITY.into_iter().rfind(|exit| exits.contains(exit));
     Ok(signals.received().or(worst).expect("every scenario has ended with a code or a signal"))
+}
+
+impl Runner<'_> {
+    /// Runs one scenario. If there are others, a panic is turned into an error.
+    fn run(&self, entry: &Entry, out: Option<&Path>) -> Result<RunResult, NoResult> {
+        if self.is_alone {
+            return self.load_and_execute(entry, out);
+        }
+        catch_panic(|| self.load_and_execute(entry, out)).unwrap_or_else(|panic| {
+            let message = format!("internal error in winstorm: {panic}");
+            Err(NoResult { exit: Exit::Fault, message })
+        })
+    }
+
+    fn load_and_execute(&self, entry: &Entry, out: Option<&Path>) -> Result<RunResult, NoResult> {
+        let &Runner { plugins, arguments, signals, is_alone } = self;
+        if let Some(exit) = signals.received() {
+            return Err(exit.into());
+        }
+        let chosen = RunSelection { file: entry.path.clone(), ..arguments.chosen.clone() };
+        let chosen = &chosen.resolve(plugins)?;
+        let loaded =
+            signals.interruptible(|| load_file(plugins, &chosen.file, &chosen.overrides()));
+        let first_error = loaded.as_ref().err().and_then(describe_first_error);
+        let plan = chosen.accept(loaded).map_err(|exit| match first_error {
+            Some(message) => NoResult { exit, message },
+            None => exit.into(),
+        })?;
+        Ok(execute(Job { arguments, chosen, plan, out, is_alone, signals })?)
+    }
+}
+
+fn describe_first_error(diagnostics: &Diagnostics) -> Option<String> {
+    let errors = diagnostics.errors();
+    let first = errors.first()?;
+    Some(format!("{} ({}:{})", first.message, first.file, first.line))
 }
 
 fn write_index(out: &Path, entries: &[Entry], cases: &[SuiteCase]) -> Result<(), Exit> {
@@ -162,19 +203,26 @@ fn find_entries(plugins: &Plugins, arguments: &RunArguments) -> Result<Vec<Entry
             if entries.iter().any(|entry| entry.path == path) {
                 continue;
             }
-            // One level of subfolders, so that no output folder lies inside another.
-            let below = path.strip_prefix(root).unwrap_or(&path).with_extension("");
-            let name = below.to_string_lossy().replace(std::path::is_separator, "-");
-            let name = name.trim_start_matches('.');
-            let mut names =
-                [name.to_string()].into_iter().chain((2..).map(|n: u32| format!("{name}-{n}")));
-            let free = names.find(|name| {
-                !name.is_empty() && entries.iter().all(|entry| entry.subfolder != *name)
-            });
-            entries.push(Entry { path, subfolder: free.expect("a number is free") });
+            let subfolder = unused_subfolder(path.strip_prefix(root).unwrap_or(&path), &entries);
+            entries.push(Entry { path, subfolder });
         }
     }
     Ok(entries)
+}
+
+/// Derives a name from the relative path of a `scenario` that none of `entries` has as its
+/// subfolder.
+fn unused_subfolder(scenario: &Path, entries: &[Entry]) -> String {
+    // One level of subfolders, so that no output folder lies inside another.
+    let stem = scenario.with_extension("").to_string_lossy().replace(std::path::is_separator, "-");
+    let stem = stem.trim_start_matches('.');
+    let mut name = stem.to_string();
+    let mut attempt = 1;
+    while name.is_empty() || entries.iter().any(|entry| entry.subfolder == name) {
+        attempt += 1;
+        name = format!("{stem}-{attempt}");
+    }
+    name
 }
 
 /// Returns the scenario files in and below `folder`, without the incomplete ones that others include.
@@ -190,10 +238,12 @@ fn scenarios_in(plugins: &Plugins, folder: &Path) -> Result<Vec<PathBuf>, Exit> 
     let mut incomplete = Vec::new();
     for file in &files {
         match load_file(&plugins.allowing_programs(), file, &[]) {
+            // The first file of a plan is the scenario itself.
             Ok(plan) => included.extend_from_slice(&plan.files[1..]),
             Err(_) => incomplete.push(file.clone()),
         }
     }
+    // A broken file that nothing includes stays, so that its error is reported.
     files.retain(|file| !(incomplete.contains(file) && included.contains(file)));
     if files.is_empty() {
         let hint =

@@ -1,4 +1,11 @@
 //! `winstorm sweep`: runs every combination of the varied values with every seed.
+//!
+//! [`main`] plans the sweep, and hands it to a [`SharedSweepWorker`] for `--share`, or else to a
+//! [`LocalSweep`]. A local sweep appends each finished run to a [`RowLog`], from which the same
+//! command resumes. The log may be removed only after the output files have been written.
+//!
+//! A sweep can stop in two ways. A signal or an unwritable log leaves planned runs missing.
+//! `--budget` and `--until-failure` instead end the range of seeds early.
 
 use super::memory::jobs;
 use super::run::SEED_HELP;
@@ -20,6 +27,7 @@ use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
@@ -100,6 +108,21 @@ struct SweepInput {
     varied: Vec<String>,
 }
 
+/// A planned sweep that this process runs alone.
+struct LocalSweep<'a> {
+    arguments: &'a SweepArguments,
+    input: &'a SweepInput,
+    plan: &'a SweepPlan,
+    options: &'a SweepOptions<'a>,
+    /// The resolved arguments of `--metric`.
+    metrics: &'a [String],
+    signals: &'a Signals,
+    /// Set when a row cannot be logged, which stops the runs through [`SweepOptions::stopped`].
+    unwritable: &'a AtomicBool,
+    /// Returns the wall time since the scenario was loaded.
+    elapsed: &'a dyn Fn() -> Duration,
+}
+
 impl SweepArguments {
     /// Combines the command line with the stored options, if FILE is an output folder.
     fn input(&self) -> Result<SweepInput, Exit> {
@@ -124,13 +147,22 @@ impl SweepArguments {
         Ok(SweepInput { file, overrides, varied })
     }
 
+    fn may_end_early(&self) -> bool {
+        self.budget.is_some() || self.until_failure
+    }
+
+    fn is_budget_spent(&self, elapsed: Duration) -> bool {
+        self.budget.is_some_and(|budget| elapsed.as_nanos() >= budget.nanos().into())
+    }
+
     /// Returns the range of seeds to run. Fails if running each seed with all `settings`
     /// combinations would exceed [`RUNS_MAX`] runs.
     fn seed_range(&self, settings: usize) -> Result<RangeInclusive<u64>, Exit> {
         let last = if self.budget.is_some() { RUNS_MAX / settings as u64 } else { DEFAULT_SEEDS };
         let seeds = self.seeds.clone().unwrap_or(1..=last);
         let (first, last) = (seeds.start(), seeds.end());
-        if (last - first).saturating_add(1).saturating_mul(settings as u64) <= RUNS_MAX {
+        let runs = (last - first).saturating_add(1).saturating_mul(settings as u64);
+        if runs <= RUNS_MAX {
             return Ok(seeds);
         }
         let each = if settings == 1 { String::new() } else { format!(" with {settings} settings") };
@@ -141,10 +173,11 @@ impl SweepArguments {
 }
 
 pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
-    let &SweepArguments { budget, shard, report, .. } = arguments;
+    let &SweepArguments { shard, report, .. } = arguments;
     let metrics = &arguments.metrics.resolve(plugins)?;
-    let SweepInput { file, overrides, varied } = arguments.input()?;
-    let plan = load_sweep(plugins, &file, &overrides, &varied).map_err(report_invalid_input)?;
+    let input = arguments.input()?;
+    let SweepInput { file, overrides, varied } = &input;
+    let plan = load_sweep(plugins, file, overrides, varied).map_err(report_invalid_input)?;
     print_warnings(&plan.plan.notes);
     let seeds = arguments.seed_range(plan.combinations.len())?;
     let name = file.display().to_string();
@@ -154,15 +187,15 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
     #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
     let started = std::time::Instant::now();
-    let is_spent =
-        || budget.is_some_and(|budget| started.elapsed().as_nanos() >= budget.nanos().into());
-    let enough = |sweep: &Sweep| is_spent() || arguments.until_failure && has_just_failed(sweep);
-    let may_end_early = budget.is_some() || arguments.until_failure;
+    let enough = |sweep: &Sweep| {
+        arguments.is_budget_spent(started.elapsed())
+            || (arguments.until_failure && has_just_failed(sweep))
+    };
     let mut options = SweepOptions {
-        enough: may_end_early.then_some(&enough),
+        enough: arguments.may_end_early().then_some(&enough),
         scenario: &name,
-        overrides: &overrides,
-        varied: &varied,
+        overrides,
+        varied,
         seeds,
         shard,
         threads: 1,
@@ -173,7 +206,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     // The combination that needs the most memory limits the number of threads.
     let mut needs = Vec::new();
     let begin = || begin_sweep(&plan, &options, &mut |plan| needs.push(plan.memory()));
-    let mut begun = signals.interruptible(begin).map_err(sweep_failure)?;
+    let begun = signals.interruptible(begin).map_err(sweep_failure)?;
     let need = needs.into_iter().max_by_key(|need| need.bytes).expect("a sweep has a combination");
     options.threads = jobs(need, arguments.jobs, begun.planned())?;
 
@@ -191,50 +224,102 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         return worker.main();
     }
 
-    let out = arguments.out.clone().unwrap_or_else(|| default_folder(&file));
-    ensure_output_apart_from("--out", &out, &plan.plan.files)?;
-    let folder = Folder::open(&out).map_err(output_failure)?;
-    let mut rows = RowLog::resume(&folder, &mut begun)?;
-    let template = match budget {
-        None => "{wide_bar} {pos} of {len} runs, {msg}{eta} left",
-        Some(_) => "{pos} runs, {msg}{elapsed}",
+    let local = LocalSweep {
+        arguments,
+        input: &input,
+        plan: &plan,
+        options: &options,
+        metrics,
+        signals: &signals,
+        unwritable: &unwritable,
+        elapsed: &|| started.elapsed(),
     };
-    let runs = || run_logged(&plan, &options, begun, &mut rows, template, &unwritable);
-    let swept = signals.interruptible_with(runs, abandon_runs)?;
+    local.main(begun)
+}
 
-    if is_spent() && swept.missing() == 0 && swept.seeds != options.seeds {
-        noteln!("the time budget ran out after seed {}", swept.seeds.end());
-    }
-    print_identical_settings(&swept);
-    let mut resume_commands = Vec::new();
-    if swept.missing() > 0 {
-        resume_commands.push(winstorm_report::sweep_command(&swept, shard, metrics, &out));
-    }
-    let extras = SummaryExtras {
-        wall_s: Some(started.elapsed().as_secs_f64()),
-        resume_commands,
-        metrics: metrics.clone(),
-        ..report.extras()
-    };
-    let inputs = input_files(&plan.plan, &overrides, &varied, None);
-    signals.finishing(|| write_and_show(&swept, inputs, &folder, report, extras))?;
-    if report.format == ReportFormat::Text {
-        crate::cli::retire::print_hint(&file, &plan.plan)?;
-    }
+impl LocalSweep<'_> {
+    /// Runs or resumes the sweep `begun`, which has no rows yet, and reports on it.
+    fn main(&self, mut begun: Sweep) -> Result<Exit, Exit> {
+        let arguments = self.arguments;
+        let out = arguments.out.clone().unwrap_or_else(|| default_folder(&self.input.file));
+        ensure_output_apart_from("--out", &out, &self.plan.plan.files)?;
+        let folder = Folder::open(&out).map_err(output_failure)?;
+        let mut log = RowLog::resume(&folder, &mut begun)?;
+        let swept = self.signals.interruptible_with(|| self.run(begun, &mut log), abandon_runs)?;
+        self.report(&swept, &folder, &out)?;
 
-    match signals.received() {
-        Some(exit) if may_end_early => {
-            rows.remove(&folder)?;
-            return Err(exit);
+        match self.signals.received() {
+            Some(exit) if arguments.may_end_early() => {
+                log.remove(&folder)?;
+                return Err(exit);
+            }
+            // Keep the rows, from which the same command resumes.
+            Some(exit) if swept.missing() > 0 => return Err(exit),
+            _ => log.remove(&folder)?,
         }
-        // Keep the rows, from which the same command resumes.
-        Some(exit) if swept.missing() > 0 => return Err(exit),
-        _ => rows.remove(&folder)?,
+        Ok(match sweep_exit_code(&swept) {
+            Exit::Failed | Exit::Inconclusive if arguments.exit_zero => Exit::Success,
+            exit => exit,
+        })
     }
-    Ok(match sweep_exit_code(&swept) {
-        Exit::Failed | Exit::Inconclusive if arguments.exit_zero => Exit::Success,
-        exit => exit,
-    })
+
+    /// Executes the runs that `begun` still lacks, while showing a progress bar, and logs each.
+    fn run(&self, begun: Sweep, log: &mut RowLog) -> Result<Sweep, Exit> {
+        let template = match self.arguments.budget {
+            None => "{wide_bar} {pos} of {len} runs, {msg}{eta} left",
+            Some(_) => "{pos} runs, {msg}{elapsed}",
+        };
+        let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
+        let mut failed = 0u64;
+        let mut logged = Ok(());
+        let swept = sweep(self.plan, self.options, begun, |sweep, faults| {
+            bar.inc(1);
+            failed += u64::from(has_just_failed(sweep));
+            if failed > 0 {
+                bar.set_message(format!("{failed} failed, "));
+            }
+            // No row may follow a lost one, which may have declared metrics that later rows use.
+            if logged.is_ok() {
+                logged = log.write(sweep, faults);
+                self.unwritable.store(logged.is_err(), Ordering::Relaxed);
+            }
+        });
+        bar.finish_and_clear();
+        let swept = swept.map_err(sweep_failure)?;
+        if let Err(error) = logged {
+            noteln!("the finished runs are saved; run the same command again to resume");
+            return Err(report_fatal(error));
+        }
+        Ok(swept)
+    }
+
+    /// Writes the output files to `folder`, which commands name as `out`, and prints the summary.
+    fn report(&self, swept: &Sweep, folder: &Folder, out: &Path) -> Result<(), Exit> {
+        let &SweepArguments { shard, report, .. } = self.arguments;
+        let SweepInput { file, overrides, varied } = self.input;
+        let has_ended_early = swept.missing() == 0 && swept.seeds != self.options.seeds;
+        if has_ended_early && self.arguments.is_budget_spent((self.elapsed)()) {
+            noteln!("the time budget ran out after seed {}", swept.seeds.end());
+        }
+        print_identical_settings(swept);
+
+        let mut resume_commands = Vec::new();
+        if swept.missing() > 0 {
+            resume_commands.push(winstorm_report::sweep_command(swept, shard, self.metrics, out));
+        }
+        let extras = SummaryExtras {
+            wall_s: Some((self.elapsed)().as_secs_f64()),
+            resume_commands,
+            metrics: self.metrics.to_vec(),
+            ..report.extras()
+        };
+        let inputs = input_files(&self.plan.plan, overrides, varied, None);
+        self.signals.finishing(|| write_and_show(swept, inputs, folder, report, extras))?;
+        if report.format == ReportFormat::Text {
+            crate::cli::retire::print_hint(file, &self.plan.plan)?;
+        }
+        Ok(())
+    }
 }
 
 /// Returns `out/NAME` for the scenario `file`, unless that folder holds a run or the scenario itself.
@@ -244,39 +329,6 @@ fn default_folder(file: &Path) -> PathBuf {
         folder.as_mut_os_string().push("-sweep");
     }
     folder
-}
-
-/// Executes the runs that the sweep `begun` still lacks, while showing a progress bar. Each result
-/// is appended to `rows`. Sets `unwritable` if a row cannot be written.
-fn run_logged(
-    plan: &SweepPlan,
-    options: &SweepOptions<'_>,
-    begun: Sweep,
-    rows: &mut RowLog,
-    template: &str,
-    unwritable: &AtomicBool,
-) -> Result<Sweep, Exit> {
-    let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
-    let mut failed = 0u64;
-    let mut kept = Ok(());
-    let swept = sweep(plan, options, begun, |sweep, faults| {
-        bar.inc(1);
-        failed += u64::from(has_just_failed(sweep));
-        if failed > 0 {
-            bar.set_message(format!("{failed} failed, "));
-        }
-        if kept.is_ok() {
-            kept = rows.write(sweep, faults);
-            unwritable.store(kept.is_err(), Ordering::Relaxed);
-        }
-    });
-    bar.finish_and_clear();
-    let swept = swept.map_err(sweep_failure)?;
-    if let Err(error) = kept {
-        noteln!("the finished runs are saved; run the same command again to resume");
-        return Err(report_fatal(error));
-    }
-    Ok(swept)
 }
 
 /// Reports that the runs in progress were too large to wait for, and returns `true` to end the
@@ -308,6 +360,7 @@ impl RowLog {
     /// Loads the rows left by an earlier invocation of the same command, and creates a file for new
     /// rows.
     fn resume(folder: &Folder, sweep: &mut Sweep) -> Result<RowLog, Exit> {
+        // Take the header first: resumed rows add metrics and faults, which would change it.
         let head = RowWriter::header(sweep);
         for path in folder.unfinished() {
             let text = std::fs::read_to_string(path);
