@@ -23,7 +23,7 @@ mod style;
 mod sweep;
 
 pub use charts::chart::Chart;
-pub use charts::overview::charts;
+pub use charts::selection::charts;
 pub use command::{
     command_line, failure_command, path_argument, search_command, seed_sweep_command,
     set_program_name, set_repeated_option, share_command, shell_line, sweep_command,

@@ -13,29 +13,23 @@
 //! Times are simulated seconds, and positions are pixels from the top left corner.
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
-use super::chart::{
-    Chart, ChartKind, Placement, WIDTH, run_subtitle, series_charts, with_unique_names,
-};
+use super::chart::{Chart, ChartKind, Placement, WIDTH, run_subtitle};
 use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, rect, shorten, stroke, text,
 };
 use super::focus::{Focus, longest_wait};
 use super::ticks;
-use crate::format::{capitalize, clock, duration, pluralize, title_of};
+use crate::format::{capitalize, clock, duration, pluralize};
 use crate::limits::select;
 use crate::sections::headline;
 use crate::sections::timeline::{entries, interruptions, overlapping_faults};
-use crate::{FileSet, map};
 use plotters::style::RGBColor;
 use std::cmp::Reverse;
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::{
     DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
 };
 use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Subject, Tally, TimeLane};
 
-/// The maximum number of charts in [`FileSet::Main`].
-const MAIN_CHARTS_MAX: usize = 5;
 /// The maximum number of lanes that show the state of a host or resource.
 const LANES_MAX: usize = 8;
 /// The maximum number of lanes that show a copy of the tracked value.
@@ -109,39 +103,6 @@ enum Panel<'a> {
     Empty(&'static str),
 }
 
-/// Returns the charts of a run: the overview, if the run has a fault or a step and recorded lanes,
-/// followed by the charts of its series and distributions.
-pub fn charts(result: &RunResult) -> Vec<Chart> {
-    let others = series_charts(result);
-    with_unique_names(overview(result, &others).into_iter().chain(others).collect())
-}
-
-/// Returns the charts of a run and, if `plan` is given, the network diagrams.
-pub(crate) fn charts_and_diagrams(
-    result: &RunResult,
-    plan: Option<&Plan>,
-    set: FileSet,
-) -> Vec<Chart> {
-    let mut charts = charts(result);
-    let mut diagrams = plan.map(|plan| map::diagrams(plan, title_of(result))).unwrap_or_default();
-    if set == FileSet::Main {
-        let has_probe = |chart: &Chart| {
-            plan.is_some_and(|plan| plan.probes.iter().any(|probe| probe.name == chart.key))
-        };
-        // A probe is a chart that the scenario has asked for.
-        charts.retain(|chart| match chart.kind {
-            ChartKind::Time { from, until } => {
-                has_probe(chart) || chart.changes_within(from, until)
-            }
-            _ => true,
-        });
-        charts.sort_by_key(|chart| (chart.placement != Placement::Lead, !has_probe(chart)));
-        diagrams.truncate(1);
-        charts.truncate(MAIN_CHARTS_MAX - diagrams.len());
-    }
-    with_unique_names([charts, diagrams].concat())
-}
-
 /// The data and the time range of the overview chart.
 struct Overview<'a> {
     result: &'a RunResult,
@@ -206,7 +167,7 @@ impl Layout {
     }
 }
 
-fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
+pub(super) fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     if result.lanes.is_empty() {
         return None;
     }

@@ -94,7 +94,7 @@ pub fn render_all(
     wall_s: Option<f64>,
     set: FileSet,
 ) -> Vec<(String, Vec<u8>)> {
-    let charts = crate::charts::overview::charts_and_diagrams(result, plan, set);
+    let charts = crate::charts::selection::charts_and_diagrams(result, plan, set);
     let charts = Vec::from_iter(charts.iter().map(Chart::render));
     let mut files = vec![
         ("report.html".to_string(), page_with(result, plan, &charts).into_bytes()),

@@ -1,0 +1,44 @@
+//! Selects the charts and diagrams of a run.
+
+use super::chart::{Chart, ChartKind, Placement, series_charts, with_unique_names};
+use super::overview::overview;
+use crate::format::title_of;
+use crate::{FileSet, map};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::RunResult;
+
+/// The maximum number of charts in [`FileSet::Main`].
+const MAIN_CHARTS_MAX: usize = 5;
+
+/// Returns the charts of a run: the overview, if the run has a fault or a step and recorded lanes,
+/// followed by the charts of its series and distributions.
+pub fn charts(result: &RunResult) -> Vec<Chart> {
+    let others = series_charts(result);
+    with_unique_names(overview(result, &others).into_iter().chain(others).collect())
+}
+
+/// Returns the charts of a run and, if `plan` is given, the network diagrams.
+pub(crate) fn charts_and_diagrams(
+    result: &RunResult,
+    plan: Option<&Plan>,
+    set: FileSet,
+) -> Vec<Chart> {
+    let mut charts = charts(result);
+    let mut diagrams = plan.map(|plan| map::diagrams(plan, title_of(result))).unwrap_or_default();
+    if set == FileSet::Main {
+        let has_probe = |chart: &Chart| {
+            plan.is_some_and(|plan| plan.probes.iter().any(|probe| probe.name == chart.key))
+        };
+        // A probe is a chart that the scenario has asked for.
+        charts.retain(|chart| match chart.kind {
+            ChartKind::Time { from, until } => {
+                has_probe(chart) || chart.changes_within(from, until)
+            }
+            _ => true,
+        });
+        charts.sort_by_key(|chart| (chart.placement != Placement::Lead, !has_probe(chart)));
+        diagrams.truncate(1);
+        charts.truncate(MAIN_CHARTS_MAX - diagrams.len());
+    }
+    with_unique_names([charts, diagrams].concat())
+}
