@@ -97,7 +97,7 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
         "|---".repeat(6),
     );
     print!("{table}");
-    for (name, job) in WORKLOADS.iter().filter(|it| only.is_empty() || only.contains(&it.0)) {
+    for (name, job) in WORKLOADS.iter().filter(|(name, _)| only.is_empty() || only.contains(name)) {
         let is_large_site = matches!(job, Run(Site(LARGE_SITE)) | Sweep(Site(LARGE_SITE), _));
         let rows = if is_large_site && commit == REFERENCE {
             measure_alone(name, job, &builds[1])
@@ -125,7 +125,7 @@ fn parse<'a>(options: &[&'a str]) -> Result<(&'a str, Vec<&'a str>)> {
         ["--only", names] => names.split(',').collect(),
         _ => bail!("{}", crate::USAGE),
     };
-    let known = Vec::from_iter(WORKLOADS.iter().map(|it| it.0));
+    let known = Vec::from_iter(WORKLOADS.iter().map(|&(name, _)| name));
     for name in &only {
         ensure!(known.contains(name), "unknown workload `{name}`; use {}", known.join(", "));
     }
@@ -189,7 +189,7 @@ fn row(
     events: Option<(u64, u64)>,
 ) -> String {
     let ([old, new], [old_mib, new_mib]) =
-        (costs.each_ref().map(seconds), costs.each_ref().map(|it| it.memory));
+        (costs.each_ref().map(seconds), costs.each_ref().map(|cost| cost.memory));
     let speed = old / new;
     let per_event = events.map(|(old, new)| format!("{:.2}", speed * new as f64 / old as f64));
     let events = events.map(|(old, new)| format!("{old} / {new}"));

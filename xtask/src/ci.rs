@@ -45,6 +45,10 @@ const SAMBA_PEERS: &[&str] = &[
     "tests/scripts/samba/clients.sh",
 ];
 
+/// The packages that are always linted. The peers of the benchmarks enable other features of `syn`,
+/// for which every macro would be compiled again; the step `benches` lints them.
+const LINTED: &[&str] = &["--workspace", "--exclude", "winstorm-benches"];
+
 const STEPS: &[Step] = &[
     step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),
     step("layers", Always, Foreground(layers::check)),
@@ -175,7 +179,8 @@ fn log_path(step: &str) -> String {
 /// Builds what the scripts of a background step need, and directs their output to its log.
 fn prepare(sh: &Shell, step: &str, scripts: &[&str]) -> Result<Vec<Command>> {
     if step == "dhcp-clients" {
-        cmd!(sh, "cargo build --example dhcp-server").run()?;
+        // This builds the example `dhcp-server` with the features of the step `test`.
+        cmd!(sh, "cargo test --no-run --quiet").run()?;
     } else {
         pin_program(sh)?;
     }
@@ -215,11 +220,11 @@ fn main_job(sh: &Shell) -> Result<()> {
 }
 
 fn clippy(sh: &Shell) -> Result<()> {
-    Ok(cmd!(sh, "nice cargo clippy --workspace --all-targets --keep-going -- -D warnings").run()?)
+    Ok(cmd!(sh, "nice cargo clippy {LINTED...} --all-targets --keep-going -- -D warnings").run()?)
 }
 
 fn doc(sh: &Shell) -> Result<()> {
-    let doc = cmd!(sh, "nice cargo doc --workspace --lib --no-deps --keep-going");
+    let doc = cmd!(sh, "nice cargo doc {LINTED...} --lib --no-deps --keep-going");
     Ok(doc.env("RUSTDOCFLAGS", "-D warnings").run()?)
 }
 
@@ -276,8 +281,9 @@ fn run_integration_tests(sh: &Shell, filters: &[&str]) -> Result<()> {
     Ok(test.args(skipped).quiet().run()?)
 }
 
-/// Runs each benchmark once at a small size, without optimization.
+/// Lints the benchmarks, and runs each once at a small size, without optimization.
 fn benches(sh: &Shell) -> Result<()> {
+    cmd!(sh, "cargo clippy --package winstorm-benches --all-targets -- -D warnings").run()?;
     Ok(cmd!(sh, "cargo test --package winstorm-benches --benches --no-fail-fast").run()?)
 }
 

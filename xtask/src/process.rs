@@ -1,6 +1,8 @@
-//! The cost of child processes, as reported by GNU time.
+//! Child processes that run at the same time, and their cost as reported by GNU time.
 
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, Output, Stdio};
+use std::sync::Mutex;
+use std::thread;
 
 use anyhow::{Context, Result, ensure};
 use xshell::Cmd;
@@ -27,9 +29,39 @@ pub(crate) fn cost(command: Cmd<'_>, accepted: &[i32]) -> Result<Cost> {
 /// Runs two commands at the same time on one core, so that noise affects both alike. Only the
 /// processor times and the memory are meaningful.
 pub(crate) fn side_by_side(commands: [Cmd<'_>; 2]) -> Result<[Cost; 2]> {
-    let [first, second] = commands.map(|command| start(command, &["taskset", "-c", "0"]));
-    let [first, second] = [first, second].map(|child| finish(child?, ANY_VERDICT));
-    Ok([first?, second?])
+    run_both(commands, &["taskset", "-c", "0"], ANY_VERDICT)
+}
+
+/// Like [`side_by_side`], for commands that use all cores and must succeed.
+pub(crate) fn at_once(commands: [Cmd<'_>; 2]) -> Result<[Cost; 2]> {
+    run_both(commands, &[], &[0])
+}
+
+/// Runs `commands`, one for each core at a time, and returns their outputs in the same order.
+pub(crate) fn outputs<'a>(commands: impl IntoIterator<Item = Cmd<'a>>) -> Result<Vec<Output>> {
+    let mut commands = Vec::from_iter(commands.into_iter().map(Command::from));
+    let mut results = Vec::from_iter(commands.iter().map(|_| None));
+    let waiting = Mutex::new(commands.iter_mut().zip(&mut results));
+    let next = || waiting.lock().expect("taking a command does not panic").next();
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(|| {
+                while let Some((command, result)) = next() {
+                    *result = Some(command.output());
+                }
+            });
+        }
+    });
+    results.into_iter().map(|result| Ok(result.expect("every command has run")?)).collect()
+}
+
+fn run_both(commands: [Cmd<'_>; 2], prefix: &[&str], accepted: &[i32]) -> Result<[Cost; 2]> {
+    let [first, second] = commands.map(|command| start(command, prefix));
+    // Both outputs are read at once, because a full pipe would stop its process.
+    thread::scope(|scope| {
+        let second = scope.spawn(|| finish(second?, accepted));
+        Ok([finish(first?, accepted)?, second.join().expect("waiting does not panic")?])
+    })
 }
 
 fn start(command: Cmd<'_>, prefix: &[&str]) -> Result<Child> {

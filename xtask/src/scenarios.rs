@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use xshell::{Shell, cmd};
 
+use crate::process::outputs;
 use crate::winstorm;
 
 pub(crate) const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
@@ -23,10 +24,12 @@ pub(crate) fn run_twice(sh: &Shell) -> Result<()> {
     let refusal = cmd!(sh, "{winstorm} check {REFUSED}").ignore_status().output()?;
     ensure!(refusal.status.code() == Some(2), "{REFUSED} is not refused");
     let digests = sh.read_file("tests/digests.txt")?;
-    for scenario in shipped(sh)?.iter().filter(|scenario| *scenario != MILLION) {
-        let run = cmd!(sh, "{winstorm} run {scenario} --twice --format json");
-        let output = run.ignore_status().output()?;
-        let [json, errors] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    let mut scenarios = shipped(sh)?;
+    scenarios.retain(|scenario| scenario != MILLION);
+    let runs = scenarios.iter().map(|file| cmd!(sh, "{winstorm} run {file} --twice --format json"));
+    for (scenario, output) in scenarios.iter().zip(outputs(runs)?) {
+        let [json, errors] =
+            [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         ensure!(output.status.success(), "{scenario}: {}\n{json}{errors}", output.status);
         let summary: Value = serde_json::from_str(&json)?;
         let digest = summary["digest"].as_str().context("the summary has no digest")?;
@@ -36,7 +39,7 @@ pub(crate) fn run_twice(sh: &Shell) -> Result<()> {
         );
         println!("pass {scenario} {digest}");
     }
-    for scenario in sh.read_dir(PROGRAMS)?.iter().filter(|it| !it.ends_with(UPTIME)) {
+    for scenario in sh.read_dir(PROGRAMS)?.iter().filter(|path| !path.ends_with(UPTIME)) {
         cmd!(sh, "{winstorm} run {scenario} --twice --allow-programs").run()?;
     }
     Ok(())
@@ -74,7 +77,8 @@ pub(crate) fn each_entry(sh: &Shell) -> Result<()> {
 pub(crate) fn book_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
     let (winstorm, digests) = (winstorm(sh, "release")?, sh.read_file("tests/digests.txt")?);
     let book = cmd!(sh, "find docs -name '*.md' -exec cat '{}' +").read()?;
-    let markers = book.lines().filter_map(|it| it.strip_prefix("<!-- swept: ")?.split(';').next());
+    let markers =
+        book.lines().filter_map(|line| line.strip_prefix("<!-- swept: ")?.split(';').next());
     let mut files = Vec::new();
     for name in BTreeSet::from_iter(markers) {
         let out = format!("out/{name}");
@@ -88,7 +92,9 @@ pub(crate) fn book_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
         let printed = cmd!(sh, "{winstorm} sweep {args...}").read()?;
         // The heading holds the wall time, and the last section lists the output files.
         let body = printed.lines().skip_while(|line| !line.is_empty()).skip(1);
-        text.extend(body.take_while(|line| !line.starts_with("files ")).flat_map(|it| [it, "\n"]));
+        text.extend(
+            body.take_while(|line| !line.starts_with("files ")).flat_map(|line| [line, "\n"]),
+        );
         files.push((format!("results/{name}/printed.txt"), text.into_bytes()));
         if book.contains(&format!("images/{name}.svg)")) {
             let chart = sh.read_binary_file(format!("{out}/charts/losses.svg"))?;

@@ -10,6 +10,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use xshell::{Shell, cmd};
 
+use crate::process::outputs;
 use crate::scenarios::{MILLION, shipped};
 
 const FILE: &str = "tests/snapshots.txt";
@@ -48,9 +49,11 @@ pub(crate) fn check(sh: &Shell) -> Result<()> {
 fn take(sh: &Shell) -> Result<String> {
     let winstorm = crate::winstorm(sh, "release")?;
     let mut text = HEADER.to_string();
-    for Case { scenario, arguments, variant } in cases(sh)? {
-        let run = cmd!(sh, "{winstorm} run {scenario} --format json {arguments...}");
-        let output = run.quiet().ignore_status().output()?;
+    let cases = cases(sh)?;
+    let runs = cases.iter().map(|Case { scenario, arguments, .. }| {
+        cmd!(sh, "{winstorm} run {scenario} --format json {arguments...}")
+    });
+    for (Case { scenario, variant, .. }, output) in cases.iter().zip(outputs(runs)?) {
         let summary: Value = serde_json::from_slice(&output.stdout)
             .with_context(|| format!("{scenario}: {}", String::from_utf8_lossy(&output.stderr)))?;
         let suffix = variant.as_ref().map_or(String::new(), |variant| format!(" with {variant}"));

@@ -1,59 +1,66 @@
 //! Build times of `HEAD` against another commit, each in a fresh clone.
 
-use anyhow::Result;
-use xshell::Shell;
+use anyhow::{Context, Result};
+use xshell::{Cmd, Shell, cmd};
 
 use super::table_head;
 use crate::checkout::Checkout;
-use crate::process::cost;
+use crate::process::at_once;
 use crate::scenarios::MAIN_JOB;
+
+/// The importer that is changed. Its file and its tests have this word in their names.
+const IMPORTER: &str = "kea";
+/// The number of times that the importer is changed.
+const EDITS: usize = 3;
 
 /// Prints the processor time of the commands that contributors run most.
 pub(super) fn build(sh: &Shell, commit: &str) -> Result<()> {
     let folder = sh.create_temp_dir()?;
     let old = Checkout::new(sh, commit, &folder.path().join("old"))?;
     let new = Checkout::new(sh, "HEAD", &folder.path().join("new"))?;
-    let compare = |what: &str, measure: &dyn Fn(&Checkout) -> Result<f64>| -> Result<()> {
-        let (old, new) = (measure(&old)?, measure(&new)?);
-        println!("| {what} | {old:.1} | {new:.1} | {:.2} |", new / old);
-        Ok(())
-    };
+    let clones = [&old.sh, &new.sh];
     table_head(&format!("processor time | {}, s | {}, s | ratio", old.commit, new.commit));
-    compare("`cargo test` from a clean clone", &|it| it.cargo("test"))?;
-    compare("a change to DHCP, and its unit tests", &|it| {
-        it.edit_loop("dhcp", "dhcp", "server/pool.rs")
-    })?;
-    compare("a change to WINS, and its unit tests", &|it| {
-        it.edit_loop("netbios", "wins", "server.rs")
-    })?;
-    compare("the README's first command from a clean clone", &|it| {
-        it.sh.remove_path("target")?;
-        it.cargo(&format!("run --release -- run {MAIN_JOB} --out out/primary-failover"))
-    })
+
+    let first_commands =
+        clones.map(|sh| cmd!(sh, "cargo run --release -- run {MAIN_JOB} --out out/main-job"));
+    compare("the README's first command", first_commands)?;
+    compare("`cargo test`", clones.map(|sh| cmd!(sh, "cargo test")))?;
+
+    // Testing one package selects other features, for which its dependencies are built once.
+    compare("the importer's tests, for the first time", clones.map(importer_tests))?;
+    for edit in 1..=EDITS {
+        for sh in clones {
+            change_importer(sh, edit)?;
+        }
+        let what = format!("change {edit} in the importer, and its tests");
+        compare(&what, clones.map(importer_tests))?;
+    }
+    Ok(())
 }
 
-impl Checkout {
-    /// Returns the processor time of a Cargo command, in seconds.
-    fn cargo(&self, args: &str) -> Result<f64> {
-        Ok(cost(self.sh.cmd("cargo").args(args.split(' ')), &[0])?.cpu)
-    }
+/// Runs the old and the new command at once, and prints their row of the table.
+fn compare(what: &str, commands: [Cmd<'_>; 2]) -> Result<()> {
+    let [old, new] = at_once(commands)?.map(|cost| cost.cpu);
+    println!("| {what} | {old:.1} | {new:.1} | {:.2} |", new / old);
+    Ok(())
+}
 
-    /// Returns the processor time from a one-line change in `module` to the end of its unit tests.
-    fn edit_loop(&self, package: &str, module: &str, file: &str) -> Result<f64> {
-        // Commits before the workspace have every module directly below `src`.
-        let (test, path) = if !self.sh.path_exists(format!("src/{package}/Cargo.toml")) {
-            (format!("test --lib {module}::"), format!("src/{module}/{file}"))
-        } else if package == module {
-            (format!("test -p winstorm-{package} --lib"), format!("src/{package}/{file}"))
-        } else {
-            let test = format!("test -p winstorm-{package} --lib {module}::");
-            (test, format!("src/{package}/{module}/{file}"))
-        };
-        self.cargo(&test)?;
-        let original = self.sh.read_file(&path)?;
-        self.sh.write_file(&path, format!("{original}pub fn edited() {{}}\n"))?;
-        let seconds = self.cargo(&test)?;
-        self.sh.write_file(&path, original)?;
-        Ok(seconds)
+fn importer_tests(sh: &Shell) -> Cmd<'_> {
+    // Earlier commits have these tests in the root package.
+    if sh.path_exists("src/import/tests/integration") {
+        cmd!(sh, "cargo test --package winstorm-import --test integration {IMPORTER}")
+    } else {
+        cmd!(sh, "cargo test --test suite {IMPORTER}")
     }
+}
+
+/// Adds a statement to the function that reads the importer's files.
+fn change_importer(sh: &Shell, edit: usize) -> Result<()> {
+    let pattern = format!("src/import/formats/*{IMPORTER}.rs");
+    let path = cmd!(sh, "git ls-files {pattern}").read()?;
+    let mut text = sh.read_file(&path)?;
+    let function = text.find("fn read(").context("the importer has no function `read`")?;
+    let body = function + text[function..].find('{').context("`read` has no body")?;
+    text.insert_str(body + 1, &format!("std::hint::black_box({edit});"));
+    Ok(sh.write_file(path, text)?)
 }

@@ -26,7 +26,9 @@ pub(super) fn cluster(sh: &Shell, seeds: Option<u32>) -> Result<()> {
         println!("\n## {name}\n\n{} of {} seeds fail; first: {first:?}", failed.len(), runs.len());
         table_head("metric | runs with it | first seed | median of a run | most | total");
         let columns = runs.first().context("the sweep has no runs")?.keys();
-        for column in columns.filter(|it| it.starts_with("cluster.") || it.starts_with("events.")) {
+        for column in
+            columns.filter(|name| name.starts_with("cluster.") || name.starts_with("events."))
+        {
             let value = |run: &Run| run[column].parse().unwrap_or(0.0);
             let hits: Vec<&Run> = runs.iter().filter(|run| value(run) > 0.0).collect();
             let mut values: Vec<f64> = runs.iter().map(value).collect();
@@ -34,7 +36,7 @@ pub(super) fn cluster(sh: &Shell, seeds: Option<u32>) -> Result<()> {
             let first = hits.first().map_or("-", |run| &run["seed"]);
             let (median, most) = (values[(values.len() - 1) / 2], values[values.len() - 1]);
             let [median, most, total] =
-                [median, most, values.iter().sum()].map(|it| (it * 1000.0).round() / 1000.0);
+                [median, most, values.iter().sum()].map(|value| (value * 1000.0).round() / 1000.0);
             println!("| {column} | {} | {first} | {median} | {most} | {total} |", hits.len());
         }
     }
@@ -84,7 +86,7 @@ fn shrink(sh: &Shell, winstorm: &Path, run: &[&str], file: &str) -> Result<Strin
     let summary = cmd!(sh, "{winstorm} check {file}").read()?;
     let words: Vec<&str> = summary.split([' ', ',', '(', ')', '\n']).collect();
     let count = |noun| {
-        let is_count = |it: &&[&str]| it[0].parse::<u32>().is_ok() && it[1].starts_with(noun);
+        let is_count = |pair: &&[&str]| pair[0].parse::<u32>().is_ok() && pair[1].starts_with(noun);
         words.windows(2).find(is_count).map_or("0", |pair| pair[0])
     };
     let lines = sh.read_file(file)?.lines().count();
@@ -94,7 +96,8 @@ fn shrink(sh: &Shell, winstorm: &Path, run: &[&str], file: &str) -> Result<Strin
 /// Returns whether the first three lines of `why` name the bug's host, object and step.
 fn is_named(why: &Value, bug: &Value) -> String {
     let lines = why["brief"].as_array().into_iter().flatten().take(3);
-    let words: Vec<&str> = lines.flat_map(|it| [text(&it["who"]), text(&it["says"])]).collect();
+    let words: Vec<&str> =
+        lines.flat_map(|reason| [text(&reason["who"]), text(&reason["says"])]).collect();
     let brief = words.join(" ").to_lowercase();
     let has = |value: &Value| brief.contains(&text(value).to_lowercase());
     // `HOST<20>` and `\HOST` name objects, and so do not count as the host.

@@ -71,7 +71,9 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
 fn ensure_tools(sh: &Shell) -> Result<()> {
     let path = sh.var("PATH")?;
     let is_installed = |tool| std::env::split_paths(&path).any(|dir| dir.join(tool).exists());
-    let missing = Vec::from_iter(TOOLS.iter().filter(|it| !is_installed(it.0)).map(|it| it.1));
+    let missing = Vec::from_iter(
+        TOOLS.iter().filter(|(program, _)| !is_installed(program)).map(|&(_, package)| package),
+    );
     ensure!(
         missing.is_empty(),
         "required programs are missing; on Debian, install them with:\n  \

@@ -129,7 +129,7 @@ fn try_command(sh: &Shell, line: &str) -> Result<String> {
     };
     let mut view = Command::from(cmd!(sh, "wine winstorm.exe view --no-open {arguments...}"));
     let mut server = view.stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
-    let url = server.stdout.take().and_then(|it| BufReader::new(it).lines().next()?.ok());
+    let url = server.stdout.take().and_then(|pipe| BufReader::new(pipe).lines().next()?.ok());
     let page = cmd!(sh, "curl --silent --fail --max-time 60 --noproxy 127.0.0.1 {url...}").read();
     server.kill().and_then(|()| server.wait())?;
     ensure!(page?.contains("view.js"), "the page lacks its script");
