@@ -295,6 +295,9 @@ fn another_known_setting_does_not_order_the_captured_dns_servers() {
     // The first query goes to 8.8.8.8.
     net.frames[0].1[30..34].fill(8);
     let capture = net.dns(10, "erp.corp.example", &[5]).register(10, "PC#00").pcap();
-    let text = scenario(&winstorm_import_fixtures::scenarios::captured(&capture));
+    let captured = winstorm_import_fixtures::scenarios::captured(&capture);
+    // The record states the host's node type.
+    let database = exports(&["VERSION 1 0\n\"PC#00\" 4000000000 10.0.0.10 64R\n"]);
+    let text = scenario(&[database, captured].concat());
     assert_contains(&text, &["public DNS resolvers are left out", "address = \"10.0.0.2\""]);
 }
