@@ -27,7 +27,7 @@ pub fn sorted_by_key<T, K: Ord>(
 }
 
 /// Sorts `values` in the ascending order of [`f64::total_cmp`]. This function is not generic, so it
-/// is fast even if its caller is optimized for size.
+/// is fast even if its caller is not optimized.
 pub fn sort_floats(values: &mut [f64]) {
     values.sort_unstable_by(f64::total_cmp);
 }

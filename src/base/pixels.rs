@@ -1,7 +1,7 @@
 //! The loops over the pixels of RGB images, which have three bytes per pixel and no padding.
 //!
-//! Only charts use these loops, but the report crate is optimized for size, which makes them
-//! several times slower.
+//! Only charts use these loops, but the report crate is not optimized, which would make them
+//! many times slower.
 
 /// Replaces `half` with an image that has the mean of each block of 2 by 2 pixels of `image`.
 /// `width` is the width of `image`, and must be even and positive.

@@ -390,7 +390,7 @@ fn completion_commands(
     let mut folders = arguments.folders.clone();
     if !is_comparison {
         for (number, count) in missing_shards(parts) {
-            if commands.len() == COMMANDS_MAX {
+            if commands.len() >= COMMANDS_MAX {
                 return commands; // The results cannot be merged until the other parts have run.
             }
             let folder = new_shard_folder(parts[0].folder, number);

@@ -46,8 +46,10 @@ pub(super) struct ZoneChange {
     pub servers: Vec<HostId>,
     /// The name of the zone, or `None` for GlobalNames.
     pub zone: Option<DnsName>,
-    /// The names whose records the step sets or deletes.
-    pub names: Vec<DnsName>,
+    /// The names whose records the step sets.
+    pub set: Vec<DnsName>,
+    /// The names whose records the step deletes.
+    pub deleted: Vec<DnsName>,
     /// Whether the step replaces or removes the zone's WINS record.
     pub sets_wins: bool,
 }
@@ -481,10 +483,12 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), keys.zone.value?);
     let names = AliasTargets::new(&builder.plan).names_defined_by(&edit.records);
     declare_aliases(&mut builder.plan, &names);
+    let (deleted, set) = edit.records.keys().cloned().partition(|name| is_deleted(&edit.records[name]));
     let fact = ZoneChange {
         servers: servers.clone(),
         zone: edit.zone.clone(),
-        names: edit.records.keys().cloned().collect(),
+        set,
+        deleted,
         sets_wins: edit.wins.is_some(),
     };
     let step = Step::at_each(&servers, description, unavailable_reason, move |host, context| {

@@ -110,7 +110,7 @@ impl PngRenderer {
 
         let len = fine_width as usize * fine_height as usize * 3;
         let missing = len.saturating_sub(self.supersampled.len());
-        // `resize` would write one byte at a time, because this crate is optimized for size.
+        // `resize` would write one byte at a time, because this crate is not optimized.
         for start in (0..missing).step_by(BLANK.len()) {
             self.supersampled.extend_from_slice(&BLANK[..BLANK.len().min(missing - start)]);
         }

@@ -320,7 +320,7 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     };
     let last = curve.points.last().map_or(0.0, |(at, _)| at.as_secs_f64());
     // Leave some room after the failure, because a rise at the very edge would be invisible.
-    let until = (last * 1.1).clamp(1e-9, result.sim_time.as_secs_f64());
+    let until = (last * 1.1).min(result.sim_time.as_secs_f64()).max(1e-9);
     let mut chart = Chart::over_time(&Default::default(), "when", "", "%", until);
     chart.title = format!("Failure probability: {}", curve.failure.title());
     let (title, seed) = (title_of(result), result.seed);

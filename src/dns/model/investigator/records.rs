@@ -45,9 +45,9 @@ enum Absence<'a> {
     NeverAdded,
 }
 
-/// Returns `true` if `step` sets or deletes `name`, or its single label in GlobalNames.
-fn changes_name(step: &ZoneChange, name: &DnsName) -> bool {
-    step.names.iter().any(|changed| changed == name || *changed == name.first_label())
+/// Returns `true` if `names` has `name`, or the single label that stands for it in GlobalNames.
+fn includes(names: &[DnsName], name: &DnsName) -> bool {
+    names.contains(name) || names.contains(&name.first_label())
 }
 
 /// Returns a record's data in scenario syntax.
@@ -144,7 +144,7 @@ impl<'a> Case<'_, 'a> {
         let affects_zone =
             |step: &ZoneChange| step.zone.as_ref().is_none_or(|changed| changed == zone);
         if let Some(at) =
-            self.changed_at(server, |step| affects_zone(step) && changes_name(step, name))
+            self.changed_at(server, |step| affects_zone(step) && includes(&step.deleted, name))
         {
             return Absence::DeletedByStep { at };
         }
@@ -270,7 +270,7 @@ impl<'a> Case<'_, 'a> {
         if is_registered {
             return self.not_registered(owner, server, name, &symptom);
         }
-        if let Some(at) = self.changed_at(server, |step| changes_name(step, name)) {
+        if let Some(at) = self.changed_at(server, |step| includes(&step.set, name)) {
             let summary = format!("{symptom}. A step set that record at {}.", clock(at));
             return self.event(server, "dns.record-changed", summary);
         }
