@@ -12,6 +12,7 @@
 use super::definition::metrics;
 use super::lookups::{Lookup, LookupResult, NOTICEABLE};
 use super::values::Metric;
+use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
 
 metrics! {
@@ -31,13 +32,39 @@ metrics! {
          only the names that no server had accepted are missing.";
 }
 
+/// How long a counted period is remembered, in case a lookup that began before it ends later. This
+/// bounds the memory, and is far longer than all the timeouts of a lookup together.
+const OVERLAP_MAX: SimDuration = SimDuration::from_secs(600);
+
 /// The unresolved-time state of one client.
-#[derive(Copy, Clone, Default, Debug)]
+#[derive(Clone, Default, Debug)]
 struct Client {
-    /// The start of the first failed lookup since the last answer, if any.
+    /// The earliest start of a failed lookup since the last answer, if any.
     failing: Option<SimTime>,
-    /// The time up to which the client's unresolved time has been counted.
-    counted: SimTime,
+    /// The recent periods that have been counted. They are disjoint and in order.
+    counted: Vec<Range<SimTime>>,
+}
+
+impl Client {
+    /// Returns the part of `period` that has not been counted. No counted period may end later.
+    fn uncounted(&self, period: &Range<SimTime>) -> SimDuration {
+        let mut overlap = SimDuration::ZERO;
+        for counted in &self.counted {
+            overlap += counted.end.since(counted.start.max(period.start));
+        }
+        period.end.since(period.start) - overlap
+    }
+
+    /// Marks `period` as counted, and returns the part of it that is new.
+    fn count(&mut self, mut period: Range<SimTime>) -> SimDuration {
+        let new = self.uncounted(&period);
+        while let Some(overlapping) = self.counted.pop_if(|last| last.end >= period.start) {
+            period.start = period.start.min(overlapping.start);
+        }
+        self.counted.retain(|earlier| period.end.since(earlier.end) <= OVERLAP_MAX);
+        self.counted.push(period);
+        new
+    }
 }
 
 /// A running total, over all clients, of the time during which their name lookups were failing.
@@ -49,17 +76,19 @@ pub struct Losses {
 }
 
 impl Losses {
-    /// Records a completed lookup.
+    /// Records a completed lookup. Lookups must be recorded in the order in which they end.
     pub fn record_lookup(&mut self, lookup: &Lookup) {
         let slow = lookup.duration() > NOTICEABLE;
         match lookup.answer {
             LookupResult::Failed => {
-                self.client_mut(lookup.client).failing.get_or_insert(lookup.started);
+                let since = self.client_mut(lookup.client).failing.get_or_insert(lookup.started);
+                *since = lookup.started.min(*since);
             }
             LookupResult::Right | LookupResult::Stale | LookupResult::Wrong => {
                 let client = self.clients.get_mut(lookup.client as usize);
                 let failing = client.and_then(|client| client.failing.take());
-                if let Some(since) = failing.or(slow.then_some(lookup.started)) {
+                if let Some(since) = failing.into_iter().chain(slow.then_some(lookup.started)).min()
+                {
                     self.count(lookup.client, since, lookup.ended);
                 }
             }
@@ -75,9 +104,8 @@ impl Losses {
     }
 
     fn count(&mut self, client: u32, since: SimTime, until: SimTime) {
-        let counted = self.client_mut(client).counted;
-        self.unresolved += until.since(since.max(counted));
-        self.client_mut(client).counted = counted.max(until);
+        let new = self.client_mut(client).count(since..until);
+        self.unresolved += new;
     }
 
     fn client_mut(&mut self, client: u32) -> &mut Client {
@@ -91,7 +119,7 @@ impl Losses {
         let open = self
             .clients
             .iter()
-            .filter_map(|client| Some(end.since(client.failing?.max(client.counted))));
+            .filter_map(|client| Some(client.uncounted(&(client.failing?..end))));
         let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
         let is_open = self.clients.iter().any(|client| client.failing.is_some());
         [UNRESOLVED_TIME.time(&[], unresolved, is_open), STALE_ANSWERS.count(&[], stale as f64)]
@@ -133,6 +161,19 @@ mod tests {
         record(&mut losses, (50, 50), LookupResult::Failed);
         losses.client_down(1, at(60));
         assert_eq!(unresolved(&losses, 100), 42.0);
+    }
+
+    #[test]
+    fn a_lookup_that_ends_last_counts_from_its_own_start() {
+        for inner in [LookupResult::Failed, LookupResult::Right] {
+            for outer in [LookupResult::Failed, LookupResult::Right] {
+                let mut losses = Losses::default();
+                record(&mut losses, (7, 9), inner);
+                record(&mut losses, (10, 12), inner);
+                record(&mut losses, (5, 15), outer);
+                assert_eq!(unresolved(&losses, 15), 10.0, "{inner:?} within {outer:?}");
+            }
+        }
     }
 
     /// Checks that the average unresolved time equals the length of the outage, however rare the
