@@ -68,7 +68,7 @@ impl<'a> Case<'a, '_> {
                 if !shows.iter().all(|name| shown.contains(name)) {
                     return None;
                 }
-                let entry = Entry { kind: ListKind::Servers, name: *shown.first()? };
+                let entry = Entry { kind: ListKind::Servers, name: *shows.first()? };
                 let browser =
                     keepers.into_iter().find(|&keeper| self.entry(keeper, entry).is_some())?;
                 self.stale(browser, entry)
