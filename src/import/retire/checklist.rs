@@ -514,22 +514,8 @@ impl Client<'_> {
 
 /// Returns the advice that goes with a script for `count` clients, if any.
 fn note_on(script: &Script, count: usize) -> Option<&'static str> {
-    let mentions = |text| script.commands.iter().any(|command| command.contains(text));
-    if mentions("/etc/resolv.conf") {
-        Some(
-            "If a DHCP client, NetworkManager or systemd-resolved writes this file, make the change there.",
-        )
-    } else if mentions("EnableMulticast") {
-        Some(
-            "In a domain, enable the Group Policy setting \"Turn off multicast name resolution\" \
-             instead (Computer Configuration, Administrative Templates, Network, DNS Client).",
-        )
-    } else if mentions("drivers") || mentions("/etc/hosts") || mentions("/etc/samba/lmhosts") {
-        Some(
-            "These lines must be updated by hand if an address changes. Reserve any leased address.",
-        )
-    } else {
-        (script.shell == Shell::Powershell && count > 1)
-            .then_some("In a domain, a Group Policy startup script can run these commands.")
+    if script.advice.is_none() && script.shell == Shell::Powershell && count > 1 {
+        return Some("In a domain, a Group Policy startup script can run these commands.");
     }
+    script.advice
 }

@@ -554,7 +554,7 @@ fn markdown_text(text: &str) -> String {
     one_line(text).replace('<', "\\<").replace('[', "\\[")
 }
 
-fn markdown_script(Script { shell, commands, undo }: &Script) -> String {
+fn markdown_script(Script { shell, commands, undo, .. }: &Script) -> String {
     if commands.is_empty() {
         return String::new();
     }

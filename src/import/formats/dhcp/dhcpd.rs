@@ -289,7 +289,10 @@ impl<'a> Parser<'a, '_> {
         earlier: &mut Option<ConditionId>,
     ) -> ConditionId {
         let rest = text.get(keyword.len()..).unwrap_or_default().trim();
-        let rest = if keyword == "else" { rest.strip_prefix("if").unwrap_or(rest) } else { rest };
+        let rest = match rest.split_at_checked("if".len()) {
+            Some((word, test)) if keyword == "else" && word.eq_ignore_ascii_case("if") => test,
+            _ => rest,
+        };
         let test = match rest {
             "" => ALWAYS,
             test => self.conf.policy.expression(test, &Classes::new()),

@@ -14,6 +14,9 @@ const TCPIP_KEY: &str = r"'HKLM:\SYSTEM\CurrentControlSet\Services\Tcpip\Paramet
 /// The registry value that keeps the previous search list for the undo command.
 const SAVED_LIST: &str = "SearchListBeforeWinstorm";
 const POLICY_KEY: &str = r"'HKLM:\SOFTWARE\Policies\Microsoft\Windows NT\DNSClient'";
+/// The advice for a script that writes addresses into a HOSTS or LMHOSTS file.
+const UPDATE_BY_HAND: &str =
+    "These lines must be updated by hand if an address changes. Reserve any leased address.";
 
 /// Returns `powershell`, or an instruction for a Windows version that has no PowerShell.
 fn windows(host: &Host, powershell: Script, instruction: String) -> Script {
@@ -47,6 +50,13 @@ fn edit_samba_order(edit: &str) -> Script {
     append_words(SMB_CONF, &format!("'[global]' {line}"))
 }
 
+fn append_to_resolv_conf(lines: &[String]) -> Script {
+    append("/etc/resolv.conf", lines).with_advice(
+        "If a DHCP client, NetworkManager or systemd-resolved writes this file, make the change \
+         there.",
+    )
+}
+
 fn append_on_windows(host: &Host, file: &str, lines: &[String], reload: &str) -> Script {
     let path = format!(r#""$env:SystemRoot\System32\drivers\etc\{file}""#);
     let list = join(lines.iter().map(ps), ",");
@@ -71,10 +81,11 @@ fn append_on_windows(host: &Host, file: &str, lines: &[String], reload: &str) ->
 
 pub(in crate::retire) fn add_lmhosts(host: &Host, lines: &[String]) -> Script {
     if !host.is_samba() {
-        return append_on_windows(host, "lmhosts", lines, "nbtstat -R");
+        return append_on_windows(host, "lmhosts", lines, "nbtstat -R").with_advice(UPDATE_BY_HAND);
     }
     let order = edit_samba_order("s/lmhosts *//; s/^/lmhosts /");
-    append("/etc/samba/lmhosts", lines).and(order).then(RELOAD_SAMBA).then(FLUSH_SAMBA)
+    let entries = append("/etc/samba/lmhosts", lines).with_advice(UPDATE_BY_HAND);
+    entries.and(order).then(RELOAD_SAMBA).then(FLUSH_SAMBA)
 }
 
 pub(in crate::retire) fn enable_lmhosts(host: &Host) -> Script {
@@ -86,11 +97,12 @@ pub(in crate::retire) fn enable_lmhosts(host: &Host) -> Script {
 }
 
 pub(in crate::retire) fn add_hosts_lines(host: &Host, lines: &[String]) -> Script {
-    if host.is_samba() {
+    let script = if host.is_samba() {
         append("/etc/hosts", lines).then(FLUSH_SAMBA)
     } else {
         append_on_windows(host, "hosts", lines, "ipconfig /flushdns")
-    }
+    };
+    script.with_advice(UPDATE_BY_HAND)
 }
 
 pub(in crate::retire) fn make_samba_use_dns() -> Script {
@@ -100,7 +112,7 @@ pub(in crate::retire) fn make_samba_use_dns() -> Script {
 pub(in crate::retire) fn set_dns_servers(host: &Host, servers: &[Ipv4Addr]) -> Script {
     if host.is_samba() {
         let lines = Vec::from_iter(servers.iter().map(|server| format!("nameserver {server}")));
-        return append("/etc/resolv.conf", &lines);
+        return append_to_resolv_conf(&lines);
     }
     let set =
         on_adapters(&format!("SetDNSServerSearchOrder(@({}))", join(servers.iter().map(ps), ",")));
@@ -114,7 +126,7 @@ pub(in crate::retire) fn set_dns_servers(host: &Host, servers: &[Ipv4Addr]) -> S
 
 pub(in crate::retire) fn set_search_list(host: &Host, suffixes: &[String]) -> Script {
     if host.is_samba() {
-        return append("/etc/resolv.conf", &[format!("search {}", suffixes.join(" "))]);
+        return append_to_resolv_conf(&[format!("search {}", suffixes.join(" "))]);
     }
     // A search list replaces the host's other suffixes, which the scenario may only have guessed.
     let commands = vec![
@@ -231,5 +243,8 @@ pub(in crate::retire) fn disable_llmnr(host: &Host) -> Script {
         format!("Set-ItemProperty -Path {POLICY_KEY} -Name EnableMulticast -Type DWord -Value 0"),
     ];
     let undo = format!("Remove-ItemProperty -Path {POLICY_KEY} -Name EnableMulticast");
-    Script::new(Shell::Powershell, commands, vec![undo])
+    Script::new(Shell::Powershell, commands, vec![undo]).with_advice(
+        "In a domain, enable the Group Policy setting \"Turn off multicast name resolution\" \
+         instead (Computer Configuration, Administrative Templates, Network, DNS Client).",
+    )
 }

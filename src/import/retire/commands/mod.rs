@@ -32,11 +32,14 @@ pub(super) struct Script {
     pub shell: Shell,
     pub commands: Vec<String>,
     pub undo: Vec<String>,
+    /// A remark for whoever runs the commands on a client. It becomes a note of the step.
+    #[serde(skip)]
+    pub advice: Option<&'static str>,
 }
 
 impl Script {
     pub(super) fn new(shell: Shell, commands: Vec<String>, undo: Vec<String>) -> Script {
-        Script { shell, commands, undo }
+        Script { shell, commands, undo, advice: None }
     }
 
     pub(super) fn single(shell: Shell, command: impl Display, undo: impl Display) -> Script {
@@ -47,7 +50,12 @@ impl Script {
     pub(super) fn and(mut self, other: Script) -> Script {
         self.commands.extend(other.commands);
         self.undo.extend(other.undo);
+        self.advice = self.advice.or(other.advice);
         self
+    }
+
+    fn with_advice(self, advice: &'static str) -> Script {
+        Script { advice: Some(advice), ..self }
     }
 
     /// Appends `command` to both directions.

@@ -264,3 +264,16 @@ fn too_many_conditions_count_as_unread() {
     let export = read(&(RANGE.to_string() + &String::from_iter((1..100).map(option))));
     assert!(export.warnings.iter().any(|it| it.kind == ExportWarningKind::NotUnderstood));
 }
+
+#[test]
+fn the_keywords_of_a_branch_may_be_capitals() {
+    let text = r#"subnet 10.1.0.0 netmask 255.255.255.0 {
+        range 10.1.0.10 10.1.0.99;
+        if substring(option vendor-class-identifier, 0, 9) = "PXEClient" {
+            option netbios-name-servers 10.9.0.1;
+        } ELSE IF substring(option vendor-class-identifier, 0, 4) = "MSFT" {
+            option netbios-name-servers 10.9.0.2;
+        }
+    }"#;
+    assert_eq!(wins_of_scopes(text), wins_of_scopes(&text.replace("ELSE IF", "else if")));
+}
