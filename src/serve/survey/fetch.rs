@@ -59,7 +59,12 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], options: &SurveyOptions) -
     }
     while open > 0 && now < end {
         if out.items.is_empty() {
-            poll.poll(&mut events, Some(duration(end.since(now))))?;
+            // Stopping and continuing the process interrupts the wait, and leaves `events` empty.
+            if let Err(error) = poll.poll(&mut events, Some(duration(end.since(now))))
+                && error.kind() != io::ErrorKind::Interrupted
+            {
+                return Err(error);
+            }
             now = clock.now().time;
             for event in &events {
                 streams.handle_ready(event.token(), now, &mut |id, event| {
