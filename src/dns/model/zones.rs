@@ -483,7 +483,8 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), keys.zone.value?);
     let names = AliasTargets::new(&builder.plan).names_defined_by(&edit.records);
     declare_aliases(&mut builder.plan, &names);
-    let (deleted, set) = edit.records.keys().cloned().partition(|name| is_deleted(&edit.records[name]));
+    let (deleted, set) =
+        edit.records.keys().cloned().partition(|name| is_deleted(&edit.records[name]));
     let fact = ZoneChange {
         servers: servers.clone(),
         zone: edit.zone.clone(),

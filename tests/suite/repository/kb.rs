@@ -132,6 +132,7 @@ fn every_file_is_in_one_section_of_the_gallery() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn generated_gallery_is_current() {
     let (mut contents, mut tables) = (String::new(), String::new());
     for (heading, names) in sections() {
