@@ -134,7 +134,10 @@ fn every_metric_is_explained_and_an_unknown_one_is_2() {
     assert_eq!((&success["name"], &success["unit"]), (&"lookup.success".into(), &"%".into()));
     assert_eq!(success["better"], "more");
     let output = expect_code(2, &["help", "metrics", "lookup.tiem"]).stderr;
-    assert_contains(&output, &["did you mean `lookup.time`?"]);
+    insta::assert_snapshot!(output, @r"
+    error: unknown metric `lookup.tiem`; did you mean `lookup.time`?
+    `winstorm help metrics` lists all metrics
+    ");
 }
 
 #[test]
@@ -443,7 +446,17 @@ fn seed_until_and_set_change_the_run_as_they_say() {
         |result: &Value| result["metrics"]["lookup.count"]["max"].as_f64().expect("a number");
     assert!(asked(&often) > 3.0 * asked(&plain), "{} and {}", asked(&often), asked(&plain));
     let output = expect_code(2, &["run", TWO_HOSTS, "--set", "workload.work.lookups.every=10x"]);
-    assert_contains(&output.stderr, &["--set"]);
+    insta::assert_snapshot!(output.stderr, @r#"
+    error: invalid value `10x` for `every`
+     --> --set:1:29
+      |
+    1 | workload.work.lookups.every=10x
+      |                             ^^^ unknown unit of time `x`
+      |
+      = help: write a duration such as "30min", "1h 5min" or "500ms" (units: d, h, min, s, ms, us, ns)
+
+    1 error in 1 file
+    "#);
 }
 
 #[test]

@@ -22,7 +22,10 @@ fn help_finds_commands_keys_faults_steps_and_metrics() {
     ] {
         assert_contains(&folder.run(0, &format!("help {words}")).stdout, &[found]);
     }
-    assert_contains(&folder.run(2, "help pul_intervall").stderr, &["did you mean `pull_interval`"]);
+    insta::assert_snapshot!(
+        folder.run(2, "help pul_intervall").stderr,
+        @"error: no command, key or metric mentions `pul_intervall`; did you mean `pull_interval`?"
+    );
 }
 
 #[test]

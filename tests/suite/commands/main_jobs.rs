@@ -290,10 +290,15 @@ fn a_side_of_a_partition_can_be_a_role() {
     let overlap = run(&format!("partition=['owner-of~sales','{owner}']"));
     assert_eq!(overlap["faults"][0]["hit"], format!("{owner}, on both sides"));
     let same = "fault.x={at='1min',partition=['quorum-owner','quorum-owner']}";
-    assert_contains(
-        &folder.run(2, &format!("check checkpoint.toml --set {same}")).stderr,
-        &["the same role"],
-    );
+    insta::assert_snapshot!(folder.run(2, &format!("check checkpoint.toml --set {same}")).stderr, @r"
+    error: both sides have the same role
+     --> --set:1:46
+      |
+    1 | fault.x={at='1min',partition=['quorum-owner','quorum-owner']}
+      |                                              ^^^^^^^^^^^^^^
+
+    1 error in 1 file
+    ");
 }
 
 #[test]

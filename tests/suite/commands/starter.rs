@@ -167,7 +167,10 @@ fn every_command_has_a_manual_page() {
 fn the_old_name_of_metrics_works_with_a_warning() {
     let old = expect_code(0, &["measures", "lookup"]);
     assert_eq!(old.stdout, expect_code(0, &["help", "metrics", "lookup"]).stdout);
-    assert_contains(&old.stderr, &["warning", "`help metrics`"]);
+    insta::assert_snapshot!(
+        old.stderr,
+        @"warning: the command `measures` has been renamed; use `help metrics` instead"
+    );
     assert!(!expect_code(0, &["--help"]).stdout.contains("measures"));
 }
 

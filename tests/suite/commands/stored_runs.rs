@@ -93,11 +93,16 @@ fn check_and_sweep_take_folders() {
     folder.run(0, "sweep out/file --seeds 1 --set link.wan.delay=9ms");
     folder.run(0, "sweep out/convergence --seeds 1");
     folder.write("out/broken/inputs.json", "{");
-    assert_contains(
-        &folder.run(2, "check out/broken failover.toml").stdout,
-        &["ok  failover.toml"],
+    insta::assert_snapshot!(
+        folder.run(2, "check out/broken failover.toml").stdout,
+        @"ok  failover.toml  (23 hosts, 1 fault, 3 expectations)"
     );
-    assert_contains(&folder.run(2, "sweep .").stderr, &["this is a folder; name one of its files"]);
+    insta::assert_snapshot!(folder.run(2, "sweep .").stderr, @r"
+    error: cannot read the scenario: this is a folder; name one of its files
+    --> .:1:1
+
+    1 error in 1 file
+    ");
 }
 
 #[test]

@@ -64,7 +64,11 @@ fn a_slower_revision_fails_only_beyond_its_limit() {
     ] {
         folder.run(code, &format!("compare {line}"));
     }
-    assert_contains(&folder.run(0, "compare fast fast").stdout, &["No metric differs"]);
+    insta::assert_snapshot!(folder.run(0, "compare fast fast").stdout, @r"
+    PASS  fast compared with fast
+          No verdict has changed.
+          No metric differs.
+    ");
     folder.run(0, "sweep convergence.toml --set fault= --set expect= --out calm");
     for sides in ["fast calm", "calm fast"] {
         assert_contains(

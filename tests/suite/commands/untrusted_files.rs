@@ -159,7 +159,10 @@ fn other_commands_do_not_write_through_links() {
     symlink("x", here.join("winstorm.1")).expect("a link");
     write(here, "wins.txt", &read_file("docs/retire/wins.txt"));
     assert_contains(&run(here, 2, "manpages ."), &["is a symbolic link"]);
-    assert_contains(&run(here, 2, "import wins.txt --out winstorm.1"), &["already exists"]);
+    insta::assert_snapshot!(
+        run(here, 2, "import wins.txt --out winstorm.1"),
+        @"error: winstorm.1 already exists; choose another name, or use --force"
+    );
     assert!(!here.join("x").exists());
 }
 

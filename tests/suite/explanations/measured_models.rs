@@ -55,20 +55,23 @@ fn only_file_sharing_uses_the_name_cache_of_samba() {
     }
     let fix =
         assert_cause(&dns, &[NONE_STALE], "dns.smb-cache", "found 10.2.0.10 for FILES by DNS");
-    assert_contains(&fix, &["smb_cache_life=0s"]);
+    insta::assert_snapshot!(fix, @"host.client.dns.smb_cache_life=0s");
     let later = "expect=[{ always = 'fresh', from = '12min', stale_answers.at_most = 0 }]";
     assert_cause(&wins, &[later, "host.client.dns=true"], "dns.smb-cache", "by WINS");
 
     // The cache is not the cause while the zone has the old address too.
     let found = findings(&dns, &[later, "step.2.at=24min"]);
-    assert_contains(&found.causes[0].summary, &["The record is static"]);
+    insta::assert_snapshot!(
+        found.causes[0].summary,
+        @"dns has files.corp.example at 10.2.0.10, but the name is at 10.4.0.10. The record is static."
+    );
 }
 
 #[test]
 fn windows_2000_and_later_stay_with_the_dns_server_that_answered() {
     let text = scenario("alternate-dns-server");
     let fix = assert_cause(&text, &[ALL_FOUND], "dns.alternate-server", "(KB 320760)");
-    assert_contains(&fix, &["host.pc.dns.servers"]);
+    insta::assert_snapshot!(fix, @r#"host.pc.dns.servers=["dc"]"#);
     // The first lookup to fail is the one that finds the first server paused.
     let found = findings(&text, &[ALL_FOUND, "expect.1.from=20min"]);
     assert_eq!(found.causes[0].code, "host.paused");

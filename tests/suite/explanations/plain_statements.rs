@@ -40,11 +40,17 @@ fn lost_changes_is_inconclusive_without_a_checkpoint() {
         format!("{:?}: {}", result.verdict, result.detail)
     };
     let none = CLUSTER.replace(CHECKPOINTS, "");
-    assert_contains(&verdict(&none), &["Inconclusive: the resource has no `checkpoints`"]);
+    insta::assert_snapshot!(
+        verdict(&none),
+        @"Inconclusive: the resource has no `checkpoints`, so its changes were not tracked"
+    );
     let any = none.replace("resource = \"inventory\", at_most", "at_most");
-    assert_contains(&verdict(&any), &["Inconclusive: no resource has `checkpoints`"]);
+    insta::assert_snapshot!(
+        verdict(&any),
+        @"Inconclusive: no resource has `checkpoints`, so no changes were tracked"
+    );
     let step = "[[step]]\nat = '10min'\nadd_checkpoint = { resource = 'inventory', key = 'Software\\Inventory' }";
-    assert_contains(&verdict(&(none + step)), &["Pass: "]);
+    insta::assert_snapshot!(verdict(&(none + step)), @"Pass: 0 changes lost");
 }
 
 #[test]

@@ -220,8 +220,14 @@ fn diff_compares_with_another_setting() {
     );
     assert_ne!(given["rows"], Value::Array(Vec::new()));
     assert_contains(&diff(2, "host.spoke.wins.pul_interval=1h").stderr, &["pull_interval"]);
-    assert_contains(&diff(2, "expect=").stderr, &["removes the failed expectation"]);
-    assert_contains(&diff(2, "seed=4").stderr, &["use --with"]);
+    insta::assert_snapshot!(
+        diff(2, "expect=").stderr,
+        @"error: --with-set removes the failed expectation `SQL is found`"
+    );
+    insta::assert_snapshot!(
+        diff(2, "seed=4").stderr,
+        @"error: --with-set seed=4: use --with to compare two seeds"
+    );
     // Without the option, the setting is the one that `why` blames.
     assert_contains(&output_of(0, &["why", "--diff", arg(&file)]), &["with host.spoke.wins."]);
 }

@@ -164,7 +164,7 @@ fn coverage_survives_shards_sharing_and_resuming() {
     std::fs::write(resumed.join("unfinished-1.jsonl"), lines[..3].concat()).unwrap();
     assert_contains(&run(2, &["--out", arg(&resumed)]).stderr, &["--seeds 1..4 --coverage"]);
     let messages = run(0, &["--coverage", "--out", arg(&resumed)]).stderr;
-    assert_contains(&messages, &["resuming after 2 of 4"]);
+    insta::assert_snapshot!(messages, @"resuming after 2 of 4 runs");
 
     for folder in [merged, shared, resumed] {
         let [own, expected] = [&folder, &whole].map(|it| read_file(it.join("coverage.csv")));

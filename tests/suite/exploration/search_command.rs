@@ -295,11 +295,14 @@ fn two_workers_give_the_bytes_of_one_process_and_count_each_job_once() {
     here.run(1, &format!("{search} --out alone"));
     here.assert_same_results("shared", "alone");
     here.run(1, "chart shared");
-    assert_contains(
-        &here.run(2, "search sites.toml --share shared").stderr,
-        &["different scenario"],
+    insta::assert_snapshot!(
+        here.run(2, "search sites.toml --share shared").stderr,
+        @"error: `shared` contains a search of a different scenario or with different options; choose another folder, or delete this folder"
     );
-    assert_contains(&here.run(2, &format!("{search} --out shared")).stderr, &["with `--share`"]);
+    insta::assert_snapshot!(
+        here.run(2, &format!("{search} --out shared")).stderr,
+        @"error: `shared` contains a search that was started with `--share`; choose another folder, or delete this folder"
+    );
     here.run(2, "sweep sites.toml --seeds 1 --share shared");
 
     // Add a block that overlaps the first two jobs, and damage another block.
@@ -352,7 +355,10 @@ fn an_expectation_that_no_run_reaches_fails_only_a_complete_search() {
 fn bad_input_is_a_usage_error() {
     let here = Workspace::new();
     here.write("empty.toml", "title = \"idle\"\nduration = \"1min\"\nsubnet.office = \"10.1.0.0/24\"\nhost.pc = { on = \"office\", boot = \"59.9999s\" }\n");
-    assert_contains(&here.run(2, "search empty.toml").stderr, &["nothing to search"]);
+    insta::assert_snapshot!(
+        here.run(2, "search empty.toml").stderr,
+        @"error: there is nothing to search: the scenario has no server, link or router, and its hosts send no messages"
+    );
     for options in [
         "--depth 3",
         "--single-points --depth 2",

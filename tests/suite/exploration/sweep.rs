@@ -366,7 +366,10 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let more = ["--all-files", "--set", again, "--metric", wanted, "--out", arg(&out)];
     let output = winstorm(&[&sweep[..], &more].concat()).finish();
     let printed = &output.stderr;
-    assert_contains(printed, &["` produced the same events"]);
+    insta::assert_snapshot!(
+        printed,
+        @"note: the settings `one, renewal_interval = 60min` and `one, renewal_interval = 1h` produced the same events"
+    );
     assert!(!printed.contains("warning"), "it is measured, and drawn: {printed}");
     let drawn = contents(&out.join("charts"))
         .into_keys()

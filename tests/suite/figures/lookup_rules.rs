@@ -140,7 +140,10 @@ fn a_lookup_that_is_overdue_at_the_end_prevents_a_pass() {
 fn a_slow_lookup_is_not_called_a_failure() {
     let expect = "expect = [{ always = 'it', lookup_time.at_most = '1s' }]";
     let result = sites("{ at = '1h', lasts = '5min', delay = { on = 'b', by = '600ms' } }", expect);
-    assert_contains(&result.expectations[0].detail, &["lookups violated the condition"]);
+    insta::assert_snapshot!(
+        result.expectations[0].detail,
+        @"5 of 105 lookups violated the condition, first at 01:00:49.361"
+    );
 }
 
 #[test]

@@ -79,16 +79,25 @@ fn names_that_steps_and_mappings_bring_are_found_while_they_are_held() {
 fn a_name_that_is_never_held_is_reported_before_the_run() {
     let asks = |name: &str| DOMAIN.replace("{name}", name);
     let reported = warnings_of(&asks("CLEINT#20"));
-    assert_contains(
-        &reported,
-        &[
-            "warning: no host in this scenario ever owns `CLEINT#20`",
-            "laboratory:8:",
-            "`CLIENT#20`?",
-        ],
-    );
+    insta::assert_snapshot!(reported, @r#"
+    warning: no host in this scenario ever owns `CLEINT#20`
+     --> laboratory:8:51
+      |
+    8 | workload.w.lookups = { hosts = "client", names = ["CLEINT#20"], every = "1min", distribution = "fixed", from = "6min" }
+      |                                                   ^^^^^^^^^^^ did you mean `CLIENT#20`?
+      |
+      = note: every lookup of this name will fail
+    "#);
     let reported = warnings_of(&asks("CORP#1C"));
-    assert_contains(&reported, &["ever owns", "pdc"]);
+    insta::assert_snapshot!(reported, @r#"
+    warning: no host in this scenario ever owns `CORP#1C`
+     --> laboratory:8:51
+      |
+    8 | workload.w.lookups = { hosts = "client", names = ["CORP#1C"], every = "1min", distribution = "fixed", from = "6min" }
+      |                                                   ^^^^^^^^^ a host with `nbt.role = "pdc"` or `"bdc"` registers this name for its domain; for the static internet group of Q140064, write `kind = "domain-name"` in the mapping or use the profile `nt351`
+      |
+      = note: every lookup of this name will fail
+    "#);
     assert!(!reported.contains("CORP#1E"), "elections are something else:\n{reported}");
     // Names that resemble no known name share one warning, while a likely typo gets its own.
     let reported =
@@ -96,7 +105,15 @@ fn a_name_that_is_never_held_is_reported_before_the_run() {
     assert_eq!(reported.matches("warning: ").count(), 3, "{reported}");
     assert_contains(&reported, &["ever owns `ARC1#20` or `ARC2#20`"]);
     let reported = warnings_of(&asks("ARC1#20\", \"ARC2#20\", \"ARC3#20"));
-    assert_contains(&reported, &["ever owns any of the 3 names `ARC1#20` to `ARC3#20`"]);
+    insta::assert_snapshot!(reported, @r#"
+    warning: no host in this scenario ever owns any of the 3 names `ARC1#20` to `ARC3#20`
+     --> laboratory:8:51
+      |
+    8 | workload.w.lookups = { hosts = "client", names = ["ARC1#20", "ARC2#20", "ARC3#20"], every = "1min", distribution = "fixed", from = "6min" }
+      |                                                   ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^
+      |
+      = note: every lookup of these names will fail
+    "#);
     assert_eq!(warnings_of(&asks("CORP#1E")), "", "every member of the domain holds it");
     let one = "[[expect]]\nalways = 'it'\none_holder = 'CLEINT#20'\n";
     let reported = warnings_of(&(asks("CORP#1E") + one));

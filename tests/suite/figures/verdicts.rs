@@ -187,7 +187,15 @@ fn an_event_that_no_host_logs_is_an_error() {
     let refused =
         |condition: &str| errors_of(&format!("{OFFICE}[[expect]]\nnever = 'it'\n{condition}\n"));
     let reported = refused("event_logged = { id = 9999 }");
-    assert_contains(&reported, &["no host in this scenario can log event 9999"]);
+    insta::assert_snapshot!(reported, @r"
+    error: no host in this scenario can log event 9999
+      --> case.toml:16:23
+       |
+    16 | event_logged = { id = 9999 }
+       |                       ^^^^ closest known event IDs: 8032
+
+    1 error in 1 file
+    ");
     assert!(refused("event_logged = { id = 4312 }").contains("can log event 4312"));
     assert!(refused("metric = { name = 'events.9999', at_most = 0 }").contains("events.9999"));
     for id in [26, 1069, 4102, 4319, 4320, 7023] {
@@ -231,7 +239,13 @@ fn what_cannot_happen_is_not_reported_as_done() {
 fn impossible_names_and_lookups_are_reported() {
     let mute = "[host.mute]\non = 'a'\nnbt = false\nnames = ['FOO#20']\n";
     let reported = warnings_of(&format!("{OFFICE}{mute}"));
-    assert_contains(&reported, &["`names` has no effect: NetBIOS is disabled on `mute`"]);
+    insta::assert_snapshot!(reported, @r"
+    warning: `names` has no effect: NetBIOS is disabled on `mute`
+      --> laboratory:17:1
+       |
+    17 | names = ['FOO#20']
+       | ^^^^^ remove this key, or remove `nbt = false`
+    ");
     let off =
         OFFICE.replace("host.client = { on = \"a\",", "host.client = { on = 'a', boot = 'off',");
     let step = "[[step]]\nat = '1h'\nlookup = { host = 'client', name = 'files' }\n";
@@ -268,15 +282,21 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
 fn a_violated_condition_says_what_was_found() {
     let knows =
         detail("server_knows = { server = 'wins', name = 'files', addresses = ['client'] }");
-    assert_contains(&knows, &[": wins has 10.1.0.", "(active, version"]);
+    insta::assert_snapshot!(
+        knows,
+        @"violated at 00:05:00 for 1 h 55 min: wins has 10.1.0.11 (active, version 9, owner wins)"
+    );
     let count = detail("record_count = { server = 'wins', at_most = 3 }");
-    assert_contains(&count, &[": wins has 11 records"]);
+    insta::assert_snapshot!(count, @"violated at 00:05:00 for 1 h 55 min: wins has 11 records");
     let lacks = detail("server_lacks = { server = 'wins', name = 'files' }");
-    assert_contains(&lacks, &[": wins has 10.1.0."]);
+    insta::assert_snapshot!(
+        lacks,
+        @"violated at 00:05:00 for 1 h 55 min: wins has 10.1.0.11 (active, version 9, owner wins)"
+    );
     let other = "[host.other]\non = 'a'\nwins = true\n";
     let uses =
         detail(&format!("current_server = {{ hosts = 'client', server = 'other' }}\n{other}"));
-    assert_contains(&uses, &[": client uses wins"]);
+    insta::assert_snapshot!(uses, @"violated at 00:05:00 for 1 h 55 min: client uses wins");
     let metric =
         "[[expect]]\nalways = 'it'\nmetric = { name = 'wins.positive_responses', at_most = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
@@ -297,7 +317,15 @@ fn values_of_a_host_without_a_registry_are_an_error() {
     let value =
         "registry_value = { on = \"client\", key = 'Software\\A', value = \"B\", data = 1 }";
     let text = format!("{OFFICE}{}", expect("always", value));
-    assert_contains(&errors_of(&text), &["`client` has no registry"]);
+    insta::assert_snapshot!(errors_of(&text), @r#"
+    error: `client` has no registry
+      --> case.toml:17:25
+       |
+    17 | registry_value = { on = "client", key = 'Software\A', value = "B", data = 1 }
+       |                         ^^^^^^^^ add a `registry` or a `service` to the host
+
+    1 error in 1 file
+    "#);
 }
 
 #[test]
@@ -330,5 +358,13 @@ fn more_members_than_a_list_holds_are_always_reported() {
     };
     assert_eq!(printers(25), "");
     let reported = printers(26);
-    assert_contains(&reported, &["PRINT has 26 members, but WINS stores at most 25 addresses"]);
+    insta::assert_snapshot!(reported, @r"
+    warning: PRINT has 26 members, but WINS stores at most 25 addresses for a name
+     --> laboratory:5:7
+      |
+    5 | [host.'printer-{1..26}']
+      |       ^^^^^^^^^^^^^^^^^ some of them will always be missing from the list
+      |
+      = note: see Q140064
+    ");
 }

@@ -81,7 +81,15 @@ fn old_names_work_everywhere_with_a_warning() {
     assert!(identity(old) == identity(expect("metric", "lookup.host_down")));
     assert_eq!(plan("host.law.on = 'lab'").notes, []);
     let both = errors("host.x = { on = 'lab', wins = { planted = [], injected_bugs = [] } }");
-    assert_contains(&both, &["both are given", "1 error in 1 file"]);
+    insta::assert_snapshot!(both, @r"
+    error: `planted` is the old name of `injected_bugs`, and both are given
+     --> t.toml:8:33
+      |
+    8 | host.x = { on = 'lab', wins = { planted = [], injected_bugs = [] } }
+      |                                 ^^^^^^^ remove `planted`
+
+    1 error in 1 file
+    ");
 }
 
 #[test]
@@ -109,7 +117,17 @@ fn alternative_spellings_give_the_same_world() {
         assert!(key(&format!(r"{root}\X\")) == key(r"Software\Classes\X"), "{root}");
     }
     let misspelled = errors("domain.corp = 'CORP'\nhost.x = { on = 'lab', nbt.domain = 'crop' }");
-    assert_contains(&misspelled, &["did you mean `corp`?"]);
+    insta::assert_snapshot!(misspelled, @r"
+    error: unknown domain `crop`
+     --> t.toml:9:37
+      |
+    9 | host.x = { on = 'lab', nbt.domain = 'crop' }
+      |                                     ^^^^^^ did you mean `corp`?
+      |
+      = note: domains: corp
+
+    1 error in 1 file
+    ");
 }
 
 #[test]
@@ -190,7 +208,15 @@ fn included_files_merge_and_keep_their_own_paths() {
         let found = load(&format!("include = '{name}'")).err().expect(name);
         assert_contains(&found, &[message, "1 error in 1 file"]);
     }
-    assert_contains(&errors("vary.include = ['a.toml']"), &["cannot be set or varied"]);
+    insta::assert_snapshot!(errors("vary.include = ['a.toml']"), @r"
+    error: `include` cannot be set or varied
+     --> t.toml:8:6
+      |
+    8 | vary.include = ['a.toml']
+      |      ^^^^^^^ write it in the scenario file
+
+    1 error in 1 file
+    ");
 }
 
 #[test]

@@ -114,12 +114,31 @@ fn a_message_leads_to_what_was_meant() {
                 link_down = 'wan'\n[[expect]]\nalways = 'few'\n\
                 metric = { name = 'fault.flap.failed_lookups', at_most = 9 }\n";
     let reported = refused(flap, &[]);
-    assert_contains(&reported, &["did you mean `fault.flap.1.failed_lookups`?"]);
+    insta::assert_snapshot!(reported, @r"
+    error: unknown metric `fault.flap.failed_lookups`
+      --> office:19:19
+       |
+    19 | metric = { name = 'fault.flap.failed_lookups', at_most = 9 }
+       |                   ^^^^^^^^^^^^^^^^^^^^^^^^^^^ did you mean `fault.flap.1.failed_lookups`?
+       |
+       = note: the pattern is `fault.LABEL.failed_lookups`; LABEL: flap.1
+       = note: `winstorm help metrics` lists and explains all metrics
+
+    1 error in 1 file
+    ");
     let reported = refused("", &["host.client.nbt={ node = 'b' }"]);
     assert_contains(&reported, &["did you mean `node_type`?"]);
     let design = "[vary.design]\nas-it-is = {}\nfast = { 'link.wan.delay' = '1ms' }\n";
     let reported = refused(design, &["vary.desing=fast"]);
-    assert_contains(&reported, &["did you mean `design`?", "1 error"]);
+    insta::assert_snapshot!(reported, @r"
+    error: `vary` has no entry `desing`
+     --> --set:1:1
+      |
+    1 | vary.desing=fast
+      | ^^^^^^^^^^^^^^^^ did you mean `design`?
+
+    1 error in 1 file
+    ");
 }
 
 #[test]

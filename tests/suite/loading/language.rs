@@ -2,7 +2,6 @@
 //! catalog and `explain`.
 
 use crate::lab::errors_of;
-use crate::support::assert_contains;
 use std::path::Path;
 use winstorm::plugins;
 use winstorm_language::grammar::{Kind, Spec};
@@ -237,5 +236,13 @@ fn errors_quote_the_file_exactly_and_tell_a_set_from_a_host() {
     };
     assert!(error(r"host.a.on = 'C:\xab'").contains(r"unknown subnet `C:\xab`"));
     let set = error("host.'a-{1..2}' = { on = 'lan', nbt.servers = ['a-*'] }");
-    assert_contains(&set, &["`a-*` is a set of hosts"]);
+    insta::assert_snapshot!(set, @r"
+    error: `a-*` is a set of hosts
+     --> case.toml:4:48
+      |
+    4 | host.'a-{1..2}' = { on = 'lan', nbt.servers = ['a-*'] }
+      |                                                ^^^^^ name exactly one host
+
+    1 error in 1 file
+    ");
 }

@@ -54,7 +54,10 @@ fn the_owner_of_a_group_is_the_node_that_has_it_online_for_services_and_values()
         "[[fault]]\nat = '00:10'\nservice_crash = { on = 'node-1', service = 'Inventory' }\n";
     let result = run_with(&[kill.to_string(), always("service", service)].concat());
     let broken = expectation(&result, "service", Verdict::Fail);
-    assert_contains(&broken.detail, &["Inventory is not running on node-1"]);
+    insta::assert_snapshot!(
+        broken.detail,
+        @"violated at 00:10:00 for 6.538 s (Inventory stops on node-1): Inventory is not running on node-1"
+    );
 }
 
 #[test]

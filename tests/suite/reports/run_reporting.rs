@@ -267,9 +267,9 @@ databases_agree = ["wins-a", "wins-b"]
     );
     let result = run(&text);
     let detail = &result.expectations[0].detail;
-    assert_contains(
+    insta::assert_snapshot!(
         detail,
-        &["the servers disagree on CLIENT-N1<00>", "wins-a has 10.1.0.", "owner wins-a)"],
+        @"not reached by the deadline (01:00:00) or afterward; the servers disagree on CLIENT-N1<00>: wins-a has 10.1.0.11 (active, version 7, owner wins-a), wins-b has no such record"
     );
     assert_contains(detail, &["wins-b has no such record"]);
 }
@@ -315,10 +315,26 @@ host.client = {{ on = "office", nbt = {{ servers = ["a"] }} }}
     let right = [format!("partners = ['b'], {both}"), format!("partners = ['a'], {both}")];
     assert_eq!(servers(&right[0], &right[1]), "");
     let one_way = servers("pull_from = ['b'], pull_interval = '30min'", "");
-    assert_contains(&one_way, &["Q137849"]);
+    insta::assert_snapshot!(one_way, @r#"
+    warning: a pulls from b, which does not list it as a partner
+     --> laboratory:5:6
+      |
+    5 | host.a = { on = "office", wins = { pull_from = ['b'], pull_interval = '30min' } }
+      |      ^ the pulls will be refused; configure the partnership on both servers
+      |
+      = note: see Q137849
+    "#);
     let mapping = "statics = [{ name = 'CLIENT', addresses = ['10.1.0.99'] }]";
     let mapped = servers(mapping, "");
-    assert_contains(&mapped, &["Q217199"]);
+    insta::assert_snapshot!(mapped, @r#"
+    warning: CLIENT has a static mapping on a, but also registers itself
+     --> laboratory:5:6
+      |
+    5 | host.a = { on = "office", wins = { statics = [{ name = 'CLIENT', addresses = ['10.1.0.99'] }] } }
+      |      ^ its registration will be rejected if its address changes; delete the mapping
+      |
+      = note: see Q217199
+    "#);
 }
 
 #[test]
@@ -338,10 +354,28 @@ host.client = { on = "office", nbt = { servers = ["wins"] } }
     let step = |what: &str| reported(&format!("[[step]]\nat = '5min'\n{what}\n"));
     let fault = |what: &str| reported(&format!("[[fault]]\nat = '5min'\nlasts = '1min'\n{what}\n"));
     let release = step("release = { on = 'client', name = 'SERVICE' }");
-    assert_contains(&release, &["`client` never owns SERVICE"]);
+    insta::assert_snapshot!(release, @r"
+    warning: this step has no effect: `client` never owns SERVICE<20>
+     --> laboratory:9:1
+      |
+    9 | [[step]]
+      | ^^^^^^^^ add a step that registers the name on that host, or release a different name
+    ");
     assert_eq!(step("release = { on = 'client', name = 'CLIENT' }"), "");
     let slow = fault("slow_disk = { on = 'client', factor = 10 }");
-    assert_contains(&slow, &["never write to a disk"]);
+    insta::assert_snapshot!(slow, @r"
+    warning: this fault has no effect because these hosts never write to a disk
+     --> laboratory:9:1
+      |
+    9 | [[fault]]
+      | ^^^^^^^^^ choose a server, or a host with a `registry` or a `service`
+    ");
     let cut = fault("link_down = 'cable'");
-    assert_contains(&cut, &["one side of the link has no hosts"]);
+    insta::assert_snapshot!(cut, @r"
+    warning: this fault has no effect: one side of the link has no hosts
+     --> laboratory:9:1
+      |
+    9 | [[fault]]
+      | ^^^^^^^^^ no packets cross this link
+    ");
 }

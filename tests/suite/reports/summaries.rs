@@ -43,7 +43,11 @@ fn every_metric_has_a_distinct_title() {
         assert!(seen.insert(title.to_lowercase()), "two metrics have the title {title}");
     }
     let listed = output_of(0, &["help", "metrics", "lookup.within_1s"]);
-    assert_contains(&listed, &["Lookups answered within 1 s\n", "% · higher is better"]);
+    insta::assert_snapshot!(listed, @r"
+    Lookups answered within 1 s
+        lookup.within_1s · % · higher is better
+        The percentage of all lookups that got a correct answer within 1 s.
+    ");
 }
 
 #[test]

@@ -353,7 +353,10 @@ fn the_fix_covers_guesses_that_matter_only_together() {
     let guesses =
         guess("the system", "'host.press.profile' = 'nt40'") + &guess("the device", silent);
     let retired = retire(0, &[&site, near, &press().replace("ARCHIVE", "NEAR"), &guesses], &[]);
-    assert_contains(retired.step("LMHOSTS")["guess"].as_str().unwrap(), &[", together with "]);
+    insta::assert_snapshot!(
+        retired.step("LMHOSTS")["guess"].as_str().unwrap(),
+        @"the system, together with the device (to settle it: a visit)"
+    );
 }
 
 #[test]
@@ -381,7 +384,10 @@ fn without_a_capture_the_names_that_only_wins_knows_are_added_too() {
     let site = SITE.replace("\"bind\"", "\"windows\"");
     let retired = retire(5, &[&site, &lookups("pc-1", "PC-2#20"), estimated], &[]);
     let step = retired.step("Add archive, label_printer, ns to the zone corp.example");
-    assert_contains(step["guess"].as_str().unwrap(), &["no client needs these names"]);
+    insta::assert_snapshot!(
+        step["guess"].as_str().unwrap(),
+        @"that no client needs these names (to settle it: a packet capture)"
+    );
 }
 
 #[test]
@@ -457,9 +463,9 @@ fn an_imported_network_ends_with_its_fix() {
         &output_of(0, &["run", &file, "--set", "vary.plan=switch-off"]),
         &["winstorm retire"],
     );
-    assert_contains(
-        &output_of(2, &["retire", &file, "--plan", "unchanged"]),
-        &["nothing to retire"],
+    insta::assert_snapshot!(
+        output_of(2, &["retire", &file, "--plan", "unchanged"]),
+        @"error: there is nothing to retire: the plan needs `impact.since` and a step `stop_wins`, `netbios_off` or `llmnr_off`; use --plan to choose another plan"
     );
 }
 
@@ -581,7 +587,10 @@ fn a_server_that_only_a_guess_keeps_labels_the_steps_of_its_clients() {
     let press = press().replace("w10", "samba").replace("['wins']", "['wins', '10.0.1.9']");
     let other = guess("the names", "'workload.pressARCHIVE20.lookups.names' = ['OLD PC#20']");
     let retired = retire(0, &[&site, &press, &other], &[]);
-    assert_contains(retired.step("Use only")["guess"].as_str().unwrap(), &["the names"]);
+    insta::assert_snapshot!(
+        retired.step("Use only")["guess"].as_str().unwrap(),
+        @"the names (to settle it: a visit)"
+    );
     assert!(!retired.checklist.contains("stopped servers"), "{}", retired.checklist);
 }
 

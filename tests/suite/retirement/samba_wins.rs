@@ -126,16 +126,44 @@ fn explain_names_the_server() {
 #[test]
 fn nmbd_has_no_partners() {
     let text = partners("1h", "software = 'nmbd'");
-    assert_contains(&errors_of(&text), &["`a` runs Samba's nmbd, which cannot replicate"]);
+    insta::assert_snapshot!(errors_of(&text), @r#"
+    error: `a` runs Samba's nmbd, which cannot replicate
+      --> case.toml:11:22
+       |
+    11 | wins = { partners = ['b'], software = 'nmbd' }
+       |                      ^^^ if `a` is a domain controller, set `wins.software = "samba-ad"`
+
+    1 error in 1 file
+    "#);
     let one_sided = partners("1h", "").replace("partners = ['a']", "");
-    assert_contains(&errors_of(&one_sided), &["`b` runs Samba's nmbd", "samba-ad"]);
+    insta::assert_snapshot!(errors_of(&one_sided), @r#"
+    error: `b` runs Samba's nmbd, which cannot replicate
+      --> case.toml:11:22
+       |
+    11 | wins = { partners = ['b'] }
+       |                      ^^^ if `b` is a domain controller, set `wins.software = "samba-ad"`
+
+    1 error in 1 file
+    "#);
 }
 
 #[test]
 fn only_windows_has_lower_limits() {
     let keys = "renewal_interval = '10s', extinction_interval = '40min', push_after_changes = 1";
     let text = partners("1h", keys);
-    assert_contains(&warnings_of(&text), &["keeps a name for 10 s, but does not tell its clients"]);
+    insta::assert_snapshot!(warnings_of(&text), @r"
+    warning: a keeps a name for 10 s, but does not tell its clients
+     --> laboratory:5:7
+      |
+    5 | [host.a]
+      |       ^ Windows clients refresh too late, so their names expire; raise `ttl_max`
+
+    warning: b keeps a name for 10 s, but does not tell its clients
+      --> laboratory:12:7
+       |
+    12 | [host.b]
+       |       ^ Windows clients refresh too late, so their names expire; raise `ttl_max`
+    ");
     assert_contains(&errors_of(&text.replace("samba", "w2k3")), &["minimum is 20", "40 min"]);
 }
 
@@ -144,7 +172,21 @@ fn settings_that_samba_lacks_are_reported() {
     let text = partners("1h", "pull_retries = 1")
         .replace("partners = ['a']", "push_to = [{ host = 'a', only_dynamic = true }]");
     let warnings = warnings_of(&text);
-    assert_contains(&warnings, &["`only_dynamic` has no effect", "`pull_retries` has no effect"]);
+    insta::assert_snapshot!(warnings, @r"
+    warning: `pull_retries` has no effect: `pull_retry_step` is set
+      --> laboratory:11:28
+       |
+    11 | wins = { partners = ['b'], pull_retries = 1 }
+       |                            ^^^^^^^^^^^^
+       |
+       = note: also in line 18
+
+    warning: `only_dynamic` has no effect: Samba has no such setting
+      --> laboratory:18:35
+       |
+    18 | wins = { push_to = [{ host = 'a', only_dynamic = true }], pull_retries = 1 }
+       |                                   ^^^^^^^^^^^^
+    ");
 }
 
 #[test]
@@ -202,7 +244,19 @@ fn a_static_record_that_stops_replication_is_reported_but_violates_no_invariant(
            [[step]]\nat = '90min'\nlookup = { host = 'pc', name = 'files' }\n\
            [[expect]]\nalways = 'sound'\ninvariants_hold = true\n\
            [[expect]]\nalways = 'found'\nlookup_success.at_least = '100%'\n";
-    assert_contains(&warnings_of(&text), &["b will not replicate from a"]);
+    insta::assert_snapshot!(warnings_of(&text), @r"
+    warning: b will not replicate from a, because Samba aborts every pull at the first static record
+      --> laboratory:12:7
+       |
+    12 | [host.b]
+       |       ^ add static records without a `versionID` (`sends_statics = false`)
+
+    warning: `host` has been renamed to `on`
+      --> laboratory:33:12
+       |
+    33 | lookup = { host = 'pc', name = 'files' }
+       |            ^^^^ write `on`
+    ");
     let result = lab::run(&text);
     assert!(lab::holds(&result, "sound") && !lab::holds(&result, "found"));
     let stops = result.notable.iter().filter(|it| it.what.contains("static record PRN<20> of a"));
@@ -236,8 +290,17 @@ fn dns_proxy_is_reported_as_not_simulated() {
     let dns =
         "[host.dns]\non = 'one'\nprofile = 'w2019'\ndns_server.zones = [{ name = 'a.example' }]\n";
     let plan = lab::plan(&(lone("") + dns));
-    assert_contains(&plan.impact_caveats.concat(), &["`dns proxy` on a is not simulated"]);
-    assert_contains(&warnings_of(&(lone("") + dns)), &["`dns proxy` on a is not simulated"]);
+    insta::assert_snapshot!(
+        plan.impact_caveats.concat(),
+        @"`dns proxy` on a is not simulated: in reality, its clients also resolve names that only DNS has, and lose them with WINS unless they query DNS themselves"
+    );
+    insta::assert_snapshot!(warnings_of(&(lone("") + dns)), @r"
+    warning: `dns proxy` on a is not simulated: in reality, its clients also resolve names that only DNS has, and lose them with WINS unless they query DNS themselves
+     --> laboratory:4:7
+      |
+    4 | [host.a]
+      |       ^ add such names to `statics`, and set `wins.dns_proxy = false`
+    ");
     assert!(!warnings_of(&(lone("dns_proxy = false") + dns)).contains("dns proxy"));
 }
 

@@ -41,7 +41,35 @@ fn the_plan_lists_each_domain_with_a_fault_that_takes_it_out() {
 #[test]
 fn an_unknown_name_is_an_error() {
     let errors = |fault| errors_of(&with_fault(fault));
-    assert_contains(&errors("switch_down = 'sw-2'"), &["unknown switch `sw-2`", "sw-1"]);
-    assert_contains(&errors("crash = 'power sw-1'"), &["unknown power supply `sw-1`"]);
-    assert_contains(&errors("switch_down = []"), &["at least one"]);
+    insta::assert_snapshot!(errors("switch_down = 'sw-2'"), @r"
+    error: unknown switch `sw-2`
+      --> case.toml:10:15
+       |
+    10 | switch_down = 'sw-2'
+       |               ^^^^^^ did you mean `sw-1`?
+       |
+       = note: defined: sw-1
+
+    1 error in 1 file
+    ");
+    insta::assert_snapshot!(errors("crash = 'power sw-1'"), @r"
+    error: unknown power supply `sw-1`
+      --> case.toml:10:9
+       |
+    10 | crash = 'power sw-1'
+       |         ^^^^^^^^^^^^
+       |
+       = note: defined: rack 1, rack 2
+
+    1 error in 1 file
+    ");
+    insta::assert_snapshot!(errors("switch_down = []"), @r"
+    error: expected at least one switch
+      --> case.toml:10:15
+       |
+    10 | switch_down = []
+       |               ^^
+
+    1 error in 1 file
+    ");
 }

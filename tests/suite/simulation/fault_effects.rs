@@ -6,7 +6,6 @@ use crate::lab::{
     warnings_of,
 };
 use crate::reports::cluster_reports::{BASE as CLUSTER, last_reported};
-use crate::support::assert_contains;
 use crate::support::files::read_file;
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::RunResult;
@@ -269,7 +268,15 @@ fn loss_in_bursts_defeats_retransmissions() {
     let failed = |keys| figure(&run(&with(keys)), "lookup.failed");
     let (single, bursts) = (failed("odds = '5%'"), failed("odds = '5%', burst = 10"));
     assert!(bursts > 3.0 * single, "{single} and {bursts} of 1,000 lookups");
-    assert_contains(&errors_of(&with("odds = '80%', burst = 3")), &["can be at most 3/4"]);
+    insta::assert_snapshot!(errors_of(&with("odds = '80%', burst = 3")), @r"
+    error: bursts of 3 packets cannot lose 80% of all packets
+      --> case.toml:12:45
+       |
+    12 | loss = { on = 'user', odds = '80%', burst = 3 }
+       |                                             ^ at least one packet passes between two bursts, so `odds` can be at most 3/4
+
+    1 error in 1 file
+    ");
 }
 
 #[test]
@@ -285,7 +292,19 @@ fn slow_host_multiplies_processing_times_while_it_lasts() {
     assert!(!is_fast("from = '1h 3min'\nuntil = '1h 9min'"), "a query takes 150 ms");
     assert!(is_fast("from = '1h 11min'"));
     let fault = "[[fault]]\nat = '1h'\nslow_host = { hosts = ['wins-a', 'files'], factor = 2 }";
-    assert_contains(&warnings_of(&format!("{SITES}{fault}")), &["no effect on `files`"]);
+    insta::assert_snapshot!(warnings_of(&format!("{SITES}{fault}")), @r"
+    warning: this fault has no effect on `files`, which uses no processor time
+      --> laboratory:38:1
+       |
+    38 | [[fault]]
+       | ^^^^^^^^^ only some servers have a simulated processor; use `delay` for other hosts
+
+    warning: `hosts` has been renamed to `on`
+      --> laboratory:40:15
+       |
+    40 | slow_host = { hosts = ['wins-a', 'files'], factor = 2 }
+       |               ^^^^^ write `on`
+    ");
 }
 
 #[test]

@@ -267,7 +267,17 @@ expect = [
 fn an_unknown_service_is_reported_with_the_known_ones() {
     let fault = "fault = [{ at = '1min', service_crash = { on = 'server', service = 'Spooler' } }]";
     let errors = errors_of(&scenario(&format!("{SERVICES}{fault}")));
-    assert_contains(&errors, &["has no service `Spooler`", "Wins", "DHCPServer", "DNS", "Own"]);
+    insta::assert_snapshot!(errors, @r"
+    error: host `server` has no service `Spooler`
+      --> case.toml:13:68
+       |
+    13 | fault = [{ at = '1min', service_crash = { on = 'server', service = 'Spooler' } }]
+       |                                                                    ^^^^^^^^^
+       |
+       = note: services of this host: Wins, Browser, DNS, DHCPServer, Own
+
+    1 error in 1 file
+    ");
 }
 
 #[test]
@@ -303,7 +313,15 @@ step = [{{ at = '5min', lookup = {{ on = 'pc', name = 'OLD#1C' }} }}]"
         )))
     };
     assert_eq!(warnings("domain-name"), "");
-    assert_contains(&warnings("internet-group"), &["kind = \"domain-name\"", "nt351"]);
+    insta::assert_snapshot!(warnings("internet-group"), @r#"
+    warning: no host in this scenario ever owns `OLD#1C`
+     --> laboratory:7:53
+      |
+    7 | step = [{ at = '5min', lookup = { on = 'pc', name = 'OLD#1C' } }]
+      |                                                     ^^^^^^^^ a host with `nbt.role = "pdc"` or `"bdc"` registers this name for its domain; for the static internet group of Q140064, write `kind = "domain-name"` in the mapping or use the profile `nt351`
+      |
+      = note: every lookup of this name will fail
+    "#);
 }
 
 #[test]

@@ -300,7 +300,19 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     };
     let (code, printed) = run(&["--registry", "app"]);
     assert_eq!(code, Some(0), "{printed}");
-    assert_contains(&printed, &["warning: `LogFilePath` is not simulated"]);
+    insta::assert_snapshot!(printed, @r#"
+    warning: `Odd` is not simulated: it is stored but has no effect
+     --> a.reg:3:1
+      |
+    3 | "Odd"=hex(b):01
+      | ^^^^^^^^^^^^^^^
+
+    warning: `LogFilePath` is not simulated: it is stored but has no effect
+     --> a.reg:4:1
+      |
+    4 | "LogFilePath"="%A%"
+      | ^^^^^^^^^^^^^^^^^^^ the database has a fixed location on the simulated disk
+    "#);
     let out = folder.0.path().join("out");
     assert!(out.join("registry/app.reg").exists() && !out.join("registry/client.reg").exists());
     let mut registry = Registry::new();
@@ -315,7 +327,21 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     assert_eq!(again, registry);
     let (code, printed) = run(&["--registry", "client"]);
     assert_eq!(code, Some(2));
-    assert_contains(&printed, &["--registry client: the host has no registry"]);
+    insta::assert_snapshot!(printed, @r#"
+    warning: `Odd` is not simulated: it is stored but has no effect
+      --> a.reg:19:1
+       |
+    19 | "Odd"=hex(b):01
+       | ^^^^^^^^^^^^^^^
+
+    warning: `LogFilePath` is not simulated: it is stored but has no effect
+      --> a.reg:17:1
+       |
+    17 | "LogFilePath"=hex(2):25,00,41,00,25,00,00,00
+       | ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^ the database has a fixed location on the simulated disk
+
+    error: --registry client: the host has no registry; add `registry` or `service` to the host
+    "#);
     // The notes are included in the machine-readable output.
     let summary = read_file(out.join("summary.json"));
     let summary: serde_json::Value = serde_json::from_str(&summary).expect("JSON");

@@ -122,5 +122,13 @@ fn why_names_the_restore() {
 #[test]
 fn the_image_must_precede_the_fault() {
     let errors = errors_of(&OFFICE.replace("\"10min\"", "'20min'"));
-    assert_contains(&errors, &["the image must be taken before the fault begins"]);
+    insta::assert_snapshot!(errors, @r#"
+    error: the image must be taken before the fault begins
+      --> case.toml:11:36
+       |
+    11 | restore = { on = "server", image = '20min' }
+       |                                    ^^^^^^^ the fault can begin at 00:20:00.000
+
+    1 error in 1 file
+    "#);
 }
