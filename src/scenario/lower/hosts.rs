@@ -397,7 +397,9 @@ impl PlanBuilder<'_> {
         for Readdressing { written, merged, hosts, kept } in &changes {
             let is_automatic =
                 written.get(HostKeys::ADDRESS).is_none() && !self.is_leased(merged.node.keys());
+            let obtains_address = self.obtains_address(merged.node.keys());
             for host in hosts.iter().map(|host| host.index()) {
+                self.plan.hosts[host].obtains_address = obtains_address;
                 let (subnet, owner) = self.owner_of(host);
                 if is_automatic
                     && self.plan.hosts[host].address.is_unspecified()

@@ -356,6 +356,18 @@ fn a_member_changes_only_the_addresses_that_it_overrides() {
 }
 
 #[test]
+fn an_override_decides_whether_a_member_obtains_its_address() {
+    for (template, member, expected) in [
+        ("on = 'lab'", "dhcp = true", "n-2"),
+        ("on = 'lab', dhcp = true", "address = '10.2.0.99'", "n-1"),
+    ] {
+        let found = plan(&format!("host.'n-{{1..2}}' = {{ {template} }}\nhost.n-2.{member}"));
+        let clients = found.hosts.iter().filter(|host| host.obtains_address);
+        assert_eq!(Vec::from_iter(clients.map(|host| host.name.as_str())), [expected]);
+    }
+}
+
+#[test]
 fn members_are_described_and_removed_correctly() {
     let split = plan("host.client-3.service.z = {}");
     let names = Vec::from_iter(split.groups.iter().map(|group| &*group.name));
