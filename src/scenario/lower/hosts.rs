@@ -325,8 +325,8 @@ impl PlanBuilder<'_> {
         for TemplateEntry { table, hosts } in &templates {
             self.interfaces(table, hosts, Addressing::Written, &[]);
         }
-        self.assign_router_addresses();
         self.index_address_pools();
+        self.assign_router_addresses();
         self.assign_remaining_addresses(&templates);
         for TemplateEntry { table, hosts } in &templates {
             self.interfaces(table, hosts, Addressing::Automatic, &[]);

@@ -421,11 +421,24 @@ impl PlanBuilder<'_> {
         for RouterPlan { name, attached, .. } in &mut routers {
             for (on, address) in attached.iter_mut().filter(|(_, address)| address.is_unspecified())
             {
-                let owner = AddressOwner::Other(format!("router `{name}`").into());
-                *address = self.take_free(*on, 1, owner).unwrap_or(*address);
+                *address = self.take_router_address(*on, name).unwrap_or(*address);
             }
         }
         self.plan.routers = routers;
+    }
+
+    /// Assigns the lowest free address of `subnet` to the router `name`, outside the address pools
+    /// if possible. Returns `None` if the subnet is full.
+    fn take_router_address(&mut self, subnet: SubnetId, name: &str) -> Option<Ipv4Addr> {
+        let owner = || AddressOwner::Other(format!("router `{name}`").into());
+        if let Some(address) = self.take_free(subnet, 1, owner()) {
+            return Some(address);
+        }
+        // A pool may span the whole subnet, and leave room for the router by an exclusion.
+        let pools = std::mem::take(&mut self.address_pools);
+        let address = self.take_free(subnet, 1, owner());
+        self.address_pools = pools;
+        address
     }
 }
 

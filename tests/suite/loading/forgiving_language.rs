@@ -368,6 +368,23 @@ fn an_override_decides_whether_a_member_obtains_its_address() {
 }
 
 #[test]
+fn an_automatic_router_address_avoids_dhcp_ranges_if_it_can() {
+    for (last, expected) in [("10.1.0.9", "10.1.0.10"), ("10.1.0.254", "10.1.0.1")] {
+        let text = format!(
+            "title = 't'
+             duration = '1h'
+             subnet = {{ a = '10.1.0.0/24', b = '10.2.0.0/24' }}
+             router.r.on = ['a', 'b']
+             host.d.on = 'b'
+             host.d.dhcp_server.scopes = [{{ subnet = 'a', range = '10.1.0.1..{last}' }}]"
+        );
+        let found = load_at(Path::new("t.toml"), &text, &[], &[]).unwrap().plan;
+        let (_, address) = found.routers[0].attached[0];
+        assert_eq!(address.to_string(), expected);
+    }
+}
+
+#[test]
 fn members_are_described_and_removed_correctly() {
     let split = plan("host.client-3.service.z = {}");
     let names = Vec::from_iter(split.groups.iter().map(|group| &*group.name));
