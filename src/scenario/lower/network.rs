@@ -421,7 +421,10 @@ impl PlanBuilder<'_> {
         for RouterPlan { name, attached, .. } in &mut routers {
             for (on, address) in attached.iter_mut().filter(|(_, address)| address.is_unspecified())
             {
-                *address = self.take_router_address(*on, name).unwrap_or(*address);
+                match self.take_router_address(*on, name) {
+                    Some(free) => *address = free,
+                    None => self.refuse_router_without_address(*on, name),
+                }
             }
         }
         self.plan.routers = routers;
@@ -439,6 +442,19 @@ impl PlanBuilder<'_> {
         let address = self.take_free(subnet, 1, owner());
         self.address_pools = pools;
         address
+    }
+
+    /// Reports that `subnet` has no address left for `router`.
+    fn refuse_router_without_address(&mut self, subnet: SubnetId, router: &str) {
+        let SubnetPlan { name, prefix, .. } = &self.plan.subnets[subnet.index()];
+        // An unspecified network is the placeholder for an invalid one, which has been reported.
+        if prefix.network().is_unspecified() {
+            return;
+        }
+        // The error points at the subnet, because a router that a link implies has no entry.
+        let span = self.scenario.subnet.key_span(name).expect("every subnet has an entry");
+        let message = format!("subnet `{name}` ({prefix}) is full");
+        self.out.refuse(span, message, format!("no address is left for router `{router}`"));
     }
 }
 

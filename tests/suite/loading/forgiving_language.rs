@@ -385,6 +385,17 @@ fn an_automatic_router_address_avoids_dhcp_ranges_if_it_can() {
 }
 
 #[test]
+fn a_subnet_without_room_for_its_router_is_refused() {
+    let text = "title = 't'
+        duration = '1h'
+        subnet = { a = '10.1.0.0/30', b = '10.2.0.0/24' }
+        router.r.on = ['a', 'b']
+        host.'pc-{1..2}' = { on = 'a', address = '10.1.0.1' }";
+    let found = load_at(Path::new("t.toml"), text, &[], &[]).err().expect("an error");
+    assert_contains(&found, &["subnet `a` (10.1.0.0/30) is full", "router `r`"]);
+}
+
+#[test]
 fn members_are_described_and_removed_correctly() {
     let split = plan("host.client-3.service.z = {}");
     let names = Vec::from_iter(split.groups.iter().map(|group| &*group.name));
