@@ -425,6 +425,10 @@ fn kind_number(node: &Item) -> Option<u32> {
 /// Parses hexadecimal bytes such as `0a ff`, with or without spaces.
 fn hex(text: &str) -> Option<Vec<u8>> {
     let digits: Vec<u8> = text.bytes().filter(|b| !b.is_ascii_whitespace()).collect();
+    // `from_str_radix` alone would accept a sign, as in `+f`.
+    if !digits.iter().all(u8::is_ascii_hexdigit) {
+        return None;
+    }
     let pair = |pair: &[u8]| {
         let text = std::str::from_utf8(pair).ok().filter(|t| t.len() == 2)?;
         u8::from_str_radix(text, 16).ok()

@@ -483,3 +483,11 @@ fn a_member_of_a_template_inherits_the_required_keys_of_nested_tables() {
         assert_eq!(result.is_ok(), is_valid, "{setting}: {result:?}");
     }
 }
+
+#[test]
+fn a_sign_is_not_a_hexadecimal_digit() {
+    let step = r"[[step]]
+        at = '1min'
+        set_registry = { on = 'last', key = 'Software\X', value = 'v', data.hex = '+f' }";
+    assert_contains(&errors(step), &["REG_DWORD"]);
+}
