@@ -173,7 +173,7 @@ impl Case<'_, '_> {
 
         let backs_off = self.profile(to).pull_retry_step.is_some();
         let retry = match (self.pull_interval(from, to), next_pull.map(clock)) {
-            (Some(_), Some(next)) if backs_off => {
+            (_, Some(next)) if backs_off => {
                 format!("is retried after a growing delay, at {next}")
             }
             (Some(every), Some(next)) => {
