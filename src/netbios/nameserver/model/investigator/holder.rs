@@ -346,6 +346,11 @@ impl Case<'_, '_> {
             return true;
         }
         let who = self.inquiry.name(host);
+        // Such a name is never sent to a server, so there is no failed attempt and no retry.
+        if nbt.resolves_as(&name) == NodeType::B {
+            let summary = format!("{who} registers {name} only by broadcast, and never with WINS.");
+            return self.report(reason(host, Setting, "nbt.b-node", summary));
+        }
         let servers = nbt.server_list();
         let consequence = format!("{who} could not register {name} with WINS.");
         if servers.iter().any(|&server| self.server_silent(host, server, self.at, &consequence)) {
