@@ -8,14 +8,16 @@
 //! answer.
 
 use super::case::{Case, Holder, Reason, clock, reason};
-use super::lookup::Attempt;
+use super::lookup::{Attempt, maps_name};
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::questions::ExpectedAnswer;
 use crate::nbt::{NameState, NbtProfile};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{NameKind, NameRecord, WinsProfile};
+use crate::wire::lmhosts::{LmhostsLine, read_lines};
 use std::net::Ipv4Addr;
+use winstorm_language::document::{Item, Toml, quoted_list};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{FailedLookup, MissingName};
@@ -134,15 +136,31 @@ impl<'a> Case<'a, '_> {
         let setting = self.nbt_setting(client, ClientKeys::LMHOSTS, None);
         let mut corrected = None;
         // Only lines that the scenario lists can be corrected, and not those of a file.
-        if let Some(lines) = &setting.value
-            && lines.starts_with('[')
+        if let Some(Item { value: Toml::List(items), .. }) = self.plan.source.get(&setting.path)
             && let Some(owner) = owner
         {
             let right = owner.nbt.address();
-            // The space keeps 10.0.0.1 from matching the start of 10.0.0.10.
-            corrected = Some(lines.replace(&format!("{address} "), &format!("{right} ")));
+            let mut lines = Vec::new();
+            for line in items.iter().filter_map(Item::text).flat_map(str::lines) {
+                // The same address may be right for the names on other lines.
+                if self.lmhosts_address(line, name) == Some(address) {
+                    lines.push(line.replacen(&address.to_string(), &right.to_string(), 1));
+                } else {
+                    lines.push(line.to_string());
+                }
+            }
+            corrected = Some(quoted_list(lines));
         }
         cause.fix(setting, corrected)
+    }
+
+    /// Returns the address that one `line` of an LMHOSTS file gives for `name`, if any.
+    fn lmhosts_address(&self, line: &str, name: NetbiosName) -> Option<Ipv4Addr> {
+        let (_, parsed) = read_lines(line.as_bytes(), self.plan.code_page).ok()?.pop()?;
+        match parsed {
+            Ok(LmhostsLine::Mapping(mapping)) if maps_name(&mapping, name) => Some(mapping.address),
+            _ => None,
+        }
     }
 
     /// Returns a cause that blames the lifetime of the client's name cache.

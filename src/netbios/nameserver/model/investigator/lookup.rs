@@ -26,6 +26,7 @@ use crate::nbt::model::resolver::ResolverHook;
 use crate::nbt::{NameState, NbtClient, NbtProfile};
 use crate::wins::NameRecord;
 use crate::wins::model::plan::WinsPlanExt;
+use crate::wire::lmhosts::LmhostsMapping;
 use std::net::Ipv4Addr;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
@@ -194,11 +195,7 @@ impl<'a> Case<'a, '_> {
         address: Option<Ipv4Addr>,
     ) -> bool {
         nbt.config().lmhosts.iter().flat_map(|file| file.mappings()).any(|line| {
-            let is_any_suffix = !line.exact && !name.suffix().is_domain_suffix();
-            let is_named =
-                if is_any_suffix { line.name.base() == name.base() } else { line.name == name };
-            (is_named || [line.keywords.domain, line.keywords.group].contains(&Some(name)))
-                && address.is_none_or(|address| address == line.address)
+            maps_name(&line, name) && address.is_none_or(|address| address == line.address)
         })
     }
 
@@ -698,4 +695,11 @@ impl<'a> Case<'a, '_> {
             }
         }
     }
+}
+
+/// Returns whether the LMHOSTS entry `line` gives an address for `name`.
+pub(super) fn maps_name(line: &LmhostsMapping, name: NetbiosName) -> bool {
+    let is_any_suffix = !line.exact && !name.suffix().is_domain_suffix();
+    let is_named = if is_any_suffix { line.name.base() == name.base() } else { line.name == name };
+    is_named || [line.keywords.domain, line.keywords.group].contains(&Some(name))
 }
