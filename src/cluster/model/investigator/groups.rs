@@ -417,13 +417,19 @@ impl Case<'_, '_> {
         let history = self.history;
         let mut before_end =
             history.on(node).filter(|event| outage.until.is_none_or(|end| event.at <= end));
-        let booted = before_end.rfind(|event| event.kind == NodeEventKind::Booted)?;
+        let booted = before_end.clone().rfind(|event| event.kind == NodeEventKind::Booted)?;
         let mut during = history.events().filter(|event| outage.contains(event.at));
         if let Some(departure) = during.rfind(|event| event.is_departure() && !event.has_member) {
             return self.departure(departure);
         }
-        let started = history.on(node).rfind(|event| event.kind == NodeEventKind::Service(Up));
-        self.late_start(node, booted.at, started.map(|event| event.at))
+        let started = before_end.rfind(|event| event.kind == NodeEventKind::Service(Up));
+        // Once the node has become a member, a later isolation says nothing about this start.
+        let became_member = history.on(node).rfind(|event| {
+            event.is(ClusterObservation::Formed) || event.is(ClusterObservation::Joined)
+        });
+        let unfinished =
+            started.filter(|start| became_member.is_none_or(|event| event.at < start.at));
+        self.late_start(node, booted.at, unfinished.map(|event| event.at))
     }
 
     /// Blames the regroup timers. `effect` is a sentence without a period that states the delay.

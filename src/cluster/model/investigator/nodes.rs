@@ -169,7 +169,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why a node that booted at `booted` was not a member sooner. `started` is the time
-    /// at which its cluster service last started, if it has.
+    /// at which its cluster service started, if that start may still be waiting to join.
     pub(super) fn late_start(
         &mut self,
         node: NodeId,
