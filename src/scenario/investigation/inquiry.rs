@@ -163,6 +163,14 @@ impl<'a> Inquiry<'a> {
         self.findings.causes.get_mut(known)
     }
 
+    /// Returns whether [`Inquiry::ask`] would find a cause for `question`, and records nothing.
+    pub fn has_cause(&mut self, question: &dyn Any) -> bool {
+        let recorded = std::mem::take(&mut self.findings);
+        let has_cause = self.ask(question).is_some();
+        self.findings = recorded;
+        has_cause
+    }
+
     /// Puts `question` to every history, even after one has found a cause.
     pub fn ask_all(&mut self, question: &dyn Any) {
         super::causes::answer(question, self);

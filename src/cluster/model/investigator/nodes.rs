@@ -394,13 +394,25 @@ impl Case<'_, '_> {
             }
             _ => false,
         };
-        let cause = match self.inquiry.ask(&Unreachable { from, to, port, since, until }) {
+        let has_lost_contact = history.on(node).any(lost_contact);
+        let question = Unreachable { from, to, port, since, until };
+        if !has_lost_contact && self.inquiry.has_cause(&question) {
+            // One working network is enough for heartbeats.
+            for other in config.internal_networks().skip(1) {
+                if let Some(to) = config.node(peer)?.addresses[usize::from(other.0)]
+                    && !self.inquiry.has_cause(&Unreachable { to, ..question })
+                {
+                    return None;
+                }
+            }
+        }
+        let cause = match self.inquiry.ask(&question) {
             Some(cause) => {
                 cause.summary =
                     format!("{name} cannot reach {peer_name} and {outcome}. {}", cause.summary);
                 cause
             }
-            None if history.on(node).any(lost_contact) => {
+            None if has_lost_contact => {
                 let summary =
                     format!("{name} received no heartbeats from {peer_name} and {outcome}.");
                 self.inquiry.stopped(from, Event, "cluster.heartbeats-lost", summary)

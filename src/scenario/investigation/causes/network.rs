@@ -181,14 +181,21 @@ impl<'a> Route<'a> {
     /// Reports the cause and returns `true` if a protocol's own fault has disconnected the adapter
     /// of the receiver or the sender.
     fn blame_adapter(&self, inquiry: &mut Inquiry<'_>) -> bool {
-        let world = inquiry.view.world;
+        let View { plan, world, .. } = inquiry.view;
+        let sender = self.question.from;
+        // A sender with several adapters uses the one on which the route begins.
+        let others = &plan.hosts[sender.index()].interfaces;
+        let source = match others.iter().find(|interface| interface.subnet == self.from.subnet) {
+            Some(interface) => interface.address,
+            None => world.host(sender).address(),
+        };
         let is_unplugged = |&host: &HostId| {
             let is_receiver = Some(host) == self.to.host;
-            let address = if is_receiver { self.question.to } else { world.host(host).address() };
+            let address = if is_receiver { self.question.to } else { source };
             world.net.interface_at(address).is_some_and(|id| !world.net.is_interface_up(id))
                 && world.host(host).state() == winstorm_sim::HostState::On
         };
-        let mut hosts = self.to.host.into_iter().chain([self.question.from]);
+        let mut hosts = self.to.host.into_iter().chain([sender]);
         let Some(unplugged) = hosts.find(is_unplugged) else { return false };
 
         for fault in self.faults(inquiry) {
