@@ -422,8 +422,8 @@ fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Op
     Some(create(builder, Recipient::any(cluster), list.collect()))
 }
 
-/// Builds a step that creates resources of one group in order, and brings them online if the group
-/// is online.
+/// Builds a step that creates resources of one group in order, and brings them online, even if
+/// the rest of the group is offline.
 fn create(builder: &PlanBuilder<'_>, to: Recipient, resources: Vec<ResourceConfig>) -> Step {
     let first = resources.first().map_or("?", |resource| resource.name.as_str());
     let group = resources.first().map_or(GroupId(0), |resource| resource.group);
