@@ -265,6 +265,15 @@ def changing_root():
     assert open("/etc/hosts").read() == "inside"
 
 
+def raw_socket_type():
+    try:
+        raw = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP)
+    except PermissionError:
+        assert not IS_SIMULATED
+        return
+    assert raw.getsockopt(socket.SOL_SOCKET, socket.SO_TYPE) == socket.SOCK_RAW
+
+
 def simulated_only():
     """These checks depend on exact times."""
     with open("file", "w") as file:

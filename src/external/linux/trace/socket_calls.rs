@@ -504,6 +504,7 @@ impl Call<'_> {
             }
             (SOL_SOCKET, libc::SO_DOMAIN) => AF_INET,
             (SOL_SOCKET, libc::SO_TYPE) if socket.protocol == Protocol::Tcp => SOCK_STREAM,
+            (SOL_SOCKET, libc::SO_TYPE) if socket.protocol == Protocol::Icmp => SOCK_RAW,
             (SOL_SOCKET, libc::SO_TYPE) => SOCK_DGRAM,
             (SOL_SOCKET, libc::SO_ACCEPTCONN) => (socket.state == TcpState::Listening).into(),
             (SOL_IP, libc::IP_PKTOPTIONS | libc::IP_OPTIONS) => {
