@@ -274,6 +274,13 @@ def raw_socket_type():
     assert raw.getsockopt(socket.SOL_SOCKET, socket.SO_TYPE) == socket.SOCK_RAW
 
 
+def connecting_to_no_address():
+    stream = socket.socket()
+    unspecified = struct.pack("H14x", socket.AF_UNSPEC)
+    assert LIBC.connect(stream.fileno(), unspecified, len(unspecified)) == 0, ctypes.get_errno()
+    assert stream.getsockname() == ("0.0.0.0", 0)
+
+
 def simulated_only():
     """These checks depend on exact times."""
     with open("file", "w") as file:

@@ -37,6 +37,7 @@ checks! {
     full_backlog process_ids signal_senders giving_up_root changing_root nearly_full_pipe
     waiting_for_all_bytes process_groups full_event_counter named_pipe_by_other_paths
     listing_while_deleting listing_without_permission links_to_descriptors raw_socket_type
+    connecting_to_no_address
 }
 
 #[test]

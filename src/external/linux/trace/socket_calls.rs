@@ -138,6 +138,11 @@ impl Call<'_> {
         let pending = match self.get(id).state {
             TcpState::Unused => {
                 let peer = decode_address(&address)?;
+                let has_peer = i32::from(address[0]) == AF_INET;
+                // An unconnected TCP socket has no peer to remove, and stays as it is.
+                if is_tcp && !has_peer {
+                    return SUCCESS;
+                }
                 if is_tcp && peer.ip().is_loopback() {
                     return match self.system.sockets.listener(peer) {
                         Some(_) => {
@@ -149,7 +154,7 @@ impl Call<'_> {
                 let source = self.system.sockets.route(id, *peer.ip()).address;
                 self.get(id).local = SocketAddrV4::new(source, self.ensure_bound(id)?);
                 // Connecting to `AF_UNSPEC` removes the peer; see connect(2).
-                self.get(id).peer = (i32::from(address[0]) == AF_INET).then_some(peer);
+                self.get(id).peer = has_peer.then_some(peer);
                 if !is_tcp {
                     return SUCCESS;
                 }
