@@ -497,7 +497,10 @@ impl PeerStream {
         let since = |at: SimTime| now.since(at);
         let waiting = self.out_at < self.out.len() || self.state != StreamState::Open;
         if waiting && since(self.last_write) > STALL_MAX {
-            return Some("stopped reading");
+            return Some(match self.state {
+                StreamState::Connecting => "did not answer the connection request",
+                StreamState::Open | StreamState::Closing => "stopped reading",
+            });
         }
         if self.inbound.is_partial() {
             if since(self.last_read) > STALL_MAX {
@@ -598,6 +601,15 @@ mod tests {
         }
         let closed = table.close_stalled(now);
         assert_eq!(closed, [(PEER, "took too long to send a message")]);
+    }
+
+    #[test]
+    fn a_connection_that_never_opens_is_not_blamed_on_reading() {
+        let (_poll, mut table, _peer) = accepted(true);
+        // A real connection on the loopback interface would open at once.
+        table.slots[0].as_mut().expect("a stream").state = StreamState::Connecting;
+        let closed = table.close_stalled(SimTime(2) + STALL_MAX);
+        assert_eq!(closed, [(PEER, "did not answer the connection request")]);
     }
 
     #[test]
