@@ -421,11 +421,40 @@ impl PlanBuilder<'_> {
         for RouterPlan { name, attached, .. } in &mut routers {
             for (on, address) in attached.iter_mut().filter(|(_, address)| address.is_unspecified())
             {
-                let owner = AddressOwner::Other(format!("router `{name}`").into());
-                *address = self.take_free(*on, 1, owner).unwrap_or(*address);
+                match self.take_router_address(*on, name) {
+                    Some(free) => *address = free,
+                    None => self.refuse_router_without_address(*on, name),
+                }
             }
         }
         self.plan.routers = routers;
+    }
+
+    /// Assigns the lowest free address of `subnet` to the router `name`, outside the address pools
+    /// if possible. Returns `None` if the subnet is full.
+    fn take_router_address(&mut self, subnet: SubnetId, name: &str) -> Option<Ipv4Addr> {
+        let owner = || AddressOwner::Other(format!("router `{name}`").into());
+        if let Some(address) = self.take_free(subnet, 1, owner()) {
+            return Some(address);
+        }
+        // A pool may span the whole subnet, and leave room for the router by an exclusion.
+        let pools = std::mem::take(&mut self.address_pools);
+        let address = self.take_free(subnet, 1, owner());
+        self.address_pools = pools;
+        address
+    }
+
+    /// Reports that `subnet` has no address left for `router`.
+    fn refuse_router_without_address(&mut self, subnet: SubnetId, router: &str) {
+        let SubnetPlan { name, prefix, .. } = &self.plan.subnets[subnet.index()];
+        // An unspecified network is the placeholder for an invalid one, which has been reported.
+        if prefix.network().is_unspecified() {
+            return;
+        }
+        // The error points at the subnet, because a router that a link implies has no entry.
+        let span = self.scenario.subnet.key_span(name).expect("every subnet has an entry");
+        let message = format!("subnet `{name}` ({prefix}) is full");
+        self.out.refuse(span, message, format!("no address is left for router `{router}`"));
     }
 }
 

@@ -382,6 +382,46 @@ fn a_member_changes_only_the_addresses_that_it_overrides() {
 }
 
 #[test]
+fn an_override_decides_whether_a_member_obtains_its_address() {
+    for (template, member, expected) in [
+        ("on = 'lab'", "dhcp = true", "n-2"),
+        ("on = 'lab', dhcp = true", "address = '10.2.0.99'", "n-1"),
+    ] {
+        let found = plan(&format!("host.'n-{{1..2}}' = {{ {template} }}\nhost.n-2.{member}"));
+        let clients = found.hosts.iter().filter(|host| host.obtains_address);
+        assert_eq!(Vec::from_iter(clients.map(|host| host.name.as_str())), [expected]);
+    }
+}
+
+#[test]
+fn an_automatic_router_address_avoids_dhcp_ranges_if_it_can() {
+    for (last, expected) in [("10.1.0.9", "10.1.0.10"), ("10.1.0.254", "10.1.0.1")] {
+        let text = format!(
+            "title = 't'
+             duration = '1h'
+             subnet = {{ a = '10.1.0.0/24', b = '10.2.0.0/24' }}
+             router.r.on = ['a', 'b']
+             host.d.on = 'b'
+             host.d.dhcp_server.scopes = [{{ subnet = 'a', range = '10.1.0.1..{last}' }}]"
+        );
+        let found = load_at(Path::new("t.toml"), &text, &[], &[]).unwrap().plan;
+        let (_, address) = found.routers[0].attached[0];
+        assert_eq!(address.to_string(), expected);
+    }
+}
+
+#[test]
+fn a_subnet_without_room_for_its_router_is_refused() {
+    let text = "title = 't'
+        duration = '1h'
+        subnet = { a = '10.1.0.0/30', b = '10.2.0.0/24' }
+        router.r.on = ['a', 'b']
+        host.'pc-{1..2}' = { on = 'a', address = '10.1.0.1' }";
+    let found = load_at(Path::new("t.toml"), text, &[], &[]).err().expect("an error");
+    assert_contains(&found, &["subnet `a` (10.1.0.0/30) is full", "router `r`"]);
+}
+
+#[test]
 fn members_are_described_and_removed_correctly() {
     let split = plan("host.client-3.service.z = {}");
     let names = Vec::from_iter(split.groups.iter().map(|group| &*group.name));
@@ -468,4 +508,12 @@ fn a_member_of_a_template_inherits_the_required_keys_of_nested_tables() {
         let result = crate::lab::try_load(text, &[setting]).map(drop);
         assert_eq!(result.is_ok(), is_valid, "{setting}: {result:?}");
     }
+}
+
+#[test]
+fn a_sign_is_not_a_hexadecimal_digit() {
+    let step = r"[[step]]
+        at = '1min'
+        set_registry = { on = 'last', key = 'Software\X', value = 'v', data.hex = '+f' }";
+    assert_contains(&errors(step), &["REG_DWORD"]);
 }
