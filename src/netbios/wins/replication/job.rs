@@ -33,7 +33,7 @@ pub(super) struct Job {
     /// The connection on which the partner sent its notification, if this server must pull over
     /// that same connection instead of opening its own.
     pub(super) reversed_stream: Option<StreamId>,
-    /// Whether a lost association has already been reopened once.
+    /// Whether a lost association has already been reopened for the outstanding request.
     pub(super) reopened: bool,
     /// The number of requests that have been answered.
     pub(super) answered: u32,
@@ -117,6 +117,7 @@ impl Job {
     /// Cancels all remaining requests to `partner`.
     pub(super) fn drop_partner(&mut self, partner: Ipv4Addr) {
         self.waiting = None;
+        self.reopened = false;
         self.to_ask.retain(|&asked| asked != partner);
         self.responded.retain(|&received| received != partner);
         self.offers.retain(|_, offer| offer.from != partner || self.plan.is_some());
