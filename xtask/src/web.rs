@@ -39,6 +39,9 @@ pub(crate) fn build_playground(sh: &Shell, page: &Path) -> Result<()> {
         conda_cargo(sh, &rust)
     };
     let out = target_dir(sh).join("wasm");
+    // The profile leaves cold code unoptimized, which would make the download much larger.
+    let for_size = ["*", "winstorm", "winstorm-import", "winstorm-report", "winstorm-view"]
+        .map(|package| format!("--config=profile.release.package.'{package}'.opt-level='z'"));
     cargo
         .args([
             "build",
@@ -49,6 +52,7 @@ pub(crate) fn build_playground(sh: &Shell, page: &Path) -> Result<()> {
             "--target",
             WASM,
         ])
+        .args(for_size)
         .env("CARGO_TARGET_DIR", &out)
         .env("CARGO_PROFILE_RELEASE_STRIP", "true")
         // The DHCP and DNS codecs depend on `getrandom`, which no run calls.
