@@ -338,18 +338,6 @@ fn unrelated_errors_are_all_reported() {
 fn an_undefined_name_is_reported_once_with_all_its_locations() {
     let text = EVERYTHING.replace("\"wins-b\"", "\"wins-bb\"");
     let found = diagnostics(&text);
-    insta::assert_snapshot!(found, @r#"
-    error: unknown host `wins-bb`
-      --> case.toml:15:22
-       |
-    15 | wins = { partners = ["wins-bb"], renewal_interval = "40min" }
-       |                      ^^^^^^^^^ did you mean `wins-b`?
-       |
-       = note: hosts: wins-b, wins-a, client-{1..4}, pdc, node-{1..2}
-       = note: sets of hosts: hosts, clients, wins-servers, subnet NAME, domain NAME, cluster NAME, or a pattern with *
-       = note: also in lines 23, 27, 118, 142, 170, 181
-
-    1 error in 1 file
-    "#);
+    insta::assert_snapshot!("unknown_host", found);
     assert!(found.ends_with("1 error in 1 file"), "{found}");
 }

@@ -294,13 +294,7 @@ fn dns_proxy_is_reported_as_not_simulated() {
         plan.impact_caveats.concat(),
         @"`dns proxy` on a is not simulated: in reality, its clients also resolve names that only DNS has, and lose them with WINS unless they query DNS themselves"
     );
-    insta::assert_snapshot!(warnings_of(&(lone("") + dns)), @r"
-    warning: `dns proxy` on a is not simulated: in reality, its clients also resolve names that only DNS has, and lose them with WINS unless they query DNS themselves
-     --> laboratory:4:7
-      |
-    4 | [host.a]
-      |       ^ add such names to `statics`, and set `wins.dns_proxy = false`
-    ");
+    insta::assert_snapshot!("dns_proxy", warnings_of(&(lone("") + dns)));
     assert!(!warnings_of(&(lone("dns_proxy = false") + dns)).contains("dns proxy"));
 }
 

@@ -268,15 +268,10 @@ fn loss_in_bursts_defeats_retransmissions() {
     let failed = |keys| figure(&run(&with(keys)), "lookup.failed");
     let (single, bursts) = (failed("odds = '5%'"), failed("odds = '5%', burst = 10"));
     assert!(bursts > 3.0 * single, "{single} and {bursts} of 1,000 lookups");
-    insta::assert_snapshot!(errors_of(&with("odds = '80%', burst = 3")), @r"
-    error: bursts of 3 packets cannot lose 80% of all packets
-      --> case.toml:12:45
-       |
-    12 | loss = { on = 'user', odds = '80%', burst = 3 }
-       |                                             ^ at least one packet passes between two bursts, so `odds` can be at most 3/4
-
-    1 error in 1 file
-    ");
+    insta::assert_snapshot!(
+        "slow_host_without_processor",
+        errors_of(&with("odds = '80%', burst = 3"))
+    );
 }
 
 #[test]
