@@ -19,7 +19,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// Names that were added (`true`) or removed (`false`).
 pub(super) type ListChanges = Vec<(NetbiosName, bool)>;
 
-/// What a merge does with earlier entries from the same source that the fetched list lacks.
+/// The treatment, in a merge, of earlier entries from the same source that the fetched list lacks.
 #[derive(Copy, Clone)]
 pub(super) enum Unlisted {
     Keep,

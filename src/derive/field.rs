@@ -14,7 +14,7 @@ use syn::{
 const ATTRIBUTES: &[&str] =
     &["required", "default", "range", "kind", "name", "flatten", "one_of", "keywords"];
 
-/// What a field stands for.
+/// The meaning of a field.
 pub(crate) enum Role {
     Key(Box<Key>),
     /// The keys of another struct.

@@ -4,7 +4,7 @@
 //! without further type checks. Whether names exist and settings are consistent is checked later.
 //!
 //! The checker walks the document and the grammar together, and continues after an error. One
-//! mistake should give one error, so a change must keep two rules:
+//! problem should give one error, so a change must keep two rules:
 //!
 //! - A key is not reported as missing if an unknown key in the same table may stand for it.
 //! - An error from [`check_scalar`] has [`Basis::Value`]. The loader then drops the errors that
@@ -92,7 +92,7 @@ struct UnknownKey {
     meant: Option<&'static str>,
 }
 
-/// What the unknown keys of one table may have been meant to be.
+/// The likely meanings of the unknown keys of one table.
 #[derive(Default)]
 struct Misspellings {
     /// The valid keys that were suggested in their place.

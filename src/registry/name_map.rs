@@ -52,7 +52,7 @@ struct Chunk<T> {
     encoded: OnceLock<Encoded>,
 }
 
-/// What [`NameMap::encode`] produced for the entries of a chunk.
+/// The output of [`NameMap::encode`] for the entries of a chunk.
 #[derive(Clone)]
 struct Encoded {
     /// The depth for which `bytes` is valid.

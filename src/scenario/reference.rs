@@ -90,7 +90,7 @@ pub fn reference(plugins: &Plugins) -> String {
     format!("{INTRODUCTION}\n{contents}\n{}", page.text)
 }
 
-/// What the reference says of one key.
+/// The entry of one key in the reference.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct KeyHelp {
     /// The dotted path from the top of the file, such as `host.NAME.wins.pull_interval`.
@@ -121,7 +121,7 @@ struct ReferencePage<'a> {
 /// A keyword of a plugin, which has a section of its own.
 struct KeywordHelp {
     key: &'static Key,
-    /// What the keyword corresponds to in a real network.
+    /// The keyword's counterpart in a real network.
     real_life: &'static str,
 }
 

@@ -144,7 +144,7 @@ struct DiskState {
     counters: DiskCounters,
     /// The log to which submitted writes are appended, if they are being observed.
     watcher: Option<(DiskPlace, WriteLog)>,
-    /// What the next fault does to the pending writes; `None` leaves each of them to chance.
+    /// The effect of the next fault on the pending writes; `None` leaves each of them to chance.
     pending_writes: Option<PendingWrites>,
 }
 
@@ -609,7 +609,7 @@ impl DiskState {
     }
 }
 
-/// What a fault does to an operation that is not yet durable.
+/// The effect of a fault on an operation that is not yet durable.
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Fate {
     Kept,

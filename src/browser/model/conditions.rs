@@ -138,7 +138,7 @@ fn affects_lists(what: &HostEventKind<'_>) -> bool {
     ) || what.protocol_event::<Isolated>().is_some()
 }
 
-/// What a condition requires of an electorate, the set of hosts that elect one master browser.
+/// A condition's requirement on an electorate, the set of hosts that elect one master browser.
 #[derive(Copy, Clone, PartialEq)]
 enum Requirement {
     MasterCount(usize),

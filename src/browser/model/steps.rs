@@ -223,7 +223,7 @@ struct ResetKeys<'a> {
     what: ResetKind,
 }
 
-/// What a ResetState frame tells a browser to do.
+/// The command in a ResetState frame.
 #[derive(Copy, Clone, PartialEq)]
 enum ResetKind {
     StopMaster,

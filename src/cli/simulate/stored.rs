@@ -40,7 +40,7 @@ pub(crate) struct Origin {
     pub is_overridden: bool,
 }
 
-/// What an output folder records of its inputs.
+/// The inputs of a run, as its output folder records them.
 #[derive(Serialize, Deserialize, Debug)]
 pub(crate) struct StoredInputs {
     /// The version of winstorm that wrote the folder.

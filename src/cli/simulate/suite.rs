@@ -49,7 +49,7 @@ pub(crate) struct ListedRun {
     pub error: Option<String>,
 }
 
-/// What the runs of all scenarios have in common.
+/// The settings that the runs of all scenarios share.
 struct Runner<'a> {
     plugins: &'a Plugins,
     arguments: &'a RunArguments,

@@ -560,7 +560,7 @@ fn observe_commit(update: &SequencedUpdate, cx: &mut Context<'_>) {
     }
 }
 
-/// What observers are told about an update.
+/// The description of an update that observers receive.
 struct Summary {
     digest: u64,
     /// Whether the update changes only keys of cluster-aware programs.

@@ -66,7 +66,7 @@ pub(super) struct RegroupState {
     reports: Vec<Report>,
 }
 
-/// What a node said in its latest packet of this regroup.
+/// The contents of a node's latest packet of this regroup.
 #[derive(Copy, Clone, Debug)]
 struct Report {
     /// The time at which the packet arrived, or the start of the regroup if none has.

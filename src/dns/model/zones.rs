@@ -383,7 +383,7 @@ struct ChangeKeys<'a> {
     content: ContentKeys<'a>,
 }
 
-/// What a `set_zone` step does to each of its servers.
+/// The change that a `set_zone` step makes on each of its servers.
 struct ZoneEdit {
     /// The name of the zone, or `None` for GlobalNames.
     zone: Option<DnsName>,

@@ -1,7 +1,7 @@
 //! A causal trace of a run: every action as text, linked to the message that triggered it.
 //!
 //! A message is one action, recorded when it is sent; its receipt or loss is added to that action
-//! later. The actions must stay in order of time, because they are searched by bisection. Whoever
+//! later. The actions must stay in order of time, because they are searched by bisection. Code that
 //! removes actions must call [`CausalTrace::reindex`], because messages are found by their index.
 
 use crate::recording::formatting::describe_packet;

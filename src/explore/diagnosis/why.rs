@@ -66,7 +66,7 @@ struct Suspects {
     warnings: Vec<String>,
 }
 
-/// What is known about a suspect before its trial.
+/// The evidence about a suspect before its trial.
 #[derive(Copy, Clone)]
 struct Suspicion {
     /// The guessed weight.

@@ -15,7 +15,7 @@ pub(super) const EXHAUSTIVE_MAX: usize = 1 << 16;
 const NOVEL_MAX: usize = 64;
 const NOVEL_TRIED: usize = 5;
 
-/// What the points of a class have in common. The variants are in the order in which they are tried.
+/// The property that the points of a class share. The variants are tried in this order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum ClassKey {
     /// The permanent failure of a part.

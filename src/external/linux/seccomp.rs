@@ -11,7 +11,7 @@ use std::process::Command;
 
 const AUDIT_ARCH_X86_64: u32 = 0xC000_003E;
 
-/// What a filter does with a call.
+/// A filter's decision on a call.
 #[derive(Copy, Clone)]
 #[repr(u32)]
 pub(super) enum Action {

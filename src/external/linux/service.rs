@@ -1,7 +1,7 @@
 //! The service that runs a program on a simulated host, and applies the host's faults to it.
 //!
 //! The program runs only in *turns*. An event (a start, a packet, a timeout) lets it run until it
-//! waits again, while simulated time stands still. A change must keep these rules:
+//! waits again, while simulated time does not advance. A change must keep these rules:
 //!
 //! - The result of `start` or `run` goes to `finish_turn`, which logs the output and reports
 //!   failures.

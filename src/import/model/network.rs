@@ -220,7 +220,7 @@ pub(crate) struct Findings {
 /// Something about the real network that the scenario does not check.
 pub(crate) struct Gap {
     pub what: String,
-    /// What the user can do to close the gap.
+    /// The action with which the user can close the gap.
     pub remedy: &'static str,
 }
 

@@ -95,7 +95,7 @@ struct WinsServers {
     survivors: Vec<Ipv4Addr>,
     /// The servers that do not respond or that the plan stops.
     retired: Vec<Ipv4Addr>,
-    /// Those of `retired` that the fix leaves running for exempt hosts.
+    /// The servers among `retired` that the fix leaves running for exempt hosts.
     kept: Vec<Ipv4Addr>,
 }
 

@@ -34,7 +34,7 @@ pub(crate) struct HostEntry {
     body: String,
 }
 
-/// What hosts must have in common to share an entry. The fields also sort the entries in the file.
+/// The settings that hosts must have in common to share an entry. The fields also sort the entries.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct EntryKey {
     section: HostSection,

@@ -45,7 +45,7 @@ pub struct BudgetKeys<'a> {
     pub lasts: Option<SimDuration>,
 }
 
-/// What happens to a fault that would exceed a budget.
+/// The treatment of a fault that would exceed a budget.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum BeyondBudget {
     /// The fault is skipped.

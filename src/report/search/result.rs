@@ -27,7 +27,7 @@ pub struct SearchReport {
     pub scenario: String,
     /// The options of `winstorm search` that determine the jobs.
     pub options: Vec<String>,
-    /// What the search is going to try.
+    /// The faults that the search is going to try.
     pub outline: SearchOutline,
     /// The results of the baselines and the finished jobs.
     pub results: SearchResults,

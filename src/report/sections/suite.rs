@@ -15,7 +15,7 @@ pub struct SuiteCase {
     pub name: String,
     /// The result, unless the scenario could not be run.
     pub result: Option<RunResult>,
-    /// What went wrong other than an expectation, such as an error in the file.
+    /// A failure other than that of an expectation, such as an error in the file.
     pub error: Option<String>,
     /// The wall time in seconds.
     pub wall_s: f64,

@@ -47,7 +47,7 @@ pub enum ShareError {
     /// A run or job was executed twice with different results.
     #[error("{unit} {number} was run twice with different results; the digests are {:016x} and {:016x}", .digests[0], .digests[1])]
     Differs {
-        /// What `number` counts: `seed` or `job`.
+        /// The unit of `number`: `seed` or `job`.
         unit: &'static str,
         /// The seed of the run, or the number of the job.
         number: u64,

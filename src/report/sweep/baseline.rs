@@ -79,7 +79,7 @@ struct Pair<'a> {
     new: usize,
 }
 
-/// What has become of one expectation under one setting.
+/// The change in the verdict of one expectation under one setting.
 enum VerdictChange {
     NewFailure,
     BecameInconclusive,

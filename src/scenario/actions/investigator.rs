@@ -238,14 +238,14 @@ fn never_written(host: HostId, test: &ValueTest, inquiry: &mut Inquiry<'_>) {
             (Timer, "registry.step-not-due", summary)
         }
         Some((resemblance, step)) => {
-            let (code, mistake) = if resemblance == Resemblance::KeyOrName {
+            let (code, difference) = if resemblance == Resemblance::KeyOrName {
                 ("registry.other-value", format!("sets another value than {what}"))
             } else if edits(step, host) {
                 ("registry.edit-missed", format!("did not give {name} the expected data"))
             } else {
                 ("registry.other-host", format!("does not act on {name}"))
             };
-            (Event, code, format!("The step at {} ({}) {mistake}{has}.", step.at, step.describe()))
+            (Event, code, format!("The step at {} ({}) {difference}{has}.", step.at, step.describe()))
         }
         None => {
             let summary = format!(

@@ -106,7 +106,7 @@ struct Effect {
     impairment: Impairment,
     /// The affected datagrams, such as "5% of datagrams".
     subject: String,
-    /// What happens to the datagrams, such as "are lost".
+    /// The effect on the datagrams, such as "are lost".
     fate: String,
 }
 

@@ -19,7 +19,7 @@ use winstorm_language::grammar::{Kind, Vocabulary};
 use winstorm_language::tables::{FaultEntryKeys, FaultKeys, TriggerKeys, WhenKey, tables_of};
 use winstorm_language::{Keys, Spanned, values};
 
-/// What happens at the time for which a fault is scheduled.
+/// The action at the time for which a fault is scheduled.
 #[derive(Copy, Clone, PartialEq)]
 enum Onset {
     /// The fault begins. The scenario must give the time.

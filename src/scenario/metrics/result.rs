@@ -83,7 +83,7 @@ pub struct RunResult {
     pub notes: Vec<Note>,
     /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
     pub warnings: Vec<String>,
-    /// Those of `warnings` that report a fault or step which never occurred because of its trigger.
+    /// The `warnings` that report a fault or step which never occurred because of its trigger.
     pub trigger_warnings: Vec<String>,
     /// Whether the absence of warnings was one of the expectations, as with `--deny-warnings`.
     pub denies_warnings: bool,

@@ -178,7 +178,7 @@ pub struct Confirmation {
 /// The hosts whose state an event on another host may change.
 #[derive(Copy, Clone, Debug)]
 pub enum AffectedHosts<'a> {
-    /// These hosts, of which there may be none.
+    /// The listed hosts, of which there may be none.
     Only(&'a [HostId]),
     /// Any host.
     All,

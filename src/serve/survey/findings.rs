@@ -72,7 +72,7 @@ pub(super) struct BrowserLists {
     is_truncated: bool,
 }
 
-/// What a browse list says about a server.
+/// The properties of a server in a browse list.
 #[derive(Default)]
 struct ListedServer {
     server_type: ServerType,

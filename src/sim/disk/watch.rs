@@ -4,7 +4,7 @@ use super::{Disk, DiskChange, DiskState, SECTOR_BYTES};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use winstorm_base::SimTime;
 
-/// What a power cut does to the writes that are not yet durable.
+/// The effect of a power cut on the writes that are not yet durable.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum PendingWrites {
     /// Every write is lost.

@@ -30,11 +30,11 @@ pub struct MessageRule {
     pub content: Option<ContentTest>,
     /// The positions of the affected messages among those that match, counted from 0.
     pub positions: Range<u64>,
-    /// What happens to an affected message.
+    /// The effect on a matching message.
     pub effect: MessageEffect,
 }
 
-/// What a [`MessageRule`] does to a message.
+/// The effect of a [`MessageRule`] on a message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MessageEffect {
     /// The message is lost.

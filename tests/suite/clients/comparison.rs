@@ -62,7 +62,7 @@ pub(crate) fn compare(scenario: &Scenario) -> Vec<Comparison> {
         }
     }
     if scenario.shape.quorum.is_some() {
-        // The probes are clients, so they could hide a mistake that needs a scenario without any.
+        // The probes are clients, so they could hide a bug that needs a scenario without any.
         let alone = run_without_probes(scenario, "");
         for (group, contacts) in GROUPS.iter().zip(&run.seen.contacts) {
             let name = format!("cluster.{}.downtime", group.name);

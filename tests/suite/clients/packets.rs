@@ -1,6 +1,6 @@
 //! The few name service packets that the check writes and reads (RFC 1002 section 4.2).
 //!
-//! The check does not use winstorm's codec, so that it shares no mistake with winstorm.
+//! The check does not use winstorm's codec, so that it shares no bug with winstorm.
 
 use std::net::Ipv4Addr;
 

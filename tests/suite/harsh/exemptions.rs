@@ -18,7 +18,7 @@ pub(crate) struct Exemption {
 pub(crate) enum Demands {
     All,
     Only(Demand),
-    /// Those that fail because of this NetBIOS name.
+    /// The checks that fail because of this NetBIOS name.
     About(&'static str),
 }
 

@@ -42,7 +42,7 @@ struct Change<'c> {
     key: &'c KeyPath,
 }
 
-/// What became of the save of a change.
+/// The outcome of saving a change.
 enum SaveOutcome {
     Saved,
     /// The latest attempt could not write to the quorum, whose disk had this defect.

@@ -75,7 +75,7 @@ enum Obstacle {
     ScopeExhausted,
 }
 
-/// What the addresses in a scope's range are used for, apart from reservations and offers.
+/// The uses of the addresses in a scope's range, apart from reservations and offers.
 #[derive(Default)]
 struct RangeUsage {
     /// The clients that use their leased addresses.

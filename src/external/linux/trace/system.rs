@@ -109,7 +109,7 @@ pub(super) struct Wait {
     pub progress: Progress,
 }
 
-/// What a waiting call has to remember.
+/// The state of a waiting call.
 #[derive(Copy, Clone, PartialEq)]
 pub(super) enum Progress {
     None,

@@ -32,7 +32,7 @@ pub(super) struct Script {
     pub shell: Shell,
     pub commands: Vec<String>,
     pub undo: Vec<String>,
-    /// A remark for whoever runs the commands on a client. It becomes a note of the step.
+    /// A remark for the administrator who runs the commands. It becomes a note of the step.
     #[serde(skip)]
     pub advice: Option<&'static str>,
 }

@@ -46,7 +46,7 @@ struct Guess {
 
 /// One way in which a guess may be wrong.
 struct Alternative {
-    /// What is true instead, such as "the subnet is smaller".
+    /// The fact that holds instead, such as "the subnet is smaller".
     condition: String,
     changes: Changes,
 }

@@ -5,7 +5,7 @@
 //! lets the investigator explain a failure.
 //!
 //! - Resolving a key reports its errors. Keys are resolved before `?` is applied to them, so that
-//!   one mistake does not hide the next.
+//!   one error does not hide the next.
 //! - [`affects_records`] and [`affected_names`] select the events after which a condition is
 //!   evaluated again. They must cover every event that can change its value.
 //! - A server is identified by one host, but a clustered server can run on any of its nodes. The
@@ -344,7 +344,7 @@ fn record_condition(
     .echoes(move |step| step.facts.of::<RecordChanged>().any(|change| check.echoes(change)))
 }
 
-/// What `server_knows` or `server_lacks` requires of one record on each of `servers`.
+/// The requirement of `server_knows` or `server_lacks` on one record on each of `servers`.
 struct RecordCheck {
     servers: Vec<HostId>,
     key: ScopedName,

@@ -36,7 +36,7 @@ impl End {
     }
 }
 
-/// What a fault does to the packets of a route.
+/// The effect of a fault on the packets of a route.
 struct Fate {
     /// The code of the cause, such as `network.partition`.
     code: &'static str,

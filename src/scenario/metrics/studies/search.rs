@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use winstorm_base::figures::pluralize;
 use winstorm_base::sort_by_key;
 
-/// What a search is going to try. The outline is known before the first job runs.
+/// The faults that a search is going to try. The outline is known before the first job runs.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 pub struct SearchOutline {
     /// The scenario's title.
@@ -103,7 +103,7 @@ pub struct PointClass {
     pub baseline: usize,
     /// The kind of fault.
     pub kind: PointKind,
-    /// What the points have in common, such as `wins-a loses power after sending nbt.wack`.
+    /// The common property of the points, such as `wins-a loses power after sending nbt.wack`.
     pub description: String,
     /// The number of points in the class.
     pub points: u64,
@@ -136,7 +136,7 @@ pub struct Reproduction {
     pub faults: Vec<AddedFault>,
     /// The name of the violated invariant, or the title of the failed expectation.
     pub violated: String,
-    /// What was observed, as in the verdict.
+    /// The observation, as in the verdict.
     pub detail: String,
     /// The cause, if the investigators found one.
     pub cause: Option<String>,

@@ -14,7 +14,7 @@ use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 /// The maximum number of items that a [`Listed`] keeps.
 const LISTED_MAX: usize = 8;
 
-/// What the clients lose if one part of the network fails for good.
+/// The clients' losses if one part of the network fails for good.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 pub struct SinglePoint {
     /// The number of the search's job.
@@ -53,7 +53,7 @@ pub struct LookupLosses {
     pub hosts_slowed: u64,
     /// The number of names that at least one host loses until the end of the run.
     pub names_lost: u64,
-    /// Who loses which names, the worst first.
+    /// The clients and the names that they lose, the worst first.
     pub losses: Listed<NameLoss>,
 }
 

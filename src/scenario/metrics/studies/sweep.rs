@@ -237,7 +237,7 @@ struct CheckedGroup<'a> {
     invariants: &'a InvariantGroup,
 }
 
-/// What the runs of one combination have shown about one expectation.
+/// The verdicts of one expectation over the runs of one combination.
 #[derive(Copy, Clone)]
 enum Evidence<'a> {
     /// Every run was inconclusive.
