@@ -15,6 +15,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SortedMap, WallTime};
 use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dns::DnsSoftware;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
@@ -304,8 +305,8 @@ pub struct ZoneFact {
     pub name: String,
     /// The fully qualified names of the zone's servers, primary first.
     pub servers: Vec<String>,
-    /// The program that serves the zone, as a value of a scenario's `dns_server.software`.
-    pub software: Option<&'static str>,
+    /// The program that serves the zone.
+    pub software: Option<DnsSoftware>,
     /// The A records, with names relative to the zone, such as `files` or `a.b`. Records at the
     /// zone's apex are excluded.
     pub addresses: Vec<(Citation, String, Ipv4Addr)>,

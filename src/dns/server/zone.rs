@@ -7,7 +7,7 @@ use winstorm_base::{SimDuration, SortedMap};
 use winstorm_wire::CodePage;
 
 /// The program that serves DNS. `docs/dns.md` lists the measurements behind the differences.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DnsSoftware {
     /// Microsoft's server, the only one with GlobalNames and WINS lookup.
     Windows,

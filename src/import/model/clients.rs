@@ -8,6 +8,7 @@ use crate::facts::{ClientFact, Export, OptionFacts, ScopeFact};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
 use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dns::DnsSoftware;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -294,7 +295,7 @@ impl ImportedNetwork {
     ) {
         let has_global_names = !self.global_names.is_empty()
             && self.is_primary_dns(address)
-            && self.dns_software[&address] == "windows";
+            && self.dns_software[&address] == DnsSoftware::Windows;
         let needs_windows = has_dhcp
             && self
                 .dhcp_software

@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
 use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dns::DnsSoftware;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
@@ -56,8 +57,8 @@ pub(crate) struct ImportedNetwork {
     pub dhcp_software: SortedMap<Ipv4Addr, DhcpSoftware>,
     /// The DNS servers, beginning with the primary servers of the zones.
     pub dns_servers: Vec<Ipv4Addr>,
-    /// The program on each DNS server, as a value of a scenario's `dns_server.software`.
-    pub dns_software: SortedMap<Ipv4Addr, &'static str>,
+    /// The program on each DNS server.
+    pub dns_software: SortedMap<Ipv4Addr, DnsSoftware>,
     pub zones: SortedMap<String, ImportedZone>,
     pub global_names: SortedMap<String, ImportedName>,
     /// The servers that the sources name for the GlobalNames zone.

@@ -12,6 +12,11 @@ use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
 use winstorm_dhcp::model::Platform;
+use winstorm_dns::DnsSoftware;
+
+/// The DNS servers that a source can show, beginning with the one that allows the fewest remedies.
+const STRICTEST_FIRST: [DnsSoftware; 4] =
+    [DnsSoftware::Bind, DnsSoftware::Dnsmasq, DnsSoftware::Samba, DnsSoftware::Windows];
 
 impl ImportedNetwork {
     /// Returns the address of the server that an SOA record, an NS record or a header calls `name`.
@@ -109,7 +114,7 @@ impl ImportedNetwork {
         }
         // An export describes the first server that it names. The key `None` has the others, such
         // as named.conf.
-        let mut shown: SortedMap<Option<Ipv4Addr>, SortedSet<&'static str>> = SortedMap::new();
+        let mut shown: SortedMap<Option<Ipv4Addr>, SortedSet<DnsSoftware>> = SortedMap::new();
         for fact in exports.iter().flat_map(|export| &export.zones) {
             let of_zone =
                 self.zones.get(&fact.name).into_iter().flat_map(|zone| zone.servers.clone());
@@ -133,17 +138,17 @@ impl ImportedNetwork {
             let keys = keys.chain((!is_shown || is_all_shown).then_some(None));
             let mut kinds =
                 SortedSet::from_iter(keys.filter_map(|key| shown.get(&key)).flatten().copied());
-            let excludes_windows = self.machines[&server].profile == Some("samba")
+            let excludes_windows = self.machines[&server].is_samba()
                 || matches!(self.dhcp_platform(server), Some(Platform::Unix | Platform::Appliance));
             let is_linux = !is_shown && excludes_windows;
-            kinds.retain(|kind| !is_linux || *kind != "windows");
+            kinds.retain(|kind| !is_linux || *kind != DnsSoftware::Windows);
             // Among several kinds, assume one without GlobalNames, unless clients depend on WINS
             // lookup.
             let uses_wins = asks_wins == Some(server)
                 || held()
                     .any(|zone| zone.wins.is_some() && (!is_linux || zone.servers[0] == server));
-            let strictest = kinds.iter().copied().min_by_key(|kind| *kind == "windows");
-            let software = if uses_wins { Some("windows") } else { strictest };
+            let strictest = STRICTEST_FIRST.into_iter().find(|kind| kinds.contains(kind));
+            let software = if uses_wins { Some(DnsSoftware::Windows) } else { strictest };
             let guessed = &mut self.machine(server).guessed;
             if kinds.iter().any(|&kind| Some(kind) != software) {
                 let why = "the sources show several kinds of DNS server";
@@ -152,7 +157,7 @@ impl ImportedNetwork {
                 let why = "no source shows it; import named.conf or an export of the DNS server";
                 guessed.insert("dns_server.software", why);
             }
-            self.dns_software.insert(server, software.unwrap_or("other"));
+            self.dns_software.insert(server, software.unwrap_or(DnsSoftware::Other));
         }
         self.drop_unused_global_names();
         self.add_internet_caveat();
@@ -160,7 +165,7 @@ impl ImportedNetwork {
 
     /// Removes the GlobalNames zone if no DNS server runs Windows.
     fn drop_unused_global_names(&mut self) {
-        if self.dns_software.values().all(|software| *software != "windows")
+        if self.dns_software.values().all(|software| *software != DnsSoftware::Windows)
             && !std::mem::take(&mut self.global_names).is_empty()
         {
             self.findings.caveats.push(
@@ -183,7 +188,7 @@ impl ImportedNetwork {
     }
 
     fn supports_global_names(&self, server: Ipv4Addr) -> bool {
-        self.dns_software[&server] == "windows"
+        self.dns_software[&server] == DnsSoftware::Windows
             && self.machines[&server]
                 .profile
                 .is_some_and(|profile| MODERN_SERVER_PROFILES.contains(&profile))

@@ -9,8 +9,8 @@ use crate::model::{
     PlacedScope, merge_ranges, subtract_ranges,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::keyword_of;
-use winstorm_base::{SimDuration, SortedMap, sorted_by_key};
+use winstorm_base::{SimDuration, SortedMap, keyword_of, sorted_by_key};
+use winstorm_dns::DnsSoftware;
 use winstorm_language::document::quoted_key;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::{CodePage, Suffix};
@@ -154,9 +154,11 @@ impl ImportedNetwork {
         let software = self.dns_software[&server];
         let path = format!("host.{}.dns_server", host.id);
         page.line(format_args!("\n[{path}]"));
-        page.string("software", software);
+        page.string("software", keyword_of(software));
         page.mark_guessed(host.guess("dns_server.software"));
-        if matches!(software, "bind" | "other") && self.has_invalid_host_names(server) {
+        if matches!(software, DnsSoftware::Bind | DnsSoftware::Other)
+            && self.has_invalid_host_names(server)
+        {
             page.line(
                 "check_names = false  # the server already holds names that BIND would reject",
             );
@@ -180,7 +182,7 @@ impl ImportedNetwork {
                 "dynamic_update = false  # set to true if the hosts not listed below register \
                  themselves",
             );
-            if software == "windows"
+            if software == DnsSoftware::Windows
                 && let Some(wins) = &zone.wins
             {
                 page.set("wins", self.references(&wins.servers));

@@ -8,7 +8,7 @@ use crate::formats::text::fields::{address, contains_any, dns_name, is_among, is
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
 use crate::formats::text::table::rows;
 use winstorm_base::SortedMap;
-use winstorm_dns::CONTROLLERS;
+use winstorm_dns::{CONTROLLERS, DnsSoftware};
 
 /// The marks with which Windows PowerShell and PowerShell 7 end a cell that is too long.
 const ELLIPSES: [&str; 2] = ["...", "…"];
@@ -71,7 +71,7 @@ pub(crate) fn read(text: &str, export: &mut Export) {
             at: export.cite(part[0].line),
             name,
             servers: Vec::from_iter(part[0].server.clone()),
-            software: Some("windows"),
+            software: Some(DnsSoftware::Windows),
             ..ZoneFact::default()
         });
         for record in part {

@@ -5,6 +5,7 @@ use crate::formats::text::fields::{address, dns_name};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_dns::DnsSoftware;
 
 /// The data of a record.
 #[derive(Clone)]
@@ -66,7 +67,7 @@ impl<'a> LocalNames<'a> {
         let new = |export: &Export, line, name: &str| ZoneFact {
             at: export.cite(line),
             name: name.to_string(),
-            software: Some("dnsmasq"),
+            software: Some(DnsSoftware::Dnsmasq),
             dynamic_update: self.domains.contains_key(name),
             ..ZoneFact::default()
         };

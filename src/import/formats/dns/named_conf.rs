@@ -7,6 +7,7 @@ use crate::formats::dhcp::dhcpd::statements;
 use crate::formats::text::fields::without_comments;
 use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue};
+use winstorm_dns::DnsSoftware;
 
 /// The beginnings of statements that occur in no other supported format.
 const STATEMENTS: [&str; 12] = [
@@ -46,7 +47,7 @@ pub(crate) fn is_typical(line: &str) -> bool {
 pub(crate) fn read(text: &str, export: &mut Export) {
     export.zones.push(ZoneFact {
         at: export.cite_file(),
-        software: Some("bind"),
+        software: Some(DnsSoftware::Bind),
         ..Default::default()
     });
     export.warn_on_file(LineIssue::notice(

@@ -7,6 +7,7 @@ use super::zone::{UNUSED_TYPE, guess_zone_name};
 use crate::facts::{Export, ZoneFact};
 use crate::formats::text::fields::{address, dns_name};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
+use winstorm_dns::DnsSoftware;
 
 pub(crate) fn is_typical(line: &str) -> bool {
     line.starts_with("name=") && line.contains(", records=") || line.contains(" (flags=")
@@ -58,7 +59,7 @@ fn read_record(
             at,
             name,
             servers,
-            software: Some("samba"),
+            software: Some(DnsSoftware::Samba),
             has_apex: kind == "soa",
             ..Default::default()
         });

@@ -8,7 +8,7 @@ use crate::facts::{Citation, Export, WinsLookupFact, ZoneFact};
 use crate::formats::text::fields::{address, before_comment, dns_name, duration, is_among};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
 use winstorm_base::{BigEndian, SimDuration};
-use winstorm_dns::CONTROLLERS;
+use winstorm_dns::{CONTROLLERS, DnsSoftware};
 
 const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC \
                            NSEC3 NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";
@@ -26,7 +26,7 @@ pub(crate) struct ZoneParser {
     /// Fully qualified owner name of the previous record.
     owner: Option<String>,
     /// The DNS server that wrote the file, if its header shows that.
-    software: Option<&'static str>,
+    software: Option<DnsSoftware>,
 }
 
 pub(crate) fn is_typical(line: &str) -> bool {
@@ -108,13 +108,17 @@ pub(crate) fn guess_zone_name(file: &str, primary: Option<&str>) -> String {
 impl ZoneParser {
     /// Returns the DNS server that writes `line` into the header of its zone files, if only one
     /// does. Ordinary records and directives prove nothing.
-    fn software_shown_by(&self, line: &str) -> Option<&'static str> {
+    fn software_shown_by(&self, line: &str) -> Option<DnsSoftware> {
         match line.split_whitespace().take(12).collect::<Vec<_>>()[..] {
-            [";", "Zone", "version:", _] | [";", "Time:", .., "UTC"] => Some("windows"),
-            [";", "Database", "file", _, "for" | "in", _, _] => Some("windows"),
-            [";", "Zone", "dump", "of", _] | [";", "BIND", "version", ..] => Some("bind"),
+            [";", "Zone", "version:", _] | [";", "Time:", .., "UTC"] => Some(DnsSoftware::Windows),
+            [";", "Database", "file", _, "for" | "in", _, _] => Some(DnsSoftware::Windows),
+            [";", "Zone", "dump", "of", _] | [";", "BIND", "version", ..] => {
+                Some(DnsSoftware::Bind)
+            }
             // BIND saves a zone relative to the root, and spells out the TTL in a comment.
-            ["$TTL", _, ";", _, _, ..] if self.origin.as_deref() == Some("") => Some("bind"),
+            ["$TTL", _, ";", _, _, ..] if self.origin.as_deref() == Some("") => {
+                Some(DnsSoftware::Bind)
+            }
             _ => None,
         }
     }
@@ -174,7 +178,7 @@ impl ZoneParser {
         zone.dynamic_update |= rest.iter().any(|word| is_age(word));
         let outcome = self.read_record(at, &owner, kind, data, zone);
         if zone.dynamic_update || zone.wins.is_some() {
-            zone.software = Some("windows");
+            zone.software = Some(DnsSoftware::Windows);
         }
         outcome
     }
@@ -224,7 +228,7 @@ impl ZoneParser {
             ("cname", [target]) => {
                 zone.aliases.push((at, within?, dns_name(&self.qualify(target))?))
             }
-            ("type65281", _) if zone.software == Some("bind") => {
+            ("type65281", _) if zone.software == Some(DnsSoftware::Bind) => {
                 return Err(LineIssue::warning(
                     "BIND ignores this WINS record, but the Windows primary server uses it; import \
                      the primary's zone file as well",

@@ -1,6 +1,7 @@
 //! Tests DNS servers that are not Microsoft's, in the simulation and in the import.
 
 use crate::lab::{self, errors_of, warnings_of};
+use winstorm_dns::DnsSoftware;
 use winstorm_import::facts::Export;
 use winstorm_import::{ImportedScenario, anonymous, formats};
 use winstorm_test_support::assert_contains;
@@ -134,7 +135,7 @@ fn a_bind_secondary_ignores_the_wins_record() {
     let record = "@ 0 IN TYPE65281 \\# 20 000000000000000200000384000000010A010002\n";
     let dump = format!("; Zone dump of 'corp.example/IN'\n{ZONE}{record}");
     let zone = &exports(&[&dump])[0].zones[0];
-    assert_eq!((zone.software, &zone.wins), (Some("bind"), &None));
+    assert_eq!((zone.software, &zone.wins), (Some(DnsSoftware::Bind), &None));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use crate::lab::try_load;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dns::DnsSoftware;
 use winstorm_import::ImportedScenario;
 use winstorm_import::facts::ClientFact;
 use winstorm_import::facts::ExportWarningKind::{Guessed, NotUnderstood};
@@ -306,7 +307,7 @@ fn dns_records_are_read_from_tables_and_csv_files() {
     for (text, guesses) in [(&text[..], 0), (unnamed, 1)] {
         let export = parse(text);
         let [zone] = &export.zones[..] else { panic!("one zone") };
-        assert_eq!((&*zone.name, zone.software), ("pottery.test", Some("windows")));
+        assert_eq!((&*zone.name, zone.software), ("pottery.test", Some(DnsSoftware::Windows)));
         assert_eq!((zone.addresses.len(), &*zone.aliases[0].2), (2, "kiln4.pottery.test"));
         assert_eq!(zone.wins.as_ref().unwrap().servers.len(), 2);
         assert_eq!(zone.controller.as_deref(), Some("elder.pottery.test"));

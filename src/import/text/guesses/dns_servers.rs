@@ -6,6 +6,8 @@ use crate::model::{Forwarding, GLOBAL_NAMES};
 use crate::text::page::toml_string;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
+use winstorm_base::keyword_of;
+use winstorm_dns::DnsSoftware;
 use winstorm_language::document::quoted_key;
 
 impl Guesser<'_> {
@@ -19,8 +21,9 @@ impl Guesser<'_> {
             network.machines[server].guess("dns_server.software").is_some()
                 && network.zones_on(*server).next().is_some()
         });
-        let changes =
-            guessed.map(|server| (self.dns_path(server, "software"), toml_string("bind")));
+        let changes = guessed.map(|server| {
+            (self.dns_path(server, "software"), toml_string(keyword_of(DnsSoftware::Bind)))
+        });
         self.about_all("the software of the DNS server", "the DNS server's configuration")
             .or("the DNS server is BIND", changes.collect())
     }
@@ -102,7 +105,7 @@ impl Guesser<'_> {
     pub(super) fn dynamic_updates(&self, exports: &[Export]) -> Guess {
         let network = self.network;
         let mut exported_zones = exports.iter().flat_map(|export| &export.zones);
-        let is_dnsmasq = exported_zones.any(|zone| zone.software == Some("dnsmasq"));
+        let is_dnsmasq = exported_zones.any(|zone| zone.software == Some(DnsSoftware::Dnsmasq));
         let mut changes = Vec::new();
         for &server in &network.dns_servers {
             if is_dnsmasq || network.machines[&server].is_before_2000() {
