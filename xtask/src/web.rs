@@ -40,7 +40,8 @@ pub(crate) fn build_playground(sh: &Shell, page: &Path) -> Result<()> {
     };
     let out = target_dir(sh).join("wasm");
     // The profile leaves cold code unoptimized, which would make the download much larger.
-    let for_size = ["*", "winstorm", "winstorm-import", "winstorm-report", "winstorm-view"]
+    let for_size = cold_packages(sh)?
+        .into_iter()
         .map(|package| format!("--config=profile.release.package.'{package}'.opt-level='z'"));
     cargo
         .args([
@@ -82,6 +83,21 @@ pub(crate) fn build_playground(sh: &Shell, page: &Path) -> Result<()> {
         html = html.replace(tag, &inline);
     }
     Ok(sh.write_file(page, html)?)
+}
+
+/// Returns the packages that the manifest's `release` profile does not optimize.
+fn cold_packages(sh: &Shell) -> Result<Vec<String>> {
+    let manifest: toml::Table = sh.read_file("Cargo.toml")?.parse()?;
+    let overrides = manifest["profile"]["release"]["package"]
+        .as_table()
+        .context("the profile `release` has no overrides")?;
+    let mut cold = Vec::new();
+    for (package, settings) in overrides {
+        if settings.get("opt-level").and_then(toml::Value::as_integer) == Some(0) {
+            cold.push(package.clone());
+        }
+    }
+    Ok(cold)
 }
 
 /// Builds `playground.html` in the target directory, and compares its runs with those of the program.
