@@ -245,7 +245,11 @@ fn never_written(host: HostId, test: &ValueTest, inquiry: &mut Inquiry<'_>) {
             } else {
                 ("registry.other-host", format!("does not act on {name}"))
             };
-            (Event, code, format!("The step at {} ({}) {difference}{has}.", step.at, step.describe()))
+            (
+                Event,
+                code,
+                format!("The step at {} ({}) {difference}{has}.", step.at, step.describe()),
+            )
         }
         None => {
             let summary = format!(

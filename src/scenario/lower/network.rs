@@ -372,7 +372,8 @@ impl PlanBuilder<'_> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let first = if prefix.bits() <= 24 { FIRST_HOST } else { 1 };
         let address =
-            self.take_free(subnet, self.next_address[subnet.index()].max(first), owner)?;
+            self.free_static_address(subnet, self.next_address[subnet.index()].max(first))?;
+        self.addresses.insert(address, owner);
         self.next_address[subnet.index()] = address.to_bits() - prefix.network().to_bits() + 1;
         Some(address)
     }
@@ -393,26 +394,24 @@ impl PlanBuilder<'_> {
         address
     }
 
-    /// Assigns the first free address at or after host number `start`, wrapping around to the start
-    /// of the subnet.
-    fn take_free(&mut self, subnet: SubnetId, start: u32, owner: AddressOwner) -> Option<Ipv4Addr> {
+    /// Returns the free addresses of `subnet`, from host number `start` on and then from its start.
+    fn free_addresses(&self, subnet: SubnetId, start: u32) -> impl Iterator<Item = Ipv4Addr> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let network = prefix.network().to_bits();
         let end = prefix.broadcast().to_bits();
-        let mut candidates =
-            (network + start..end).chain(network + 1..end).map(Ipv4Addr::from_bits);
-        let is_in_pool = |address: &Ipv4Addr| {
+        let candidates = (network + start..end).chain(network + 1..end).map(Ipv4Addr::from_bits);
+        candidates.filter(|address| {
+            !self.addresses.contains_key(address) && !self.reserved.contains(address)
+        })
+    }
+
+    /// Returns the first of the [free addresses](Self::free_addresses) that is in no address pool.
+    fn free_static_address(&self, subnet: SubnetId, start: u32) -> Option<Ipv4Addr> {
+        self.free_addresses(subnet, start).find(|address| {
             // Each pool holds the highest last address so far, so only one needs checking.
             let begun = self.address_pools.partition_point(|(first, _)| first <= address);
-            self.address_pools[..begun].last().is_some_and(|(_, last)| address <= last)
-        };
-        let address = candidates.find(|address| {
-            !self.addresses.contains_key(address)
-                && !self.reserved.contains(address)
-                && !is_in_pool(address)
-        })?;
-        self.addresses.insert(address, owner);
-        Some(address)
+            self.address_pools[..begun].last().is_none_or(|(_, last)| address > last)
+        })
     }
 
     /// Assigns the lowest free address to each router interface that has none.
@@ -433,15 +432,12 @@ impl PlanBuilder<'_> {
     /// Assigns the lowest free address of `subnet` to the router `name`, outside the address pools
     /// if possible. Returns `None` if the subnet is full.
     fn take_router_address(&mut self, subnet: SubnetId, name: &str) -> Option<Ipv4Addr> {
-        let owner = || AddressOwner::Other(format!("router `{name}`").into());
-        if let Some(address) = self.take_free(subnet, 1, owner()) {
-            return Some(address);
-        }
         // A pool may span the whole subnet, and leave room for the router by an exclusion.
-        let pools = std::mem::take(&mut self.address_pools);
-        let address = self.take_free(subnet, 1, owner());
-        self.address_pools = pools;
-        address
+        let address = self
+            .free_static_address(subnet, 1)
+            .or_else(|| self.free_addresses(subnet, 1).next())?;
+        self.addresses.insert(address, AddressOwner::Other(format!("router `{name}`").into()));
+        Some(address)
     }
 
     /// Reports that `subnet` has no address left for `router`.

@@ -97,7 +97,7 @@ struct ReleaseDeadline {
 struct SequenceReuse {
     /// The time at which the node applied the new update.
     since: SimTime,
-    /// The time by which the node has learned of its removal, from the other nodes or from the
+    /// The time by which the node has learned of the reuse, from the other nodes or from the
     /// quorum log, and must have halted.
     check_at: SimTime,
     node: NodeId,
