@@ -100,7 +100,7 @@ pub(super) fn add(history: &BrowserHistory, end: SimTime, view: &View<'_>, out: 
         if is_unknown {
             out.warnings.push(format!(
                 "masters and browse lists of {} are not measured, because an external program \
-                     is a browser there; hosts can fetch its list only if it runs smbd",
+                 is a browser there",
                 describe_electorate(plan, electorate)
             ));
         }
