@@ -17,12 +17,12 @@
 //!
 //! `client_details` and `server_details` are the parts of the NetBT and WINS histories that exist
 //! only for explanations. `case` and `settings` have the helpers that all parts share. Unless stated
+//! otherwise, a method that returns `bool` returns whether it has reported a cause.
 //!
 //! Such a method has side effects even if it returns `false`: the hops that it records with
 //! `Case::passed` become the path of the next cause. In `a() || b()`, the order therefore decides
 //! both which cause the user sees and the path that leads to it. A method that returns a `Reason`
 //! only builds the cause, and leaves the reporting to its caller.
-//! otherwise, a method that returns `bool` returns whether it has reported a cause.
 
 mod answer;
 mod case;
