@@ -1,6 +1,6 @@
 """Checks what a program can observe. The argument selects a check, which ends by printing "ok".
 
-The checks up to `simulated_only` also pass outside winstorm, which shows that they describe Linux.
+The checks before `connecting_to_a_missing_host` also pass outside winstorm, which shows that they describe Linux.
 There, the variable PAUSE shortens their waits.
 """
 
@@ -11,6 +11,7 @@ import fcntl
 import mmap
 import os
 import resource
+import select
 import signal
 import socket
 import struct
@@ -279,6 +280,45 @@ def connecting_to_no_address():
     unspecified = struct.pack("H14x", socket.AF_UNSPEC)
     assert LIBC.connect(stream.fileno(), unspecified, len(unspecified)) == 0, ctypes.get_errno()
     assert stream.getsockname() == ("0.0.0.0", 0)
+
+
+def idle_datagram_socket():
+    idle = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    with pause():
+        assert select.select([idle], [], [], PAUSE)[0] == []
+    with fails(errno.EDESTADDRREQ):
+        os.write(idle.fileno(), b"x")
+    assert idle.getsockopt(socket.SOL_SOCKET, socket.SO_PROTOCOL) == socket.IPPROTO_UDP
+
+
+def polling_for_a_netlink_answer():
+    get_addresses, request_dump = 22, 0x301
+    kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW)
+    os.write(kernel.fileno(), struct.pack("IHHII8x", 24, get_addresses, request_dump, 1, 0))
+    assert select.select([kernel], [], [], PAUSE)[0] == [kernel]
+    assert kernel.recv(65536)
+
+
+def second_loopback_address():
+    server, client = (socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(2))
+    server.bind(("127.0.0.53", 0))
+    client.connect(server.getsockname())
+    server.sendto(b"x", client.getsockname())
+    assert client.recv(1) == b"x"
+
+
+def connecting_to_a_missing_host():
+    """This check needs the simulated network."""
+    stream = socket.socket()
+    stream.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, struct.pack("ll", int(PAUSE), 0))
+    with pause(), fails(errno.EINPROGRESS):
+        stream.connect(("10.1.0.99", 9))
+    with fails(errno.ENOTCONN):
+        stream.getpeername()
+    select.select([], [stream], [])
+    assert stream.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) == errno.ETIMEDOUT
+    with fails(errno.ENOTCONN):
+        stream.getpeername()
 
 
 def simulated_only():

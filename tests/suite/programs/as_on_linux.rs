@@ -1,6 +1,7 @@
 //! What a program can observe is as on Linux, or is refused by name.
 
 use super::support::{Workspace, host, output, printed, shell, subject};
+use crate::support::assert_contains;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
@@ -37,7 +38,36 @@ checks! {
     full_backlog process_ids signal_senders giving_up_root changing_root nearly_full_pipe
     waiting_for_all_bytes process_groups full_event_counter named_pipe_by_other_paths
     listing_while_deleting listing_without_permission links_to_descriptors raw_socket_type
-    connecting_to_no_address
+    connecting_to_no_address idle_datagram_socket polling_for_a_netlink_answer
+    second_loopback_address
+}
+
+#[test]
+#[ignore = "needs ptrace and Python"]
+fn a_connection_attempt_obeys_its_timeout_and_has_no_peer() {
+    simulate("connecting_to_a_missing_host");
+}
+
+#[test]
+#[ignore = "needs ptrace and Python"]
+fn options_and_flags_that_are_not_simulated_are_named() {
+    let script = "import ctypes, socket
+udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+udp.setsockopt(socket.SOL_IP, socket.IP_TOS, 16)
+udp.setsockopt(socket.SOL_IP, socket.IP_TTL, 1)
+udp.getsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT)
+ctypes.CDLL(None).prctl(36, 1)
+udp.sendto(b'x', socket.MSG_MORE, ('127.0.0.1', 9))";
+    let keys = format!("command = '{PYTHON}', args = ['options.py'], files = ['options.py']");
+    let folder = Workspace::new(&host("a", &keys));
+    folder.write("options.py", script);
+    let result = folder.run(1);
+    assert_eq!(result.warnings.len(), 3, "{:?}", result.warnings);
+    assert_contains(
+        &result.warnings.concat(),
+        &["set the SOL_IP option 2,", "read the SOL_SOCKET option 18,", "PR_SET_CHILD_SUBREAPER"],
+    );
+    assert_contains(&result.first_failure().unwrap().detail, &["MSG_MORE"]);
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod process_calls;
 mod scheduler;
 mod signal_calls;
 mod socket_calls;
+mod socket_options;
 mod sockets;
 mod status_calls;
 mod system;

@@ -117,6 +117,9 @@ impl Call<'_> {
             // The descriptors of a process that is not dumpable are hidden from an ordinary user.
             libc::PR_SET_DUMPABLE => SUCCESS,
             libc::PR_SET_TSC => self.deny("called prctl with PR_SET_TSC", Errno::EINVAL),
+            libc::PR_SET_CHILD_SUBREAPER => {
+                self.deny("called prctl with PR_SET_CHILD_SUBREAPER", Errno::EINVAL)
+            }
             libc::PR_SET_SECCOMP => self.deny("called prctl with PR_SET_SECCOMP", Errno::EINVAL),
             _ => Ok(Outcome::PassOn),
         }

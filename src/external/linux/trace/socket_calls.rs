@@ -7,8 +7,8 @@
 //! change must keep these rules:
 //!
 //! - `update_readable` follows every removal of a datagram or connection from a socket's queue.
-//! - winstorm learns of `write` and `close` only in `exchange`. A call whose effect must come after
-//!   theirs calls `exchange` first.
+//! - winstorm learns of TCP data and of `close` only in `exchange`. A call whose effect must come
+//!   after theirs calls `exchange` first.
 //! - The order of the checks in a call decides which error the program sees.
 //! - An argument of type `int` or `socklen_t` is cut to 32 bits, as the kernel does.
 //! - Helpers without a descriptor parameter act on the first argument of the current call.
@@ -19,7 +19,6 @@ use super::interfaces::{
 };
 use super::packet_sockets::{PacketSocket, auxiliary_data, frame_sender};
 use super::sockets::{Datagram, Output, Protocol, Socket, SocketId, TcpState, UNBOUND};
-use super::system::Wait;
 use etherparse::{Icmpv4Header, Icmpv4Type, PacketBuilder};
 use libc::{
     AF_INET, AF_UNIX, IP_PKTINFO, MSG_DONTWAIT, SOCK_DGRAM, SOCK_RAW, SOCK_STREAM, SOL_IP,
@@ -39,8 +38,6 @@ const CLEANUP_EVERY: u64 = 64;
 const DATAGRAM_BYTES_MAX: u64 = 65_507;
 /// The header of an `IP_PKTINFO` control message: its length, and then its level and type.
 const PACKET_INFO_HEADER: [u64; 2] = [28, SOL_IP as u64 | (IP_PKTINFO as u64) << 32];
-/// The default size of a socket's buffers on Linux (`net.core.rmem_default` and `wmem_default`).
-const BUFFER_BYTES_DEFAULT: i32 = 212_992;
 
 /// The details of a received datagram, in the formats of `recvmsg`.
 pub(super) struct Envelope {
@@ -68,7 +65,8 @@ impl Call<'_> {
         let descriptor = self
             .open_descriptor(id, kind)
             .inspect_err(|_| _ = self.system.sockets.all.remove(&id))?;
-        if matches!(protocol, Protocol::Icmp | Protocol::Packet(_)) {
+        // An unconnected Unix socket polls as hung up, which is right only for TCP.
+        if protocol != Protocol::Tcp {
             self.attach(id, descriptor)?;
         }
         Ok(Outcome::Return(descriptor as i64))
@@ -91,8 +89,6 @@ impl Call<'_> {
             self.system.sockets.bind(id, decode_address(&address)?)?;
             self.ensure_bound(id)?;
         } else if let Protocol::Packet(packet) = self.get(id).protocol {
-            // Frames that the program has sent with `write` leave on the previous interface.
-            self.system.sockets.exchange()?;
             let bound = packet.bound_to(&address, &self.system.sockets)?;
             self.get(id).protocol = Protocol::Packet(bound);
         }
@@ -166,11 +162,15 @@ impl Call<'_> {
             TcpState::Connecting => Errno::EALREADY,
             TcpState::Listening => return Err(Errno::EISCONN.into()),
             TcpState::Open(_) => return SUCCESS,
-            TcpState::Closed => {
+            TcpState::Closed | TcpState::Failed => {
                 return Err(self.get(id).error.take().unwrap_or(Errno::ECONNABORTED).into());
             }
         };
-        if self.may_block(0) { self.wait(Wait::INDEFINITE, 0) } else { Err(pending.into()) }
+        if !self.may_block(0) {
+            return Err(pending.into());
+        }
+        let wait = self.wait_on_descriptor(libc::SO_SNDTIMEO)?;
+        self.wait(wait, (-libc::EINPROGRESS).into())
     }
 
     pub(super) fn shut_down(&mut self, id: SocketId) -> Answer {
@@ -184,6 +184,7 @@ impl Call<'_> {
     /// Creates the Unix socket that stands for the socket `id` in the process.
     fn open_descriptor(&mut self, id: SocketId, flags: i32) -> Answer<u64> {
         if id.is_multiple_of(CLEANUP_EVERY) {
+            self.system.sockets.exchange()?;
             self.remove_closed_sockets();
         }
         let kind = unix_type(self.get(id).protocol) | flags & CREATION_FLAGS;
@@ -192,7 +193,7 @@ impl Call<'_> {
         Ok(descriptor)
     }
 
-    /// Removes the sockets that were closed without being attached, which `exchange` cannot see.
+    /// Removes the records of the sockets that neither winstorm nor a process has open.
     fn remove_closed_sockets(&mut self) {
         let processes = self.system.processes.values().chain([&*self.process]);
         let entries = processes
@@ -271,6 +272,9 @@ impl Call<'_> {
                 _ => self.write_to_socket(buffers),
             };
         };
+        if self.message_flags() as i32 & libc::MSG_MORE != 0 {
+            return unsupported("sent a datagram in parts (MSG_MORE)");
+        }
         let length = total_length(buffers);
         if length > DATAGRAM_BYTES_MAX {
             return Err(Errno::EMSGSIZE.into());
@@ -303,8 +307,6 @@ impl Call<'_> {
                 if !address.is_empty() {
                     packet = packet.bound_to(&address, &self.system.sockets)?;
                 }
-                // Frames that the program has sent with `write` go first.
-                self.system.sockets.exchange()?;
                 self.system.sockets.send_frame(packet, &payload)?;
             }
             _ => self.send_udp(id, to?, &self.read(control[0], control[1])?, payload)?,
@@ -415,10 +417,6 @@ impl Call<'_> {
             return Err(Errno::EACCES.into());
         }
         self.ensure_bound(id)?;
-        if self.get(id).peer.is_some() {
-            // Datagrams that the program has sent with `write` go first.
-            self.system.sockets.exchange()?;
-        }
         let sockets = &mut self.system.sockets;
         let chosen = requested_interface(control, &sockets.interfaces);
         sockets.send(id, to, chosen.unwrap_or_else(|| sockets.route(id, *to.ip())), payload);
@@ -462,63 +460,22 @@ impl Call<'_> {
     }
 }
 
-/// Names, options and interfaces.
+/// Names and interfaces.
 impl Call<'_> {
     pub(super) fn socket_name(&mut self, id: SocketId) -> Answer {
-        let Socket { protocol, local, peer, .. } = *self.get(id);
+        let Socket { protocol, local, peer, state, .. } = *self.get(id);
         let name = match (self.number, protocol) {
+            (libc::SYS_getpeername, _)
+                if matches!(state, TcpState::Connecting | TcpState::Failed) =>
+            {
+                return Err(Errno::ENOTCONN.into());
+            }
             (libc::SYS_getpeername, _) => encode_address(peer.ok_or(Errno::ENOTCONN)?),
             (_, Protocol::Netlink) => encode_netlink_address(NETLINK_PORT),
             (_, Protocol::Packet(packet)) => packet.name(&self.system.sockets),
             _ => encode_address(local),
         };
         self.return_address(&name)
-    }
-
-    pub(super) fn set_option(&mut self, id: SocketId) -> Answer {
-        let [_, level, name, value, length, _] = self.arguments;
-        let option = (level as i32, name as i32);
-        let bytes = self.read(value, (length as u32).into())?;
-        if matches!(option, (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) {
-            // Waits take their timeouts from the kernel's socket, whatever its kind.
-            self.execute_unchanged()?;
-        } else if option == (SOL_IP, libc::IP_ADD_MEMBERSHIP) {
-            return unsupported("joined a multicast group");
-        } else if let Protocol::Packet(packet) = self.get(id).protocol {
-            self.set_packet_option(id, packet)?;
-        } else if option == (SOL_SOCKET, libc::SO_ATTACH_FILTER) {
-            return unsupported("attached a filter to a socket other than a packet socket");
-        }
-        self.get(id).options.insert(option, bytes);
-        SUCCESS
-    }
-
-    /// Returns the value that the program has set for an option, or else the default.
-    pub(super) fn get_option(&mut self, id: SocketId) -> Answer {
-        let [_, level, name, value, length, _] = self.arguments;
-        let socket = self.get(id);
-        let option = (level as i32, name as i32);
-        let is_packet = matches!(socket.protocol, Protocol::Packet(_));
-        let default = match option {
-            (SOL_SOCKET, libc::SO_DOMAIN) if is_packet => libc::AF_PACKET,
-            (SOL_SOCKET, libc::SO_TYPE) if is_packet => SOCK_RAW,
-            (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => BUFFER_BYTES_DEFAULT,
-            (SOL_SOCKET, libc::SO_ERROR) => socket.error.take().map_or(0, |errno| errno as i32),
-            (SOL_SOCKET, libc::SO_DOMAIN) if socket.protocol == Protocol::Netlink => {
-                libc::AF_NETLINK
-            }
-            (SOL_SOCKET, libc::SO_DOMAIN) => AF_INET,
-            (SOL_SOCKET, libc::SO_TYPE) if socket.protocol == Protocol::Tcp => SOCK_STREAM,
-            (SOL_SOCKET, libc::SO_TYPE) if socket.protocol == Protocol::Icmp => SOCK_RAW,
-            (SOL_SOCKET, libc::SO_TYPE) => SOCK_DGRAM,
-            (SOL_SOCKET, libc::SO_ACCEPTCONN) => (socket.state == TcpState::Listening).into(),
-            (SOL_IP, libc::IP_PKTOPTIONS | libc::IP_OPTIONS) => {
-                return self.write_sized(value, length, &[]);
-            }
-            _ => 0,
-        };
-        let bytes = socket.options.get(&option).cloned().unwrap_or(default.to_le_bytes().into());
-        self.write_sized(value, length, &bytes)
     }
 
     pub(super) fn ioctl(&mut self) -> Answer {
@@ -594,7 +551,7 @@ impl Call<'_> {
     }
 
     /// Writes `bytes` to the buffer at `address`, whose size is at `length`, and stores their length there.
-    fn write_sized(&self, address: u64, length: u64, bytes: &[u8]) -> Answer {
+    pub(super) fn write_sized(&self, address: u64, length: u64, bytes: &[u8]) -> Answer {
         if address == 0 {
             return SUCCESS;
         }
@@ -605,12 +562,7 @@ impl Call<'_> {
 
 /// Returns the type of the Unix socket that stands for a socket of `protocol`.
 fn unix_type(protocol: Protocol) -> i32 {
-    match protocol {
-        Protocol::Tcp => SOCK_STREAM,
-        Protocol::Udp | Protocol::Icmp | Protocol::Packet(_) => libc::SOCK_SEQPACKET,
-        // A netlink socket is never connected, because its answers are read without waiting.
-        Protocol::Netlink => SOCK_DGRAM,
-    }
+    if protocol == Protocol::Tcp { SOCK_STREAM } else { libc::SOCK_SEQPACKET }
 }
 
 /// Encodes the `IP_PKTINFO` control message of a datagram that has arrived on `interface`.

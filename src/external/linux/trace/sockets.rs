@@ -24,7 +24,6 @@ use winstorm_sim::net::{StreamEvent, TcpStreamId};
 const UNREAD_MAX: usize = 256;
 /// The maximum number of packets and other requests to the network in one turn.
 const OUTPUTS_MAX: usize = 100_000;
-const SHUT_DOWN: PollFlags = PollFlags::from_bits_retain(libc::POLLRDHUP);
 const EPHEMERAL_PORTS: std::ops::Range<u16> = 32768..61000;
 pub(super) const UNBOUND: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
@@ -48,6 +47,8 @@ pub(super) enum TcpState {
     Connecting,
     Open(TcpStreamId),
     Closed,
+    /// The connection was refused or reset, or has timed out.
+    Failed,
 }
 
 #[derive(Clone)]
@@ -63,7 +64,7 @@ pub(super) struct Socket {
     pub protocol: Protocol,
     /// The inode of the process's Unix socket, or `None` for a connection that is not accepted yet.
     pub inode: Option<u64>,
-    /// The other end of the Unix socket. It is created only when the socket is used for traffic.
+    /// The other end of the Unix socket. For TCP, it is created only when the socket is bound.
     pub end: Option<socket2::Socket>,
     pub local: SocketAddrV4,
     pub peer: Option<SocketAddrV4>,
@@ -316,7 +317,11 @@ impl Sockets {
         if self.neighbor.take() == Some(*to.ip()) {
             to.set_ip(Ipv4Addr::BROADCAST);
         }
-        let from = SocketAddrV4::new(interface.address, self.all[&id].local.port());
+        let mut from = self.all[&id].local;
+        // The loopback interface has all of 127.0.0.0/8, not just its first address.
+        if !(from.ip().is_loopback() && to.ip().is_loopback()) {
+            from.set_ip(interface.address);
+        }
         let is_own = self.is_own(*to.ip());
         let is_broadcast = self.is_broadcast(*to.ip());
         if is_own || is_broadcast {
@@ -363,41 +368,29 @@ impl Sockets {
         }
         let watched = self.all.iter().filter_map(|(&id, socket)| {
             let is_connecting = socket.state == TcpState::Connecting;
-            let events =
-                if is_connecting { PollFlags::empty() } else { PollFlags::POLLIN | SHUT_DOWN };
+            let events = if is_connecting { PollFlags::empty() } else { PollFlags::POLLIN };
             Some((id, PollFd::new(socket.end.as_ref()?.as_fd(), events)))
         });
         let (ids, mut ends): (Vec<_>, Vec<_>) = watched.unzip();
         while poll(&mut ends, PollTimeout::ZERO) == Err(Errno::EINTR) {}
         let ready = ids.into_iter().zip(ends).filter(|(_, end)| end.any() != Some(false));
-        for (id, events) in Vec::from_iter(ready.map(|(id, end)| (id, end.revents()))) {
-            self.read_written(id, events == Some(PollFlags::POLLIN))?;
+        for id in Vec::from_iter(ready.map(|(id, _)| id)) {
+            self.read_written(id);
         }
         self.check_volume()
     }
 
-    /// Sends what the program has written to a socket with `write`. If the socket is known to be
-    /// open, an empty message is a datagram and not the end.
-    fn read_written(&mut self, id: SocketId, is_open: bool) -> Result<(), Failure> {
+    /// Sends the bytes that the program has written to a connection, and notices a closed socket.
+    fn read_written(&mut self, id: SocketId) {
         let mut buffer = vec![0; 1 << 16];
-        loop {
-            let Socket { end: Some(end), protocol, state, peer, .. } = self.get(id) else {
-                return Ok(());
+        while let Socket { end: Some(end), state, .. } = self.get(id) {
+            let length = match end.read(&mut buffer) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
+                Ok(0) | Err(_) => return self.close(id),
+                Ok(length) => length,
             };
-            let bytes = match end.read(&mut buffer) {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
-                Ok(0) if is_open => Vec::new(),
-                Ok(0) | Err(_) => {
-                    self.close(id);
-                    return Ok(());
-                }
-                Ok(length) => buffer[..length].to_vec(),
-            };
-            match (*protocol, *state, *peer) {
-                (_, TcpState::Open(stream), _) => self.outputs.push(Output::Write(stream, bytes)),
-                (Protocol::Udp, _, Some(to)) => self.send(id, to, self.route(id, *to.ip()), bytes),
-                (Protocol::Packet(packet), ..) => self.send_frame(packet, &bytes)?,
-                _ => {}
+            if let TcpState::Open(stream) = *state {
+                self.outputs.push(Output::Write(stream, buffer[..length].to_vec()));
             }
             // The program may be waiting for room in the socket.
             self.has_activity = true;
@@ -445,7 +438,7 @@ impl Socket {
             self.unwritten.drain(..written);
             has_passed = true;
         }
-        if self.state == TcpState::Closed && self.unwritten.is_empty() {
+        if matches!(self.state, TcpState::Closed | TcpState::Failed) && self.unwritten.is_empty() {
             // Closing alone can be delayed, because another thread may be starting a process.
             _ = end.shutdown(Shutdown::Both);
             self.end = None;
@@ -469,7 +462,7 @@ impl Socket {
 
     fn end_connection(&mut self, error: Option<Errno>) {
         self.error = error;
-        self.set_state(TcpState::Closed);
+        self.set_state(if error.is_some() { TcpState::Failed } else { TcpState::Closed });
         self.write_received();
     }
 

@@ -2,6 +2,7 @@
 //! and reads with `MSG_WAITALL`. They proceed in parts, and wait in simulated time in between.
 
 use super::call::{Answer, Buffer, Call, Outcome, to_bytes, total_length, unsupported};
+use super::sockets::Protocol;
 use super::system::{Progress, Wait};
 use nix::errno::Errno;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
@@ -15,7 +16,7 @@ impl Call<'_> {
     pub(super) fn write_from(&mut self, buffers: &[Buffer]) -> Answer {
         let file = self.metadata(self.arguments[0])?;
         if file.file_type().is_socket() {
-            self.write_to_socket(buffers)
+            self.send(buffers, [0, 0], [0, 0])
         } else if file.file_type().is_fifo() && self.may_block(0) {
             self.transfer_all(buffers, Call::try_pipe)
         } else if file.len() == 0 && self.is_anonymous("eventfd") && self.may_block(0) {
@@ -64,6 +65,11 @@ impl Call<'_> {
             Err(Errno::EINVAL.into())
         } else if self.metadata(descriptor)?.is_file() {
             self.modify_file()
+        } else if self
+            .simulated()?
+            .is_some_and(|id| self.system.sockets.get(id).protocol != Protocol::Tcp)
+        {
+            unsupported("sent a datagram with sendfile")
         } else if self.may_block(0) && !self.is_ready(descriptor, libc::POLLOUT)? {
             self.wait_for_peer(0)
         } else {
@@ -148,7 +154,7 @@ impl Call<'_> {
     }
 
     /// Returns the `MSG_` flags of the call.
-    fn message_flags(&self) -> u64 {
+    pub(super) fn message_flags(&self) -> u64 {
         match self.number {
             libc::SYS_sendto | libc::SYS_recvfrom => self.arguments[3],
             libc::SYS_sendmsg | libc::SYS_recvmsg => self.arguments[2],
