@@ -90,10 +90,16 @@ impl ImportedNetwork {
             .map(|(.., address)| *address)
             .collect();
 
+        // Nor does a reserved host that receives other options than they do.
+        let reservations = self.dhcp_facts.iter().flat_map(|server| &server.reservations);
+        let special = reservations.filter(|host| host.options != OptionFacts::default());
+        let special = SortedSet::from_iter(special.map(|host| host.address));
+
         let mut addresses = Vec::new();
         for (.., scope) in self.scopes() {
             let lacks_clients = self.machines_on(scope.subnet).all(|(address, host)| {
                 servers.contains(address)
+                    || special.contains(address)
                     || static_entries.contains(address)
                         && self.lease_options(*address, host).is_none()
             });

@@ -310,10 +310,18 @@ impl Findings {
             let own = servers.filter(|server| server.scopes.iter().any(|own| own.at == scope.at));
             let hosts = own.flat_map(|server| &server.reservations);
             let hosts = hosts.filter(|host| scope.subnet.contains(host.address));
-            SortedMap::from_iter(hosts.map(|host| (host.address, describe_options(&host.options))))
+            SortedMap::from_iter(hosts.map(|host| (host.address, &host.options)))
         });
         let mut differing = SortedSet::from_iter(first.keys().chain(second.keys()));
-        differing.retain(|&address| first.get(address) != second.get(address));
+        differing.retain(|&address| {
+            let (Some(first), Some(second)) = (first.get(address), second.get(address)) else {
+                return true;
+            };
+            // A reservation holds only how it differs from its scope, and the scopes may differ.
+            describe_options(first) != describe_options(second)
+                && describe_options(&first.or(&one.options))
+                    != describe_options(&second.or(&other.options))
+        });
         // A capture, which has no line numbers, does not show reservations.
         if !differing.is_empty() && one.at.has_line() && other.at.has_line() {
             let what = format!("the reservations of {}", abbreviate_list(differing));

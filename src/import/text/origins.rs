@@ -3,7 +3,9 @@
 
 use super::page::{TomlWriter, toml_array, toml_string};
 use super::services::bounded;
-use crate::facts::{DhcpServerFact, MachineRef, OptionFacts, OptionSyntax, Origin, StatementFact};
+use crate::facts::{
+    DhcpServerFact, MachineRef, OptionFacts, OptionSyntax, Origin, OriginLevel, StatementFact,
+};
 use crate::model::{ImportedNetwork, PlacedScope};
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -126,11 +128,17 @@ impl ImportedNetwork {
                 origin.address == Some(reservation.address)
                     || name.is_some() && name == reservation.name
             };
+            // Several places may have the value. The ones that can enclose the host are likelier.
+            let is_elsewhere = |origin: &Origin| {
+                matches!(origin.level, OriginLevel::Class | OriginLevel::Reservation)
+                    || origin.network.is_some_and(|network| !network.contains(address))
+            };
+            let rank = |origin: &Origin| (!is_own(origin), is_elsewhere(origin));
             let mut attribute = |has_value: &dyn Fn(&OptionFacts) -> bool| {
                 let statements = fact.statements.iter().enumerate();
                 let candidates = statements.filter(|(_, statement)| has_value(&statement.options));
                 if let Some((index, _)) =
-                    candidates.min_by_key(|(_, statement)| !is_own(&statement.origin))
+                    candidates.min_by_key(|(_, statement)| rank(&statement.origin))
                 {
                     all.entry(index).or_default().insert(toml_string(&host.id));
                 }

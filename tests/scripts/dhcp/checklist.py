@@ -86,6 +86,7 @@ UNUSUAL = {
         '# option netbios-name-servers is set below\noption domain-name "a.test";',
         "scope": "option netbios-name-servers 10.9.0.1, # first; then\n 10.9.0.2; option netbios-node-type 2;",
         "pool": 'option netbios-scope "# option wins 1;"; option wins 10.9.0.3; option wins 10.9.0.4;',
+        "parent": "on commit { log(info, option netbios-name-servers); }",
         "reservation": "supersede dhcp.netbios-name-servers 10.9.0.5;",
         "included": "option wins 10.9.0.6;",
     },
@@ -98,9 +99,9 @@ UNUSUAL = {
     },
     "kea": {
         "server": f'<?include "{INCLUDED}"?>',
-        "scope": '{ "code": 46, "data": "2" }, // a {\n{ "data": "0A090001", /* } */\n"csv-format": false, "code": 44 }',
+        "scope": '{ "code": 46, "data": " 2 " }, // a {\n{ "data": "0A090001", /* } */\n"csv-format": false, "code": 44 }',
         "pool": '{ "code": 44, "data": "10.9.0.2", "user-context": { "a": { "b": "}" } } },'
-        '{ "code": 15, /* "code": 44 */ "data": "a.test" }',
+        '{ "code": 15, /* "code": 44 */ "data": "a.test", "user-context": { "code": 44 } }',
         # `config-write` lists the empty fields too.
         "dynamic": '{ "hw-address": "02:00:00:00:01:02", "hostname": "", "user-context": { "a": { "b": 1 } },'
         '"client-classes": [ ], "option-data": [{ "code": 44, "data": "10.9.0.3" }] }',
@@ -151,12 +152,16 @@ def dhcp_steps(software):
     return [step for step in json.loads(result.stdout)["fix"]["steps"] if "(option 44)" in step["title"]]
 
 
+def run_step(step, direction):
+    assert step["shell"] == "sh", f"the step has no commands: {step[direction]}"
+    # `offers` restarts the server.
+    script = "\n".join(["systemctl() { :; }", *step[direction]])
+    return subprocess.run(["sh", "-ec", script], capture_output=True, text=True)
+
+
 def execute(steps, direction):
     for step in steps:
-        assert step["shell"] == "sh", f"the step has no commands: {step[direction]}"
-        # `offers` restarts the server.
-        script = "\n".join(["systemctl() { :; }", *step[direction]])
-        result = subprocess.run(["sh", "-ec", script], capture_output=True, text=True)
+        result = run_step(step, direction)
         assert result.returncode == 0, result.stdout + result.stderr
 
 
@@ -181,6 +186,19 @@ def check(software, text, links, is_random):
     assert offers(software, links, clients) == before, "the undo did not restore the options"
     for path, content in files.items():
         assert "".join(path.read_text().split()) == "".join(content.split()), f"the undo did not restore {path}"
+
+    if not is_random:
+        files[Path(FILES[software])] += "\nnot a setting;\n"
+        check_rollback(steps, files)
+
+
+def check_rollback(steps, files):
+    """Checks that a step changes no file if the server refuses the result."""
+    for path, content in files.items():
+        path.write_text(content)
+    assert run_step(steps[0], "commands").returncode != 0, "the step accepted an invalid configuration"
+    for path, content in files.items():
+        assert path.read_text() == content, f"the failed step changed {path}"
 
 
 def check_all(software, seeds, links):

@@ -358,3 +358,16 @@ fn a_host_with_a_static_address_that_registers_itself_needs_no_record() {
     assert_contains(&commands, &["SetDNSServerSearchOrder"]);
     assert!(!commands.contains("Add-DnsServerResourceRecord"), "{commands}");
 }
+
+#[test]
+fn the_undo_does_not_give_guessed_wins_servers_to_unknown_computers() {
+    let (_folder, file) = temp_file("router.txt", IOS);
+    let (_scenario_folder, scenario) = imported(&[arg(&file)]);
+    let steps = Steps::of(&read_file(scenario), &[]).0;
+    let step = steps.iter().find(|step| {
+        step["hosts"].to_string().contains("each server")
+            && lines_of(step, "commands").contains("SetWINSServer")
+    });
+    let undo = lines_of(step.unwrap(), "undo");
+    assert!(undo.starts_with("# By hand"), "{undo}");
+}

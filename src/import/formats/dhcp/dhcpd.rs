@@ -31,7 +31,7 @@ const HARMLESS: &str = "abandon-lease-time adaptive-lease-time-threshold always-
     dynamic-bootp-lease-* echo-client-id filename fixed-*6 get-lease-hostnames \
     hardware host-identifier ignore-client-uids infinite-is-reserved interface lease+limit \
     lease-file-name lease-id-format local-port log log(* log-facility log-threshold-* \
-    max-ack-delay max-lease-time min-secs next-server not+authoritative omapi-key \
+    max-ack-delay min-secs next-server not+authoritative omapi-key \
     omapi-port one-lease-per-client pid-file-name ping-check ping-cltt-secs ping-timeout* \
     remote-port server-duid server-id-check server-name set site-option-space stash-agent-options \
     update-conflict-detection update-optimization update-static-leases use-host-decl-names \
@@ -362,12 +362,9 @@ impl<'a> Parser<'a, '_> {
                 let setting = Setting::option(code::LEASE, time)?;
                 self.add_rule(line, context, setting);
             }
-            // The minimum overrides a shorter default.
-            ("min-lease-time", [time]) => {
-                let minimum = fields::duration(time)?;
-                if !minimum.is_zero() {
-                    self.conf.server.other_leases.push(minimum);
-                }
+            // The minimum overrides a shorter default, and a client may ask for up to the maximum.
+            ("min-lease-time" | "max-lease-time", [time]) => {
+                self.conf.server.add_lease_limit(time)?
             }
             ("range", ["dynamic-bootp", ends @ ..] | ends) => match ends {
                 [first, last] | [first @ last] => {

@@ -523,6 +523,9 @@ impl<'j> KeaConf<'j> {
 
     /// Parses the lease time and the `option-data` of `object`.
     fn rules(&mut self, object: &Value, origin: &Origin, export: &mut Export) -> Vec<Rule> {
+        if let Some(maximum) = object.get("max-valid-lifetime") {
+            export.ok_or_warn(line_of(object), self.server.add_lease_limit(&maximum.to_string()));
+        }
         let lease = object["valid-lifetime"].as_u64();
         let lease =
             lease.and_then(|seconds| Setting::option(code::LEASE, &[&seconds.to_string()]).ok());

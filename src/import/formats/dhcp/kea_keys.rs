@@ -17,7 +17,7 @@ const READ: [(&str, &str); 15] = [
     ("Dhcp4 client-classes", "option-def"),
     (
         "Dhcp4 shared-networks subnet4 pools reservations client-classes",
-        "option-data valid-lifetime client-classes",
+        "option-data valid-lifetime max-valid-lifetime client-classes",
     ),
     (
         "shared-networks subnet4 pools",
@@ -40,7 +40,7 @@ const HARMLESS: &str = "4o6-* adaptive-lease-time-threshold allocator always-sen
     enable-updates+false expired-leases-processing flex-id generated-prefix hash \
     host-reservation-identifiers hostname-char-* hw-address id interface interfaces-config \
     ip-reservations-unique lease-database loggers Logging match-client-id max-queue-size \
-    max-valid-lifetime min-valid-lifetime multi-threading ncr-format ncr-protocol next-server \
+    min-valid-lifetime multi-threading ncr-format ncr-protocol next-server \
     offer-lifetime override-*-update parameters parked-packet-limit pool-id qualifying-suffix \
     rebind-timer relay renew-timer replace-client-name reservations-in-subnet+true \
     reservations-lookup-first reservations-out-of-pool result sanity-checks sender-ip sender-port \

@@ -225,6 +225,16 @@ impl Export {
 }
 
 impl DhcpServerFact {
+    /// Records a limit on the lease time that a client can ask for. The limit 0 has no effect.
+    pub(super) fn add_lease_limit(&mut self, seconds: &str) -> LineResult {
+        if seconds != "0" {
+            let mut options = OptionFacts::default();
+            options.set("", LEASE, &[seconds])?;
+            self.other_leases.extend(options.lease);
+        }
+        Ok(())
+    }
+
     /// Creates the server that a whole configuration file describes.
     pub(crate) fn of_file(export: &Export, software: DhcpSoftware) -> DhcpServerFact {
         DhcpServerFact { at: export.cite_file(), software: Some(software), ..Default::default() }

@@ -163,6 +163,7 @@ fn sections(text: &str) -> Vec<Section<'_>> {
         aliases: aliases(text),
         current: GLOBAL,
         has_indentation: false,
+        is_in_class: false,
         possible_heading: None,
     };
     for line in lines_outside_banners(text) {
@@ -198,6 +199,8 @@ struct Splitter<'a> {
     /// Whether a line has been indented since the last heading of [`BLOCKS`]. If none has, the
     /// indentation may be lost, so a command at the margin does not end the block.
     has_indentation: bool,
+    /// Whether the open block has had a `class` command, to which the following options belong.
+    is_in_class: bool,
     /// The preceding command, if it concerns DHCP or DNS and may open a block of an unknown kind.
     possible_heading: Option<String>,
 }
@@ -207,9 +210,7 @@ impl<'a> Splitter<'a> {
         // A terminal log has the pager's prompt in front of a line, whose indentation is then lost.
         let paged = line.text.split_once("--More--").or(line.text.split_once("<--- More --->"));
         let command = paged.map_or(line.text, |(_, rest)| rest).replace('\x08', " ");
-        let words = Vec::from_iter(
-            command.split_whitespace().take_while(|word| !word.starts_with(['!', '#'])),
-        );
+        let mut words = words_before_comment(&command);
         let command = words.join(" ");
 
         let possible_heading = self.possible_heading.take();
@@ -226,7 +227,14 @@ impl<'a> Splitter<'a> {
         if let Some((kind, name)) = block_heading(&command) {
             self.current = self.section(line, kind, name);
             self.has_indentation = false;
+            self.is_in_class = false;
             return;
+        }
+        match words.first() {
+            Some(&"class") => self.is_in_class = true,
+            // The prefix keeps the option from being read as one of the whole pool.
+            Some(&"option") if self.is_in_class => words.insert(0, "class"),
+            _ => {}
         }
         self.has_indentation |= line.is_indented;
         if self.current == GLOBAL && !line.is_indented && has_dhcp_or_dns_keyword(&words) {
@@ -250,6 +258,23 @@ impl<'a> Splitter<'a> {
             self.sections.len() - 1
         })
     }
+}
+
+/// Splits `command` into words. People annotate configurations with `!` or `#`, but in the name of
+/// a pool, `#` may stand before a number.
+fn words_before_comment(command: &str) -> Vec<&str> {
+    let is_pool = command.trim_start().starts_with(DHCP_POOL);
+    let mut ahead = command.split_whitespace().peekable();
+    let mut words = Vec::new();
+    while let Some(word) = ahead.next() {
+        let number = if word == "#" { ahead.peek().copied() } else { word.strip_prefix('#') };
+        let is_in_name = is_pool && number.is_some_and(|digits| digits.parse::<u16>().is_ok());
+        if word.starts_with(['!', '#']) && !is_in_name {
+            break;
+        }
+        words.push(word);
+    }
+    words
 }
 
 /// Returns the kind and the name of the block that `command` opens, if it is one of [`BLOCKS`].

@@ -16,7 +16,7 @@ use crate::retire::site::Scope;
 use std::fmt::{self, Display};
 use winstorm_dhcp::model::DhcpSoftware;
 
-pub(super) use files::RESTART_DNSMASQ;
+pub(super) use files::restart_dnsmasq;
 
 /// The values of option 46 (RFC 2132 section 8.7).
 const P_NODE: &str = "2";

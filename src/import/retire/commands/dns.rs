@@ -110,7 +110,7 @@ pub(in crate::retire) fn add_records(
                 let key = if record.is_alias { "cname" } else { "host-record" };
                 format!("{key}={}.{zone},{}", record.label, record.value)
             });
-            append("/etc/dnsmasq.conf", &lines).then(super::dhcp::RESTART_DNSMASQ)
+            append("/etc/dnsmasq.conf", &lines).then(&super::dhcp::restart_dnsmasq())
         }
         DnsSoftware::Other => {
             let add = format!("Add these records to the zone {zone}, and raise its serial number:");

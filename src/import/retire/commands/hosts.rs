@@ -172,7 +172,8 @@ pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> 
         let [first, second] = [0, 1].map(|index| ps(join(all.get(index), "")));
         on_adapters(&format!("SetWINSServer({first}, {second})"))
     });
-    let is_old_unknown = host.wins.iter().any(is_placeholder_address);
+    // An import guesses the WINS servers of a computer whose address it had to invent.
+    let is_old_unknown = host.wins.iter().chain(&host.address).any(is_placeholder_address);
     let undo = if is_old_unknown { RESTORE_WINS_BY_HAND.into() } else { undo };
     let action = match servers {
         [] if is_old_unknown => "remove the WINS servers".into(),

@@ -3,7 +3,9 @@
 
 use crate::lab::{run_default, try_load};
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
 use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dns::DnsSoftware;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::{Export, ExportWarningKind, OptionFacts};
 use winstorm_import::{ImportedScenario, formats};
@@ -100,7 +102,7 @@ fn dnsmasq_is_the_dns_server_unless_its_port_is_zero() {
         "records.press = \"10.1.0.50\"",
     ];
     assert_contains(&scenario(&[&text]), &wanted);
-    assert_eq!(read(&text).zones[0].software, Some("dnsmasq"));
+    assert_eq!(read(&text).zones[0].software, Some(DnsSoftware::Dnsmasq));
     assert!(warns(&text, "dynamic DHCP clients"));
     assert!(!scenario(&[&format!("{text}port=0")]).contains("dns_server"));
     let unused = format!("{text}dhcp-option=6,10.8.0.1");
@@ -276,4 +278,37 @@ fn the_keywords_of_a_branch_may_be_capitals() {
         }
     }"#;
     assert_eq!(wins_of_scopes(text), wins_of_scopes(&text.replace("ELSE IF", "else if")));
+}
+
+#[test]
+fn a_client_may_ask_for_the_longest_lease() {
+    let dhcpd = format!("default-lease-time 600; max-lease-time 604800;\n{SUBNET} {{ {POOL} }}");
+    let kea = r#"{ "Dhcp4": { "valid-lifetime": 600,
+        "subnet4": [{ "subnet": "10.1.0.0/24", "max-valid-lifetime": 604800 }] } }"#;
+    for text in [&dhcpd, kea] {
+        assert_eq!(read(text).dhcp[0].other_leases, [SimDuration::from_hours(7 * 24)]);
+    }
+}
+
+#[test]
+fn a_reservation_with_its_own_options_does_not_represent_the_pool() {
+    let has_placeholder = |options: &str| {
+        let host = format!("host press {{ fixed-address 10.1.0.20; {options} }}");
+        let text = scenario(&[&format!("{WINS} 10.9.0.1;\n{SUBNET} {{ {POOL} }}\n{host}")]);
+        try_load(&text, &[]).unwrap().source.get("host.client-1.dhcp").is_some()
+    };
+    assert!(has_placeholder("option netbios-node-type 2;"));
+    assert!(!has_placeholder(""));
+}
+
+#[test]
+fn a_reserved_host_is_not_attributed_to_a_class_or_another_host_with_the_same_value() {
+    let text = scenario(&[&format!(
+        "{WINS} 10.9.0.1;\n{SUBNET} {{ {POOL} }}
+        class \"lab\" {{ match if exists user-class; {WINS} 10.9.0.2; }}
+        host saw {{ fixed-address 10.1.0.21; {WINS} 10.9.0.2; }}
+        group {{ {WINS} 10.9.0.2; host press {{ fixed-address 10.1.0.20; }} }}"
+    )]);
+    let origin = text.lines().find(|line| line.contains("hosts = [\"press\"")).unwrap();
+    assert_contains(origin, &["level = \"parent\""]);
 }

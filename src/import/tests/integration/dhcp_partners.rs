@@ -106,3 +106,12 @@ fn unknown_and_shortened_lines_of_a_relationship_are_listed() {
         assert_eq!(export.failover[0].scopes.len(), scopes);
     }
 }
+
+#[test]
+fn equal_reservations_do_not_differ_because_their_scopes_do() {
+    let host = "host press { fixed-address 10.7.3.9; option netbios-name-servers 10.7.9.2; }";
+    let first = file("a", &(dhcpd(1, &[WINS]) + host));
+    let second = file("b", &(dhcpd(2, &[(44, "10.7.9.2")]) + host));
+    let summary = import(&[first, second]).summary;
+    assert!(!summary.contains("reservations of"), "{summary}");
+}

@@ -227,3 +227,28 @@ fn no_fact_or_warning_of_any_format_contains_a_password() {
         }
     }
 }
+
+/// Returns an IOS pool for 10.7.`number`.0/24 with the WINS server 10.7.9.`number`.
+fn ios_pool(name: &str, number: u8) -> String {
+    format!(
+        "ip dhcp pool {name}\n network 10.7.{number}.0 255.255.255.0\n netbios-name-server 10.7.9.{number}\n"
+    )
+}
+
+#[test]
+fn the_name_of_an_ios_pool_may_have_a_number_sign() {
+    let [with_sign, plain] = ["Floor #", "Floor"]
+        .map(|name| pools(&(ios_pool(&format!("{name}2"), 2) + &ios_pool(&format!("{name}3"), 3))));
+    assert_eq!(with_sign, plain);
+}
+
+#[test]
+fn an_option_of_a_class_in_an_ios_pool_is_unread() {
+    let text = ios_pool("A", 2)
+        + " class PC\n  option 44 ip 10.7.9.9\n"
+        + &ios_pool("B", 3)
+        + " option 46 hex 02\n";
+    let export = parse(&text);
+    assert!(export.warnings.iter().any(|warning| warning.at.line == 5));
+    assert_eq!(export.dhcp[0].statements.len(), 3);
+}

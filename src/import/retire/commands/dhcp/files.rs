@@ -9,13 +9,14 @@ use super::{DhcpOption, Edit};
 use crate::retire::commands::{Script, Shell, sh};
 use winstorm_dhcp::model::DhcpSoftware;
 
-pub(in crate::retire::commands) const RESTART_DNSMASQ: &str =
-    "dnsmasq --test && systemctl restart dnsmasq";
-
 /// The Perl statements for one program. Each works on the text of a whole file in `$_`.
 struct Dialect {
     /// The files that Debian's service reads, as shell words.
     files: &'static str,
+    /// The command that fails if the configuration is invalid, and says why.
+    check: &'static str,
+    /// The name of Debian's service.
+    service: &'static str,
     /// Appends the included files to `@ARGV`.
     includes: &'static str,
     /// Passes each statement with option 44 through `off`.
@@ -26,16 +27,21 @@ struct Dialect {
 
 const DHCPD: Dialect = Dialect {
     files: "/etc/dhcp/dhcpd.conf",
+    check: "dhcpd -t",
+    service: "isc-dhcp-server",
     includes: r#"push @ARGV, /#.*(*SKIP)(*F)|\binclude\s+"([^"]+)"/gi;"#,
-    // A file may give an option another name, as in `option wins code 44 = ...`.
+    // A file may give an option another name, as in `option wins code 44 = ...`. A name without
+    // a value is part of an expression.
     remove_wins: r#"$alias{"code$2"} .= "|$1" while /#.*(*SKIP)(*F)|\boption\s+([\w-]+)\s+code\s+(\d+)/gi;
 $set = qr/(?:#.*|"(?:\\.|[^"\\])*")(*SKIP)(*F)|(?<![\w-])(?:option|supersede|default|append|prepend)\s+(?:dhcp\.)?/i;
-s/$set(?:netbios-name-servers$alias{code44})(?![\w-]|\s+code\s)(?:#.*|[^;{}])*+;\R?/off($&)/gie;"#,
+s/$set(?:netbios-name-servers$alias{code44})(?![\w-]|\s+code\s|\s*[,;)])(?:#.*|[^;{}])*+;\R?/off($&)/gie;"#,
     end_p_node: r"s/$set(?:netbios-node-type$alias{code46})[\s=]+(?:0x)?0*\K2(\s*;)\R?/hybrid($1)/gie;",
 };
 
 const DNSMASQ: Dialect = Dialect {
     files: "/etc/dnsmasq.conf /etc/dnsmasq.d/*",
+    check: "dnsmasq --test",
+    service: "dnsmasq",
     includes: r#"while (/^\h*(conf-|dhcp-opts)(file|dir)\h*=\h*"?([^\s,"]+)/gm) {
     for $path ($2 eq "dir" ? glob "$3/*" : "$3") { push @ARGV, $path; $bare{$path} = $1 ne "conf-" }
 }"#,
@@ -49,6 +55,8 @@ s/$set(?:44|option:netbios-ns)\h*,.*\n?/off($&)/gie;",
 
 const KEA: Dialect = Dialect {
     files: "/etc/kea/kea-dhcp4.conf",
+    check: "kea-dhcp4 -t /etc/kea/kea-dhcp4.conf",
+    service: "kea-dhcp4-server",
     includes: r#"$comment = qr~(?>#.*|//.*|/\*(?s:.*?)\*/)~;
 $text = qr/$comment|"(?:\\.|[^"\\])*"/;
 push @ARGV, /$text(*SKIP)(*F)|<\?\s*include\s*"([^"]+)"/g;"#,
@@ -56,12 +64,13 @@ push @ARGV, /$text(*SKIP)(*F)|<\?\s*include\s*"([^"]+)"/g;"#,
     // Kea refuses a reservation that reserves nothing, so one that has lost its only option gets the
     // class that every reserved client has anyway. The last statement moves that class into the
     // empty list that the reservation may already have.
-    remove_wins: r#"sub is {
+    remove_wins: r#"$context = qr/"user-context"\s*:\s*(\{(?:$text|[^{}]|(?-1))*+\})/;
+sub is {
     my ($json, $id) = @_;
-    $json =~ s/$comment|($text)/$1/g;
+    $json =~ s/$comment|$context|($text)/$2/g;
     $json =~ /"(code|name)"\s*:\s*"?($id)\b/ && $json =~ /"data"/ && $json !~ /"space"\s*:\s*"(?!dhcp4")/;
 }
-$entry = qr/\{(?:"user-context"\s*:\s*(\{(?:$text|[^{}]|(?-1))*+\})|$text|[^{}])*+\}/;
+$entry = qr/\{(?:$context|$text|[^{}])*+\}/;
 for $item (qr/$entry(?:\s|$comment)*,/, qr/(?:,(?:\s|$comment)*)?$entry/) {
     s/$text(*SKIP)(*F)|$item\R?/is($&, "44|netbios-name-servers") ? off($&) : $&/ge;
 }
@@ -76,7 +85,7 @@ s/$text(*SKIP)(*F)|\{(?=((?:$text|[^{}]|\{(?1)\})*+))/
 s/ "client-classes": \["KNOWN"\],( #winstorm: added\n)((?>$text|[^{}]|(\{(?:$text|[^{}]|(?-1))*+\}))*?"client-classes"\s*:\s*\[)/$2"KNOWN"$1/g;"#,
     end_p_node: r#"s{$text(*SKIP)(*F)|$entry}{
     my $json = $&;
-    $json =~ s/$comment(*SKIP)(*F)|"data"\s*:\s*"(?:0x)?0*\K2(",?)\R?/hybrid($1)/e if is($json, "46|netbios-node-type");
+    $json =~ s/$comment(*SKIP)(*F)|"data"\s*:\s*"\h*(?:0x)?0*\K2(\h*",?)\R?/hybrid($1)/e if is($json, "46|netbios-node-type");
     $json;
 }ge;"#,
 };
@@ -89,27 +98,22 @@ const HYBRID: &str = r#"sub hybrid { "8$_[0] #winstorm: was 2\n" }"#;
 const UNDO_HYBRID: &str = "s/8([^8]*) #winstorm: was 2/2$1/g;";
 
 /// Returns the command that checks the configuration of `software` and restarts the server.
-pub(super) fn restart(software: DhcpSoftware) -> Option<&'static str> {
-    Some(match software {
-        DhcpSoftware::Dhcpd => "dhcpd -t -q && systemctl restart isc-dhcp-server",
-        DhcpSoftware::Dnsmasq => RESTART_DNSMASQ,
-        DhcpSoftware::Kea => {
-            "kea-dhcp4 -t /etc/kea/kea-dhcp4.conf && systemctl restart kea-dhcp4-server"
-        }
-        DhcpSoftware::Udhcpd => "systemctl restart udhcpd",
-        _ => return None,
-    })
+pub(super) fn restart(software: DhcpSoftware) -> Option<String> {
+    match software {
+        DhcpSoftware::Udhcpd => Some("systemctl restart udhcpd".into()),
+        _ => Dialect::of(software).map(|dialect| dialect.restart_after(dialect.check)),
+    }
+}
+
+/// Returns the command that checks the configuration of dnsmasq and restarts it.
+pub(in crate::retire::commands) fn restart_dnsmasq() -> String {
+    DNSMASQ.restart_after(DNSMASQ.check)
 }
 
 /// Returns the script that removes option 44 at every level, and also ends the node type P if one of
 /// `edits` does. Returns `None` if `software` is not one of the three programs.
 pub(super) fn remove_wins(software: DhcpSoftware, edits: &[Edit]) -> Option<Script> {
-    let dialect = match software {
-        DhcpSoftware::Dhcpd => DHCPD,
-        DhcpSoftware::Dnsmasq => DNSMASQ,
-        DhcpSoftware::Kea => KEA,
-        _ => return None,
-    };
+    let dialect = Dialect::of(software)?;
     let mut change = vec![OFF, dialect.remove_wins];
     let mut undo = vec![UNDO_OFF];
     if software == DhcpSoftware::Kea {
@@ -119,29 +123,50 @@ pub(super) fn remove_wins(software: DhcpSoftware, edits: &[Edit]) -> Option<Scri
         change.extend([HYBRID, dialect.end_p_node]);
         undo.push(UNDO_HYBRID);
     }
-    let script = Script::single(Shell::Sh, dialect.command(&change), dialect.command(&undo));
-    Some(script.then(restart(software)?))
+    Some(Script::single(Shell::Sh, dialect.command(&change), dialect.command(&undo)))
 }
 
 impl Dialect {
-    /// Returns a command that applies `statements` to each file, and fails if they change nothing.
+    fn of(software: DhcpSoftware) -> Option<Dialect> {
+        match software {
+            DhcpSoftware::Dhcpd => Some(DHCPD),
+            DhcpSoftware::Dnsmasq => Some(DNSMASQ),
+            DhcpSoftware::Kea => Some(KEA),
+            _ => None,
+        }
+    }
+
+    /// Returns a command line that restarts the server if `command` succeeds.
+    fn restart_after(&self, command: &str) -> String {
+        format!("{command} && systemctl restart {}", self.service)
+    }
+
+    /// Returns a command that applies `statements` to each file and restarts the server. It fails if
+    /// they change nothing, and restores the files if the server refuses the result.
+    ///
     /// It writes into the existing files, which may be symbolic links or mount points.
     fn command(&self, statements: &[&str]) -> String {
         let body = format!("{}\n{}", self.includes, statements.join("\n")).replace('\n', "\n    ");
+        let check = self.check;
         let program = format!(
             r#"
+sub save {{ open F, ">", $_[0] and print F $_[1] and close F or die "$_[0]: $!\n" }}
 while ($file = shift) {{
     next if $seen{{$file}}++ or not -f $file;
     open F, "<", $file or die "$file: $!\n";
     $_ = $old = <F>;
     {body}
     next if $_ eq $old;
-    open F, ">", $file and print F and close F or die "$file: $!\n";
-    $changed = print "changed $file\n";
+    $before{{$file}} = $old;
+    save($file, $_);
+    print "changed $file\n";
 }}
-$changed or die "found nothing to change\n";
+%before or die "found nothing to change\n";
+exit if system("{check}") == 0;
+save($_, $before{{$_}}) for keys %before;
+die "the check failed, so the files were restored\n";
 "#
         );
-        format!("perl -0777 -e {} {}", sh(program), self.files)
+        self.restart_after(&format!("perl -0777 -e {} {}", sh(program), self.files))
     }
 }
