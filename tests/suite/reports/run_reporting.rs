@@ -271,7 +271,6 @@ databases_agree = ["wins-a", "wins-b"]
         detail,
         @"not reached by the deadline (01:00:00) or afterward; the servers disagree on CLIENT-N1<00>: wins-a has 10.1.0.11 (active, version 7, owner wins-a), wins-b has no such record"
     );
-    assert_contains(detail, &["wins-b has no such record"]);
 }
 
 #[test]

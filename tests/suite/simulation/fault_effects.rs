@@ -268,10 +268,7 @@ fn loss_in_bursts_defeats_retransmissions() {
     let failed = |keys| figure(&run(&with(keys)), "lookup.failed");
     let (single, bursts) = (failed("odds = '5%'"), failed("odds = '5%', burst = 10"));
     assert!(bursts > 3.0 * single, "{single} and {bursts} of 1,000 lookups");
-    insta::assert_snapshot!(
-        "slow_host_without_processor",
-        errors_of(&with("odds = '80%', burst = 3"))
-    );
+    insta::assert_snapshot!("impossible_bursts", errors_of(&with("odds = '80%', burst = 3")));
 }
 
 #[test]
