@@ -3,7 +3,6 @@
 
 use crate::lab::{self, plan_of, run_default, run_plan, warnings_of};
 use crate::lab::{ONE_SERVER, SITES, run, run_seed};
-use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir};
 use crate::support::program::expect_code;
 use crate::support::summary_of;
