@@ -194,7 +194,10 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     let name = &plan.config.networks[usize::from(network.0)].name;
     let description = format!("{} {is} on network {name}", builder.describer().target(&nodes));
     let fault = Fault::new(description, move |hit, context| {
+        let subnet =
+            context.world.clusters()[cluster.index()].spec().subnets[usize::from(network.0)];
         let Some(scope) = scope else {
+            hit.unplugs_from = Some(subnet);
             hit.silences_hosts(context.world);
             return hit.for_each_host(context, move |host, begins, context| {
                 if context.hold(host, ADAPTER, u32::from(network.0), begins) {
@@ -204,8 +207,6 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
                 }
             });
         };
-        let subnet =
-            context.world.clusters()[cluster.index()].spec().subnets[usize::from(network.0)];
         let how = Impairment::Loss(Odds { numerator: 1, denominator: 1 });
         for host in hit.hosts.clone() {
             let effect =

@@ -14,6 +14,7 @@ use winstorm_base::{ActorId, SimDuration, SimTime, SortedSet};
 use winstorm_sim::disk::Disk;
 use winstorm_sim::net::{
     Carrier, Endpoint, Impairment, MessageEffect, MessageRule, Rule, RuleEffect, RuleId, RuleScope,
+    SubnetId,
 };
 use winstorm_sim::{HostId, World};
 
@@ -63,6 +64,8 @@ pub struct Occurrence {
     pub prevents_boot: bool,
     /// Whether the occurrence powers its hosts off or pauses them.
     pub stops_hosts: bool,
+    /// The subnet from which the occurrence unplugs the adapters of its hosts, if it does.
+    pub unplugs_from: Option<SubnetId>,
     /// Whether the occurrence slows down the processors of its hosts.
     pub(crate) slows_hosts: bool,
     /// The time at which the occurrence ended early: a step had powered on all hosts of an outage
@@ -121,6 +124,7 @@ impl Occurrence {
             no_effect_reason: None,
             prevents_boot: false,
             stops_hosts: false,
+            unplugs_from: None,
             slows_hosts: false,
             repaired_at: None,
             effective_from: None,

@@ -389,8 +389,7 @@ fn each_protocol_survives_a_search() {
 #[test]
 #[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn documented_behavior_is_listed_apart_from_bugs() {
-    let tries_pairs = !cfg!(debug_assertions);
-    let options = SearchOptions { tries_pairs, ..DEFAULT };
+    let options = SearchOptions { tries_pairs: true, ..DEFAULT };
     let (search, results) = search(include_str!("../data/search_noise.toml"), options);
     assert!(results.findings.is_empty(), "{:#?}", results.findings);
     assert!(!results.documented.is_empty());

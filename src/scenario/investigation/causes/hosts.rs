@@ -166,13 +166,14 @@ fn fault_behind<'a>(
 ) -> Option<&'a Occurrence> {
     // A pause that began while the host was down starts when the host comes up.
     let is_pending = |fault: &Occurrence| {
-        outage.stop.is_none()
-            && fault.stops_hosts
-            && !fault.prevents_boot
-            && fault.from < outage.from
+        outage.stop.is_none() && !fault.prevents_boot && fault.from < outage.from
     };
     let latest = inquiry.faults().rfind(|fault| {
-        (may_have_started(fault.from, outage) || is_pending(fault)) && fault.hosts.contains(&host)
+        let is_of_that_kind =
+            if outage.stop.is_some() { fault.prevents_boot } else { fault.stops_hosts };
+        is_of_that_kind
+            && (may_have_started(fault.from, outage) || is_pending(fault))
+            && fault.hosts.contains(&host)
     });
     latest.filter(|fault| fault.until.is_none_or(|until| until >= outage.from))
 }
@@ -218,7 +219,9 @@ fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
     let earlier = [format!("{boot}=00:00")];
     let is_off = inquiry.view.world.host(host).state() == HostState::Off;
     let held_off = |fault: &&Occurrence| {
-        fault.hosts.contains(&host) && fault.until.is_none_or(|until| inquiry.at <= until)
+        fault.prevents_boot
+            && fault.hosts.contains(&host)
+            && fault.until.is_none_or(|until| inquiry.at <= until)
     };
     let (code, summary) = match plan.hosts[host.index()].boot {
         Boot::Off if is_off => ("host.off", format!("{name} is off: its `boot` is \"off\".")),

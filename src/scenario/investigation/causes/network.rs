@@ -10,11 +10,11 @@ use petgraph::unionfind::UnionFind;
 use winstorm_base::{ActorId, Odds, SimDuration};
 use winstorm_language::document::{quoted, quoted_key};
 use winstorm_language::tables::{MediumKeys, ScenarioKeys};
-use winstorm_sim::HostId;
 use winstorm_sim::net::{
     Carrier, DropCause, Impairment, LinkId, MediumConfig, MessageEffect, PacketFilter, RouterId,
     RuleEffect, RuleScope, SideMembers, SubnetId,
 };
+use winstorm_sim::{HostId, HostState};
 
 /// The port of a question that does not know to which port the packets were sent.
 pub(super) const UNKNOWN_PORT: u16 = 0;
@@ -181,28 +181,18 @@ impl<'a> Route<'a> {
     /// Reports the cause and returns `true` if a protocol's own fault has disconnected the adapter
     /// of the receiver or the sender.
     fn blame_adapter(&self, inquiry: &mut Inquiry<'_>) -> bool {
-        let View { plan, world, .. } = inquiry.view;
-        let sender = self.question.from;
-        // A sender with several adapters uses the one on which the route begins.
-        let others = &plan.hosts[sender.index()].interfaces;
-        let source = match others.iter().find(|interface| interface.subnet == self.from.subnet) {
-            Some(interface) => interface.address,
-            None => world.host(sender).address(),
-        };
-        let is_unplugged = |&host: &HostId| {
-            let is_receiver = Some(host) == self.to.host;
-            let address = if is_receiver { self.question.to } else { source };
-            world.net.interface_at(address).is_some_and(|id| !world.net.is_interface_up(id))
-                && world.host(host).state() == winstorm_sim::HostState::On
-        };
-        let mut hosts = self.to.host.into_iter().chain([sender]);
-        let Some(unplugged) = hosts.find(is_unplugged) else { return false };
-
-        for fault in self.faults(inquiry) {
-            if self.is_active_at_end(fault) && fault.hosts.contains(&unplugged) {
-                let predicate = "are lost because an adapter is disconnected";
-                self.blame_fault(Fate::new("network.disconnected", predicate), fault, inquiry);
-                return true;
+        for end in [self.to, self.from] {
+            let Some(host) = end.host else { continue };
+            if inquiry.view.world.host(host).state() != HostState::On {
+                continue;
+            }
+            for fault in self.faults(inquiry) {
+                let unplugs = fault.unplugs_from == Some(end.subnet) && fault.hosts.contains(&host);
+                if unplugs && self.is_active_at_end(fault) {
+                    let predicate = "are lost because an adapter is disconnected";
+                    self.blame_fault(Fate::new("network.disconnected", predicate), fault, inquiry);
+                    return true;
+                }
             }
         }
         false

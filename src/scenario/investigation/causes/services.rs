@@ -86,8 +86,13 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     } else {
         inquiry.view.hosts.latest_program_stop(host, index)
     };
-    let fault =
-        inquiry.faults().rfind(|fault| Some(fault.from) == stopped && fault.hosts.contains(&host));
+    // A protocol's own fault can stop a program too, so any fault of that instant is a candidate.
+    let candidates =
+        inquiry.faults().filter(|fault| Some(fault.from) == stopped && fault.hosts.contains(&host));
+    let fault = candidates.max_by_key(|fault| {
+        let crashed = plan.faults[fault.fault.index()].what.crashed_service.as_ref();
+        fault.prevents_boot || crashed.is_some_and(|name| same_program(name, &spec.name))
+    });
     let missing = ValueTest::needed_by(spec).find(|need| !need.holds(system.registry()));
 
     let (code, key, reason, remedy) = if state == ProgramState::Starting && at_start.is_none() {
