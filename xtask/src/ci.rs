@@ -49,6 +49,22 @@ const SAMBA_PEERS: &[&str] = &[
 /// for which every macro would be compiled again; the step `benches` lints them.
 const LINTED: &[&str] = &["--workspace", "--exclude", "winstorm-benches"];
 
+/// Parts of the names of tests that run only by hand, or in a step of their own.
+const SEPARATE_TESTS: &[&str] = &["needs_captures", "on_request", "growth::"];
+
+/// The tests that take 20 s or more even in a release build. The step `test-release` runs them.
+const SLOW_TESTS: &[&str] = &[
+    "a_shrunk_scenario_has_the_cause_of_the_original",
+    "an_interrupted_search_resumes_and_keeps_other_searches_out",
+    "each_protocol_survives_a_search",
+    "errors_are_reported_at_their_fields",
+    "every_injected_bug_is_found_without_a_slow_disk",
+    "generated_conformance_table_is_current",
+    // The step `scenarios` compares the digests too, and `cargo test` runs the short scenarios.
+    "generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold",
+    "tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios",
+];
+
 const STEPS: &[Step] = &[
     step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),
     step("layers", Always, Foreground(layers::check)),
@@ -258,27 +274,46 @@ fn unit_release(sh: &Shell) -> Result<()> {
     Ok(cmd!(sh, "cargo test {RELEASE_TESTS...} --lib -- --include-ignored").run()?)
 }
 
-/// Runs the integration tests that `cargo test` ignores, and those that compare generated files.
+/// Runs the integration tests that `cargo test` ignores, and those that compare generated files,
+/// except for [`SLOW_TESTS`].
 fn test_ignored(sh: &Shell) -> Result<()> {
+    let all = list_tests(sh, &[])?;
+    for slow in SLOW_TESTS {
+        ensure!(all.iter().any(|name| name.contains(slow)), "there is no test `{slow}`");
+    }
+    let skipped = &skip_options(&[SEPARATE_TESTS, SLOW_TESTS].concat());
+
     // Some tests are ignored only in a debug build, so that build has to name them.
-    let list = cmd!(sh, "cargo test --test '*' -- --ignored --list").read()?;
-    let mut names = Vec::from_iter(list.lines().filter_map(|line| line.strip_suffix(": test")));
-    ensure!(!names.is_empty(), "`cargo test` lists no ignored tests");
-    names.push("generated_");
-    run_integration_tests(sh, &names)
+    let ignored = list_tests(sh, &["--ignored"])?;
+    let optimized = cmd!(sh, "cargo test {RELEASE_TESTS...} --test suite --test memory --");
+    optimized
+        .args(["--include-ignored", "generated_"])
+        .args(ignored)
+        .args(skipped)
+        .quiet()
+        .run()?;
+
+    // The other crates ignore so few tests that optimizing them would take longer than it saves.
+    Ok(cmd!(sh, "cargo test --test integration --no-fail-fast -- --ignored {skipped...}").run()?)
 }
 
 /// Runs all integration tests, with the seeds and sizes that a debug build leaves out.
 fn test_release(sh: &Shell) -> Result<()> {
-    run_integration_tests(sh, &[])
+    let test = cmd!(sh, "cargo test {RELEASE_TESTS...} --test '*' -- --include-ignored");
+    Ok(test.args(skip_options(SEPARATE_TESTS)).run()?)
 }
 
-/// Runs the integration tests that match one of `filters`, or else all, in a release build.
-fn run_integration_tests(sh: &Shell, filters: &[&str]) -> Result<()> {
-    let test =
-        cmd!(sh, "cargo test {RELEASE_TESTS...} --test '*' -- --include-ignored {filters...}");
-    let skipped = ["--skip", "needs_captures", "--skip", "on_request", "--skip", "growth::"];
-    Ok(test.args(skipped).quiet().run()?)
+/// Returns the names of the integration tests that `options` select in a debug build.
+fn list_tests(sh: &Shell, options: &[&str]) -> Result<Vec<String>> {
+    let list = cmd!(sh, "cargo test --test '*' -- --list {options...}").read()?;
+    let names = list.lines().filter_map(|line| line.strip_suffix(": test"));
+    let names = Vec::from_iter(names.map(String::from));
+    ensure!(!names.is_empty(), "`cargo test` lists no tests for {options:?}");
+    Ok(names)
+}
+
+fn skip_options(names: &[&str]) -> Vec<String> {
+    names.iter().map(|name| format!("--skip={name}")).collect()
 }
 
 /// Lints the benchmarks, and runs each once at a small size, without optimization.

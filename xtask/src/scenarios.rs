@@ -39,8 +39,15 @@ pub(crate) fn run_twice(sh: &Shell) -> Result<()> {
         );
         println!("pass {scenario} {digest}");
     }
-    for scenario in sh.read_dir(PROGRAMS)?.iter().filter(|path| !path.ends_with(UPTIME)) {
-        cmd!(sh, "{winstorm} run {scenario} --twice --allow-programs").run()?;
+
+    let mut programs = sh.read_dir(PROGRAMS)?;
+    programs.retain(|path| !path.ends_with(UPTIME));
+    let runs =
+        programs.iter().map(|file| cmd!(sh, "{winstorm} run {file} --twice --allow-programs"));
+    for (scenario, output) in programs.iter().zip(outputs(runs)?) {
+        eprint!("{}", String::from_utf8_lossy(&output.stderr));
+        print!("{}", String::from_utf8_lossy(&output.stdout));
+        ensure!(output.status.success(), "{}: {}", scenario.display(), output.status);
     }
     Ok(())
 }

@@ -66,8 +66,8 @@ fn for_each_scenario<T: Send>(
 
 fn how_to_repeat(number: u64) -> String {
     format!(
-        "Repeat with `WINSTORM_RANDOM_SCENARIO={number} cargo test --test suite clients::`. \
-         Without the probes, the scenario is:\n\n{}",
+        "Repeat with `WINSTORM_RANDOM_SCENARIO={number} cargo test --release --test suite \
+         clients::`. Without the probes, the scenario is:\n\n{}",
         Scenario::generate(number).text("")
     )
 }
@@ -195,6 +195,7 @@ fn a_host_that_was_acknowledged_in_a_burst_is_not_registered_until_it_can_be_fou
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn an_idle_host_changes_no_verdict_and_no_headline_figure() {
     let mut problems = Vec::new();
     for (number, effect) in for_each_scenario(effect_of_an_idle_host, &mut problems) {

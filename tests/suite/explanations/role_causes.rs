@@ -60,6 +60,7 @@ fn assert_causes(base: &str) {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn the_causes_of_cluster_failures_are_named() {
     assert_causes("cluster");
 }

@@ -29,8 +29,8 @@ const END: &str = "end";
 /// The value in the time column for a complete run at a scenario's small size.
 const SMALL_END: &str = "small";
 
-/// Scenarios with more events than this run only in optimized builds such as that of CI,
-/// which are ten times faster.
+/// Scenarios with more events than this run only in optimized builds, which are ten times
+/// faster.
 const EVENTS_MAX: u64 = 2_000;
 
 /// Returns `true` if this build leaves a run of the scenario to optimized builds.

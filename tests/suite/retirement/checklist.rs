@@ -414,6 +414,7 @@ fn each_dhcp_server_gets_its_lines_and_its_check() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn a_vpn_pool_gets_the_commands_of_the_vpn_server() {
     let (_folder, file) = imported(&["tests/exports/cisco-asa.txt", "tests/exports/openvpn.conf"]);
     let checklist = retire(5, &[&read_file(file)], &["--runs", "1"]).checklist;

@@ -262,6 +262,7 @@ fn contradictory_origins_are_refused() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn the_wait_covers_the_leases_of_reservations_pools_and_classes() {
     const DAY: u64 = 86_400;
     let dnsmasq = "dhcp-range=10.2.0.100,10.2.0.200,1d\ndhcp-option=44,10.1.0.2\n";

@@ -66,6 +66,7 @@ fn a_run_of_a_sweep_opens_with_its_digest() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn the_results_of_a_search_and_of_shrinking_open_as_runs() {
     let (page, sites) = (Page::new(None), source(SITES));
     let found =
