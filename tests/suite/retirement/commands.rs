@@ -170,3 +170,12 @@ fn the_stand_ins_keep_the_levels_of_an_option_apart() {
     );
     assert_eq!(output.replace('\n', " "), "excluded excluded excluded 1 4 absent [] ");
 }
+
+#[test]
+#[ignore = "needs pwsh"]
+fn a_client_prints_its_wins_servers_before_they_are_removed() {
+    let steps = imported_steps("netbios-llmnr-off");
+    let mut scripts = steps.iter().map(|step| lines_of(step, "commands"));
+    let output = run_with_state(&scripts.find(|script| script.contains("SetWINSServer")).unwrap());
+    assert_eq!(output.lines().next(), Some("Ethernet: 10.9.0.2 10.9.0.3"));
+}

@@ -10,6 +10,7 @@ const SMB_CONF: &str = "/etc/samba/smb.conf";
 const FLUSH_SAMBA: &str = "net cache flush";
 /// A host need not run any of Samba's daemons.
 const RELOAD_SAMBA: &str = "smbcontrol all reload-config 2>/dev/null || true";
+const ADAPTERS: &str = "Get-WmiObject Win32_NetworkAdapterConfiguration -Filter 'IPEnabled=true'";
 const TCPIP_KEY: &str = r"'HKLM:\SYSTEM\CurrentControlSet\Services\Tcpip\Parameters'";
 /// The registry value that keeps the previous search list for the undo command.
 const SAVED_LIST: &str = "SearchListBeforeWinstorm";
@@ -32,10 +33,16 @@ fn windows(host: &Host, powershell: Script, instruction: String) -> Script {
 
 /// Returns a command that calls a method of `Win32_NetworkAdapterConfiguration` on each adapter.
 fn on_adapters(call: &str) -> String {
-    format!(
-        "Get-WmiObject Win32_NetworkAdapterConfiguration -Filter 'IPEnabled=true' | \
-         ForEach-Object {{ $_.{call}.ReturnValue }}"
-    )
+    format!("{ADAPTERS} | ForEach-Object {{ $_.{call}.ReturnValue }}")
+}
+
+/// Returns a script that prints the adapters' `properties` before `change` overwrites them. The
+/// values in `undo` come from the scenario, where an import may have guessed them.
+fn print_and_change(properties: &[&str], change: String, undo: String) -> Script {
+    let values = join(properties.iter().map(|property| format!("$($_.{property})")), " ");
+    let print = format!("{ADAPTERS} | ForEach-Object {{ \"$($_.Description): {values}\" }}");
+    let caveat = "# Compare with the servers that the step printed. The scenario may have guessed.";
+    Script::new(Shell::Powershell, vec![print, change], vec![undo, caveat.into()])
 }
 
 /// Returns a script that overrides a global parameter. The last value in smb.conf counts.
@@ -116,7 +123,8 @@ pub(in crate::retire) fn set_dns_servers(host: &Host, servers: &[Ipv4Addr]) -> S
     }
     let set =
         on_adapters(&format!("SetDNSServerSearchOrder(@({}))", join(servers.iter().map(ps), ",")));
-    let script = Script::single(Shell::Powershell, set, on_adapters("SetDNSServerSearchOrder()"));
+    let undo = on_adapters("SetDNSServerSearchOrder()");
+    let script = print_and_change(&["DNSServerSearchOrder"], set, undo);
     windows(
         host,
         script,
@@ -182,7 +190,7 @@ pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> 
     };
     windows(
         host,
-        Script::single(Shell::Powershell, set, undo),
+        print_and_change(&["WINSPrimaryServer", "WINSSecondaryServer"], set, undo),
         format!("In the TCP/IP properties, {action}."),
     )
 }

@@ -252,7 +252,11 @@ function nbtstat { Use-StandIn }
 # of a WMI method.
 
 class wmiclass {
+    [string] $Description = 'Ethernet'
     [string] $DNSDomain = 'corp.example'
+    [string[]] $DNSServerSearchOrder = '10.9.0.5', '10.9.0.6'
+    [string] $WINSPrimaryServer = '10.9.0.2'
+    [string] $WINSSecondaryServer = '10.9.0.3'
     wmiclass([string] $name) {
         if ($name -ne 'Win32_NetworkAdapterConfiguration') { throw "unknown class $name" }
     }
