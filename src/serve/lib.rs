@@ -77,6 +77,6 @@ pub use platform::file_number;
 pub use privileges::drop_privileges;
 pub use record::{Recording, RecordingError, has_recording_magic};
 pub use replay::{ReplayDifference, ReplayReport, ReplayVerdict, replay, replay_tapped};
-pub use settings::{CountOrNever, Settings};
+pub use settings::{CountOrNever, SettingError, Settings};
 #[cfg(unix)]
 pub use startup::check_options;

@@ -144,7 +144,7 @@ impl LiveServer {
     fn start(options: &LiveOptions, reloader: Reloader) -> Result<LiveServer, ServeError> {
         survive_file_size_limit()?;
         let settings = &options.settings;
-        let config = options.config().map_err(ServeError::Settings)?;
+        let config = options.config()?;
         privileges::lower(options)?;
         let statics = read_statics(&options.statics, settings.code_page)?;
         let hook = start_hook(options)?;

@@ -2,7 +2,7 @@
 
 use super::client::ClientError;
 use super::log::LogFormat;
-use super::settings::Settings;
+use super::settings::{SettingError, Settings};
 use crate::network::flood::DEFAULT_RATE;
 use clap::Args;
 use std::collections::BTreeMap;
@@ -107,19 +107,20 @@ impl LiveOptions {
     ///
     /// # Errors
     ///
-    /// Returns a message for every invalid option.
-    pub fn config(&self) -> Result<WinsConfig, Vec<String>> {
+    /// Returns an error for every invalid option.
+    pub fn config(&self) -> Result<WinsConfig, Vec<SettingError>> {
         let config = self.settings.config();
         let mut errors = config.as_ref().err().cloned().unwrap_or_default();
+        let mut refuse = |option, message| errors.push(SettingError::new(option, message));
         for (at, address) in self.other_addresses.iter().enumerate() {
             if address.is_unspecified() || !is_host_address(*address) {
-                errors.push(format!("--listen {address} is not a valid host address"));
+                refuse("listen", format!("--listen {address} is not a valid host address"));
             } else if *address == self.settings.listen
                 || self.other_addresses[..at].contains(address)
             {
-                errors.push(format!("--listen {address} is listed twice"));
+                refuse("listen", format!("--listen {address} is listed twice"));
             } else if self.settings.partners.contains(address) {
-                errors.push(format!("--partner {address} is this server's own address"));
+                refuse("partner", format!("--partner {address} is this server's own address"));
             }
         }
         if errors.is_empty() { config } else { Err(errors) }
@@ -196,6 +197,12 @@ fn advice(error: &StoreError) -> &'static str {
              `winstorm admin restore`"
         }
         _ => "",
+    }
+}
+
+impl From<Vec<SettingError>> for ServeError {
+    fn from(errors: Vec<SettingError>) -> ServeError {
+        ServeError::Settings(SettingError::messages(errors))
     }
 }
 

@@ -8,6 +8,7 @@ use super::input::{HostInput, feed, served_host};
 use super::record::{Recording, RecordingEntry, RecordingError, config_digest, kind};
 use super::tap::ReplayTap;
 use crate::database::store_file::digest_of;
+use crate::settings::SettingError;
 use redb::StorageBackend;
 use std::io::ErrorKind;
 use std::net::SocketAddrV4;
@@ -94,7 +95,9 @@ pub fn replay_tapped(
     each: &mut dyn FnMut(&SniffedPacket<'_>),
 ) -> Result<ReplayReport, RecordingError> {
     let settings = recording.header.settings.clone();
-    let config = settings.config().map_err(|all| RecordingError::Settings(all.join("; ")))?;
+    let config = settings
+        .config()
+        .map_err(|all| RecordingError::Settings(SettingError::messages(all).join("; ")))?;
     let other_config = config_digest(&config) != recording.header.config;
     let file = MemoryFile::new(recording.store());
     let journal = MemoryFile::new(recording.journal());

@@ -14,8 +14,9 @@ use std::net::Ipv4Addr;
 use winstorm_base::parse::parse_duration;
 use winstorm_base::{RngFactory, SimDuration};
 use winstorm_netbios::wins::{
-    BackupSettings, CommitMode, PULL_INTERVAL, Partner, PeerAccess, Policy, PullPartner,
-    PushPartner, StoreOptions, UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_host_address,
+    BackupSettings, CommitMode, PULL_INTERVAL, Partner, PeerAccess, Policy, ProfileError,
+    PullPartner, PushPartner, StoreOptions, UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion,
+    is_host_address,
 };
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{CodePage, NetbiosName, Suffix, name_service};
@@ -146,22 +147,57 @@ pub struct Settings {
 /// queue many times per second, so only a real storm of registrations reaches it.
 pub(crate) const BURST_QUEUE: u32 = 5000;
 
+/// An invalid setting.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct SettingError {
+    /// The long name of the option at fault, without its dashes. `None` if no option sets the value.
+    pub option: Option<&'static str>,
+    /// The complete message, which names the setting.
+    pub message: String,
+}
+
+impl SettingError {
+    pub(crate) fn new(option: &'static str, message: String) -> SettingError {
+        SettingError { option: Some(option), message }
+    }
+
+    fn of_profile(error: &ProfileError) -> SettingError {
+        let option = match error.field() {
+            WinsProfile::RENEWAL_INTERVAL => Some("renewal"),
+            WinsProfile::EXTINCTION_INTERVAL => Some("extinction"),
+            WinsProfile::EXTINCTION_TIMEOUT => Some("extinction-timeout"),
+            WinsProfile::VERIFICATION_INTERVAL => Some("verification"),
+            WinsProfile::BURST_QUEUE_SIZE => Some("burst-queue"),
+            WinsProfile::BACKUP_EVERY => Some("backup-every"),
+            _ => None,
+        };
+        SettingError { option, message: error.to_string() }
+    }
+
+    /// Returns the message of each error.
+    pub(crate) fn messages(errors: Vec<SettingError>) -> Vec<String> {
+        errors.into_iter().map(|error| error.message).collect()
+    }
+}
+
 impl Settings {
     /// Validates the settings and returns the server's configuration.
     ///
     /// # Errors
     ///
-    /// Returns a message for every invalid setting, in the order of the options.
-    pub fn config(&self) -> Result<WinsConfig, Vec<String>> {
+    /// Returns an error for every invalid setting, in the order of the options.
+    pub fn config(&self) -> Result<WinsConfig, Vec<SettingError>> {
         let mut errors = self.validation_errors();
         let Some(profile) = self.profile() else {
             let known = "nt35, nt351, nt40 (service pack 6), nt40-sp0 to nt40-sp6, w2k, w2k3";
-            errors
-                .push(format!("unknown WINS version `{}`; expected one of {known}", self.profile));
+            let message =
+                format!("unknown WINS version `{}`; expected one of {known}", self.profile);
+            errors.push(SettingError::new("profile", message));
             return Err(errors);
         };
         if let Err(out_of_range) = profile.validate() {
-            errors.extend(out_of_range.iter().map(ToString::to_string));
+            errors.extend(out_of_range.iter().map(SettingError::of_profile));
         }
         if !errors.is_empty() {
             return Err(errors);
@@ -213,50 +249,60 @@ impl Settings {
     }
 
     /// Returns the errors in the settings that do not concern the profile.
-    fn validation_errors(&self) -> Vec<String> {
+    fn validation_errors(&self) -> Vec<SettingError> {
         let mut errors = Vec::new();
+        let mut refuse = |option, message| errors.push(SettingError::new(option, message));
         if self.listen.is_unspecified() || !is_host_address(self.listen) {
-            let (listen, why) = (
-                self.listen,
-                "the address also identifies this server as the owner of its records",
-            );
-            errors.push(format!(
+            let listen = self.listen;
+            let why = "the address also identifies this server as the owner of its records";
+            let message = format!(
                 "--listen {listen}: specify a single address of this computer, because {why}"
-            ));
+            );
+            refuse("listen", message);
         }
-        for (option, text) in [("--name", &self.name), ("--workgroup", &self.workgroup)] {
+        for (option, text) in [("name", &self.name), ("workgroup", &self.workgroup)] {
             if let Err(source) = NetbiosName::new_in(text, Suffix::WORKSTATION, self.code_page) {
-                errors.push(format!("{option} {source}"));
+                refuse(option, format!("--{option} {source}"));
             }
         }
         for (at, &partner) in self.partners.iter().enumerate() {
             if partner == self.listen {
-                errors.push(format!("--partner {partner} is this server's own address"));
+                refuse("partner", format!("--partner {partner} is this server's own address"));
             } else if !is_host_address(partner) {
-                errors.push(format!("--partner {partner} is not a valid host address"));
+                refuse("partner", format!("--partner {partner} is not a valid host address"));
             } else if self.partners[..at].contains(&partner) {
-                errors.push(format!("--partner {partner} is listed twice"));
+                refuse("partner", format!("--partner {partner} is listed twice"));
             }
         }
         for ip in self.only_dynamic.iter().filter(|ip| !self.partners.contains(ip)) {
-            errors.push(format!("--only-dynamic {ip} is not a partner; add --partner {ip}"));
+            refuse(
+                "only-dynamic",
+                format!("--only-dynamic {ip} is not a partner; add --partner {ip}"),
+            );
         }
         for (option, list) in [
-            ("--allow-query", &self.allow_query),
-            ("--allow-register", &self.allow_register),
-            ("--allow-domain-register", &self.allow_domain_register),
+            ("allow-query", &self.allow_query),
+            ("allow-register", &self.allow_register),
+            ("allow-domain-register", &self.allow_domain_register),
         ] {
             if list.len() > 1 && list.contains(&Network::NONE) {
-                errors.push(format!("{option}: `none` cannot be combined with other networks"));
+                refuse(
+                    option,
+                    format!("--{option}: `none` cannot be combined with other networks"),
+                );
             }
         }
         let second = SimDuration::from_secs(1);
         if self.pull_interval < second {
             let value = self.pull_interval;
-            errors.push(format!("pull_interval is {value}, below its minimum of {second}"));
+            refuse(
+                "pull-interval",
+                format!("pull_interval is {value}, below its minimum of {second}"),
+            );
         }
         if self.push_after.0 == Some(0) {
-            errors.push(
+            refuse(
+                "push-after",
                 "push_after is 0; specify a positive number of changes, or `never`".to_string(),
             );
         }
@@ -265,10 +311,11 @@ impl Settings {
                 name.bytes().all(|byte| byte.is_ascii_graphic() && !b"#<*".contains(&byte));
             if !is_plain || !(1..=15).contains(&name.trim_end_matches('.').len()) || name == "none"
             {
-                errors.push(format!(
+                let message = format!(
                     "--static-only `{name}`: expected names of 1 to 15 ASCII characters without a \
                      suffix or wildcard, or `none` alone"
-                ));
+                );
+                refuse("static-only", message);
             }
         }
         errors
@@ -398,7 +445,7 @@ mod tests {
     }
 
     fn error_text(settings: &Settings) -> String {
-        settings.config().expect_err("the settings are invalid").join("\n")
+        SettingError::messages(settings.config().expect_err("the settings are invalid")).join("\n")
     }
 
     #[test]
@@ -423,6 +470,21 @@ mod tests {
         }
         let version = Settings { profile: "nt50".into(), ..settings() };
         assert!(error_text(&version).contains("unknown WINS version `nt50`"));
+    }
+
+    #[test]
+    fn an_error_of_the_profile_names_its_option() {
+        let second = Some(SimDuration::from_secs(1).nanos());
+        for (invalid, option) in [
+            (Settings { renewal_ns: second, ..settings() }, "renewal"),
+            (Settings { extinction_ns: second, ..settings() }, "extinction"),
+            (Settings { extinction_timeout_ns: second, ..settings() }, "extinction-timeout"),
+            (Settings { verification_ns: second, ..settings() }, "verification"),
+            (Settings { backup_every_ns: second, ..settings() }, "backup-every"),
+            (Settings { burst_queue: 1, ..settings() }, "burst-queue"),
+        ] {
+            assert_eq!(invalid.config().expect_err(option)[0].option, Some(option));
+        }
     }
 
     #[test]

@@ -66,7 +66,7 @@ impl SignalFlags {
 ///
 /// Returns the error that would prevent the server from starting.
 pub fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
-    options.clone().effective().config().map_err(ServeError::Settings)?;
+    options.clone().effective().config()?;
     find_user(options)?;
     read_statics(&options.statics, options.settings.code_page)?;
     if let Some(program) = &options.on_change {

@@ -7,8 +7,8 @@
 //!
 //! 1. [`read_entry`] checks each entry alone, and drops the invalid ones.
 //! 2. Options on the command line replace entries, as decided by [`overrides`].
-//! 3. [`validate`] parses the rest together. These errors have no location, so [`remove_culprit`]
-//!    finds the entry by trial, and [`subject_of`] by the wording of the message.
+//! 3. [`validate`] parses the rest together. clap's errors have no location, so [`remove_culprit`]
+//!    finds the entry by trial.
 
 use clap::builder::Resettable;
 use clap::error::ErrorKind;
@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 use winstorm_base::read_bytes;
 use winstorm_language::document::{self, Entry, Item, Table, Toml};
 use winstorm_scenario::{Diagnostic, Diagnostics, Span, nearest};
-use winstorm_serve::LiveOptions;
 use winstorm_serve::control::default_socket_path;
+use winstorm_serve::{LiveOptions, SettingError};
 
 /// The maximum size of a configuration file, in bytes. A reload reads it in the event loop.
 const FILE_BYTES_MAX: u64 = 64 << 10;
@@ -194,13 +194,14 @@ fn validate(mut given: Vec<GivenOption>, mut errors: Diagnostics) -> Result<Live
         errors.add(Diagnostic::new(span, why));
     };
 
-    let messages = match &parsed {
+    let invalid = match &parsed {
         Ok(options) => options.clone().effective().config().err().unwrap_or_default(),
-        Err(why) => vec![why.clone()],
+        Err(why) => vec![SettingError { option: None, message: why.clone() }],
     };
     let mut lines = Vec::new();
-    for message in messages {
-        match subject_of(&message, &given) {
+    for SettingError { option, message } in invalid {
+        let entry = given.iter().find(|entry| Some(entry.long.as_str()) == option);
+        match entry.and_then(|entry| entry.span) {
             Some(span) => errors.add(Diagnostic::new(span, message)),
             None => lines.push(format!("error: {message}")),
         }
@@ -226,19 +227,6 @@ fn remove_culprit(given: &mut Vec<GivenOption>, why: &str) -> Option<Span> {
         }
     }
     None
-}
-
-/// Returns the location of the entry that an error from [`LiveOptions::config`] is about. Such a
-/// message starts with the name of the option or quotes its value.
-fn subject_of(message: &str, given: &[GivenOption]) -> Option<Span> {
-    let start = message.trim_start_matches('-').replace('_', "-");
-    let named = given.iter().filter(|option| start.starts_with(&option.long));
-    // The name of one option may start with that of another, so the longest match counts.
-    if let Some(option) = named.max_by_key(|option| option.long.len()) {
-        return option.span;
-    }
-    let quoted = OsStr::new(message.split('`').nth(1)?);
-    given.iter().find(|option| option.words == [word(&option.long, quoted)])?.span
 }
 
 /// Parses `given` as one command line. Returns the first error as one line of text.

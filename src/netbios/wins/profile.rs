@@ -722,7 +722,7 @@ pub enum ProfileError {
 
 impl ProfileError {
     /// Returns the name of the profile field whose value is out of range.
-    pub(crate) fn field(&self) -> &'static str {
+    pub fn field(&self) -> &'static str {
         match *self {
             Self::TooShort { field, .. }
             | Self::TooLong { field, .. }
@@ -898,7 +898,7 @@ impl WinsProfile {
             within("multicast.interval", multicast.interval, SimDuration::from_secs(2400), longest);
         }
         if let Some(backup) = self.backup.filter(|backup| !backup.every.is_zero()) {
-            within("backup.every", backup.every, SimDuration::from_mins(1), longest);
+            within(Self::BACKUP_EVERY, backup.every, SimDuration::from_mins(1), longest);
         }
     }
 

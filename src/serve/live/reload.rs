@@ -10,6 +10,7 @@ use crate::monitoring::systemd::Notifier;
 use crate::network::flood::{DEFAULT_RATE, RateLimiter};
 use crate::options::{LiveOptions, OptionLoader};
 use crate::platform::reload_flag;
+use crate::settings::SettingError;
 use crate::startup::read_statics;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -172,7 +173,8 @@ impl LiveServer {
         // The defaults of these two settings can differ each time that the options are parsed.
         options.settings.seed = self.options.settings.seed;
         options.settings.name.clone_from(&self.options.settings.name);
-        let version = options.config().map_err(|all| all.join("; "))?.profile.version;
+        let config = options.config().map_err(|all| SettingError::messages(all).join("; "))?;
+        let version = config.profile.version;
 
         // A pipe has no size, and opening it may block.
         let sizes = options.statics.iter().filter_map(|path| path.metadata().ok());
