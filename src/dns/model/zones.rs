@@ -613,3 +613,17 @@ pub(super) fn short_names(plan: &WorldPlan, label: &str, holder: Assignee) -> Ve
         .map(|suffix| NetbiosName::new_in(label, suffix, plan.code_page));
     names.into_iter().flatten().map(|name| NameAssignment { name, group: false, holder }).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_keys_have_the_default_times_of_a_zone() {
+        let keys = ZoneKeys::read(Default::default());
+        let zone = Zone::new("corp.example".parse().unwrap());
+        assert_eq!(keys.ttl.value, zone.ttl);
+        assert_eq!(keys.wins_timeout.value, zone.wins.timeout);
+        assert_eq!(keys.wins_cache.value, zone.wins.cache);
+    }
+}
