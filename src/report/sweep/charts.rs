@@ -23,6 +23,7 @@ use crate::format::{
 };
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 use winstorm_scenario::metrics::definition::{Better, slug};
+use winstorm_scenario::metrics::lookups::ALL_SITES_LINE;
 use winstorm_scenario::metrics::studies::sampled::{CELLS, SampledSeries, close_up};
 use winstorm_scenario::metrics::studies::sweep::{CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue, faults};
@@ -251,10 +252,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     }
 
     charts.retain(|chart| !is_flat(chart));
-    // Put overall charts before those of a single site or server.
-    charts = sorted_by_key(charts, |chart| {
-        (chart.key != CORRECT_LOOKUPS_CHART, !chart.title.contains("all sites"))
-    });
+    charts = sorted_by_key(charts, |chart| chart.key != CORRECT_LOOKUPS_CHART);
     charts.truncate(TIME_CHARTS_MAX);
     for chart in &mut charts {
         builder.tidy(chart);
@@ -289,6 +287,8 @@ impl TimeCharts<'_> {
             keys.retain(|key| {
                 catalogue::is_quantity(key.unit) || key.line.ends_with(NONE_SERIES_SUFFIX)
             });
+            // Each series gets its own chart, and the overall one comes before those of the sites.
+            keys = sorted_by_key(keys, |key| key.line != ALL_SITES_LINE);
         }
         keys
     }

@@ -7,6 +7,9 @@ use serde::Serialize;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
 
+/// The name of the series that combines the lookups of all sites.
+pub const ALL_SITES_LINE: &str = "all sites, within 1 s";
+
 metrics! {
     SUCCESS = latest "lookup.success", "Lookups answered correctly",
         "%", More, has_lookups, Headline,
@@ -308,7 +311,7 @@ impl LookupCounts {
     pub fn charts(&self, series: &mut Vec<Series>, histograms: &mut Vec<Histogram>) {
         let sites = self.sites.iter().enumerate();
         series.extend(sites.filter_map(|(site, name)| self.line(name, site..site + 1, true)));
-        series.extend(self.line("all sites, within 1 s", 0..self.sites.len(), false));
+        series.extend(self.line(ALL_SITES_LINE, 0..self.sites.len(), false));
         histograms.extend(self.time.histogram("resolve-time", "all lookups"));
     }
 
