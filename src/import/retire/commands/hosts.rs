@@ -140,9 +140,10 @@ pub(in crate::retire) fn set_search_list(host: &Host, suffixes: &[String]) -> Sc
     let commands = vec![
         format!("$tcpip = Get-ItemProperty -Path {TCPIP_KEY}"),
         "$own = @(\"$($tcpip.SearchList)\" -split '[, ]' | Where-Object { $_ })".into(),
-        "if (-not $own) { $own = @($tcpip.Domain) + @(Get-WmiObject \
-         Win32_NetworkAdapterConfiguration -Filter 'IPEnabled=true' | ForEach-Object { $_.DNSDomain }) }"
-            .into(),
+        format!(
+            "if (-not $own) {{ $own = @($tcpip.Domain) + @({ADAPTERS} \
+             | ForEach-Object {{ $_.DNSDomain }}) }}"
+        ),
         format!(
             "if ($null -eq $tcpip.{SAVED_LIST}) {{ Set-ItemProperty -Path {TCPIP_KEY} -Name \
              {SAVED_LIST} -Value \"$($tcpip.SearchList)\" }}"
