@@ -1,14 +1,15 @@
 //! The steps of continuous integration, and the order in which they run.
 //!
 //! Steps that mostly wait for outside programs run in the background, beside the steps that
-//! compile. A failed step does not stop the others, so one run reports every failure.
+//! compile. So do the lints, which get the processor time that the other steps leave unused.
+//! A failed step does not stop the others, so one run reports every failure.
 
 use std::fs::File;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use xshell::{Shell, cmd};
+use xshell::{Cmd, Shell, cmd};
 
 use self::Action::{Background, Foreground};
 use self::Tier::{Always, Full};
@@ -24,8 +25,8 @@ enum Tier {
 
 enum Action {
     Foreground(fn(&Shell) -> Result<()>),
-    /// Scripts that run one after the other, beside the following steps.
-    Background(&'static [&'static str]),
+    /// Prepares commands, which then run one after the other, beside the following steps.
+    Background(fn(&Shell) -> Result<Vec<Cmd<'_>>>),
 }
 
 struct Step {
@@ -38,12 +39,8 @@ const fn step(name: &'static str, tier: Tier, action: Action) -> Step {
     Step { name, tier, action }
 }
 
-/// Scripts that are sensitive to timing. They run beside the lints, which have a low priority.
-const SAMBA_PEERS: &[&str] = &[
-    "tests/scripts/samba/names.sh",
-    "tests/scripts/samba/replication.sh",
-    "tests/scripts/samba/clients.sh",
-];
+/// Scripts that are sensitive to timing. They run while the tests are built with a low priority.
+const SAMBA_PEERS: &[&str] = &["samba/names.sh", "samba/replication.sh", "samba/clients.sh"];
 
 /// The packages that are always linted. The peers of the benchmarks enable other features of `syn`,
 /// for which every macro would be compiled again; the step `benches` lints them.
@@ -52,7 +49,7 @@ const LINTED: &[&str] = &["--workspace", "--exclude", "winstorm-benches"];
 /// Parts of the names of tests that run only by hand, or in a step of their own.
 const SEPARATE_TESTS: &[&str] = &["needs_captures", "on_request", "growth::"];
 
-/// The tests that take 20 s or more even in a release build. The step `test-release` runs them.
+/// Tests that take 20 s or more even in a release build, and run only in the step `test-release`.
 const SLOW_TESTS: &[&str] = &[
     "a_shrunk_scenario_has_the_cause_of_the_original",
     "an_interrupted_search_resumes_and_keeps_other_searches_out",
@@ -66,31 +63,31 @@ const SLOW_TESTS: &[&str] = &[
 ];
 
 const STEPS: &[Step] = &[
+    step("clippy", Always, Background(clippy)),
+    step("doc", Always, Background(doc)),
     step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),
     step("layers", Always, Foreground(layers::check)),
     step("scripts", Always, Foreground(crate::scripts::lint)),
     step("book", Always, Foreground(crate::book::check)),
     step("web", Always, Foreground(|sh| web::npm(sh, "check"))),
     step("main-job", Always, Foreground(main_job)),
-    step("samba-suites", Always, Background(&["tests/scripts/samba/suites.sh"])),
-    step("samba-browser", Always, Background(&["tests/scripts/samba/browser.sh"])),
-    step("samba-import", Full, Background(&["tests/scripts/samba/import.sh"])),
-    step("samba-peers", Always, Background(SAMBA_PEERS)),
-    step("clippy", Always, Foreground(clippy)),
-    step("doc", Always, Foreground(doc)),
-    step("features", Full, Foreground(layers::check_without_simulator)),
-    step("windows", Full, Foreground(release::windows::check)),
+    step("samba-suites", Always, Background(|sh| scripts(sh, &["samba/suites.sh"]))),
+    step("samba-browser", Always, Background(|sh| scripts(sh, &["samba/browser.sh"]))),
+    step("samba-import", Full, Background(|sh| scripts(sh, &["samba/import.sh"]))),
+    step("samba-peers", Always, Background(|sh| scripts(sh, SAMBA_PEERS))),
     step("test", Always, Foreground(test)),
-    step("dhcp-clients", Always, Background(&["tests/scripts/dhcp/clients.sh"])),
-    step("dhcp-precedence", Always, Background(&["tests/scripts/dhcp/precedence.py"])),
-    step("dhcp-checklist", Always, Background(&["tests/scripts/dhcp/checklist.py"])),
-    step("faults", Always, Background(&["tests/scripts/faults/run.sh"])),
+    step("dhcp-clients", Always, Background(dhcp_clients)),
+    step("dhcp-precedence", Always, Background(|sh| scripts(sh, &["dhcp/precedence.py"]))),
+    step("dhcp-checklist", Always, Background(|sh| scripts(sh, &["dhcp/checklist.py"]))),
+    step("faults", Always, Background(|sh| scripts(sh, &["faults/run.sh"]))),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
     step("snapshots", Always, Foreground(crate::snapshots::check)),
     step("pages", Full, Foreground(pages)),
     step("view", Full, Foreground(view)),
     step("tables", Always, Foreground(tables)),
     step("test-ignored", Always, Foreground(test_ignored)),
+    step("features", Full, Foreground(layers::check_without_simulator)),
+    step("windows", Full, Foreground(release::windows::check)),
     step("test-release", Full, Foreground(test_release)),
     step("unit-release", Full, Foreground(unit_release)),
     step("benches", Full, Foreground(benches)),
@@ -136,7 +133,7 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
             println!("\n== {name} (at {} s)", start.elapsed().as_secs());
             match action {
                 Foreground(action) => outcomes.push((name, timed(|| action(sh)))),
-                Background(scripts) => match prepare(sh, name, scripts) {
+                Background(prepare) => match prepare(sh).and_then(|all| logged(sh, name, all)) {
                     Ok(commands) => {
                         running.push((name, scope.spawn(|| timed(|| run_all(commands)))))
                     }
@@ -192,21 +189,14 @@ fn log_path(step: &str) -> String {
     format!("out/{step}.log")
 }
 
-/// Builds what the scripts of a background step need, and directs their output to its log.
-fn prepare(sh: &Shell, step: &str, scripts: &[&str]) -> Result<Vec<Command>> {
-    if step == "dhcp-clients" {
-        // This builds the example `dhcp-server` with the features of the step `test`.
-        cmd!(sh, "cargo test --no-run --quiet").run()?;
-    } else {
-        pin_program(sh)?;
-    }
+/// Directs the output of the commands of a background step to its log.
+fn logged(sh: &Shell, step: &str, commands: Vec<Cmd<'_>>) -> Result<Vec<Command>> {
     let log = File::create(sh.current_dir().join(log_path(step)))?;
-    let prepare = |script: &&str| {
-        let mut command = Command::from(sh.cmd(sh.current_dir().join(script)));
+    let mut commands = Vec::from_iter(commands.into_iter().map(Command::from));
+    for command in &mut commands {
         command.stdout(log.try_clone()?).stderr(log.try_clone()?);
-        Ok(command)
-    };
-    scripts.iter().map(prepare).collect()
+    }
+    Ok(commands)
 }
 
 fn run_all(commands: Vec<Command>) -> Result<()> {
@@ -215,6 +205,22 @@ fn run_all(commands: Vec<Command>) -> Result<()> {
         ensure!(status.success(), "{}: {status}", command.get_program().display());
     }
     Ok(())
+}
+
+/// Returns commands for the scripts at `paths` in `tests/scripts`, which use the release build.
+fn scripts<'a>(sh: &'a Shell, paths: &[&str]) -> Result<Vec<Cmd<'a>>> {
+    pin_program(sh)?;
+    Ok(paths.iter().map(|path| script(sh, path)).collect())
+}
+
+fn script<'a>(sh: &'a Shell, path: &str) -> Cmd<'a> {
+    sh.cmd(sh.current_dir().join("tests/scripts").join(path))
+}
+
+fn dhcp_clients(sh: &Shell) -> Result<Vec<Cmd<'_>>> {
+    // The script needs the example `dhcp-server`, which is built with the tests.
+    build_tests(sh)?;
+    Ok(vec![script(sh, "dhcp/clients.sh")])
 }
 
 /// Points `WINSTORM` to a copy of the release build, because `cargo test --release` replaces the
@@ -235,13 +241,19 @@ fn main_job(sh: &Shell) -> Result<()> {
     pin_program(sh)
 }
 
-fn clippy(sh: &Shell) -> Result<()> {
-    Ok(cmd!(sh, "nice cargo clippy {LINTED...} --all-targets --keep-going -- -D warnings").run()?)
+fn clippy(sh: &Shell) -> Result<Vec<Cmd<'_>>> {
+    Ok(vec![lint(sh, "clippy").args(["--all-targets", "--", "-D", "warnings"])])
 }
 
-fn doc(sh: &Shell) -> Result<()> {
-    let doc = cmd!(sh, "nice cargo doc {LINTED...} --lib --no-deps --keep-going");
-    Ok(doc.env("RUSTDOCFLAGS", "-D warnings").run()?)
+fn doc(sh: &Shell) -> Result<Vec<Cmd<'_>>> {
+    Ok(vec![lint(sh, "doc").args(["--lib", "--no-deps"]).env("RUSTDOCFLAGS", "-D warnings")])
+}
+
+/// Returns a Cargo command with the lowest priority. It has a target directory of its own, because
+/// the other steps would have to wait for its lock.
+fn lint<'a>(sh: &'a Shell, subcommand: &str) -> Cmd<'a> {
+    let target = target_dir(sh).join("lints");
+    cmd!(sh, "nice -n 19 cargo {subcommand} {LINTED...} --keep-going --target-dir {target}")
 }
 
 /// Opens the HTML reports in headless Chromium.
@@ -264,9 +276,17 @@ fn tables(sh: &Shell) -> Result<()> {
 
 /// Runs the README's second command, and the quick unit tests that it leaves out.
 fn test(sh: &Shell) -> Result<()> {
+    build_tests(sh)?;
     cmd!(sh, "cargo test --no-fail-fast").run()?;
     cmd!(sh, "cargo test --lib -- --ignored --skip thousands_of").run()?;
     Ok(cmd!(sh, "cargo test --package xtask").run()?)
+}
+
+/// Builds the tests with a low priority, so as not to disturb [`SAMBA_PEERS`].
+fn build_tests(sh: &Shell) -> Result<()> {
+    // This step also runs on Windows, which has no `nice`.
+    let build = if cfg!(unix) { cmd!(sh, "nice -n 7 cargo") } else { cmd!(sh, "cargo") };
+    Ok(build.args(["test", "--no-run"]).run()?)
 }
 
 /// Runs the unit tests with all their seeds, which compiles every crate once more.
