@@ -92,6 +92,12 @@ impl Role {
 impl Key {
     fn new(field: &syn::Field, name: &Ident, attributes: Attributes) -> Result<Key> {
         let error = |message| Err(Error::new(name.span(), message));
+        if name == "keys" || name == "spec" {
+            return error("the constant of this name is taken; rename the field, and use `name`");
+        }
+        if attributes.name.as_ref().is_some_and(|name| name.value().is_empty()) {
+            return error("the name of a key cannot be empty");
+        }
         let mut help = help_of(field)?;
         let inner = type_argument(&field.ty, "Spanned");
         let value_type = inner.unwrap_or(&field.ty).clone();
@@ -99,6 +105,9 @@ impl Key {
         if let Some(literal) = &attributes.default {
             if help.contains("Default:") {
                 return error("remove \"Default:\" from the doc comment; `default` adds it");
+            }
+            if matches!(value_type, Type::Reference(_)) {
+                return error("a key with a `default` needs an owned type, such as `String`");
             }
             let value = DefaultValue::parse(literal)?;
             help += &format!(" Default: {}.", value.shown);
@@ -140,9 +149,9 @@ impl Key {
             checks.extend(check_kind(name, &natural, span));
         }
         if let Some(DefaultValue { text: default, .. }) = &self.default {
-            let message = format!("the default of `{name}` is not a valid value");
+            let message = format!("the default of `{name}` is invalid, or not simple; see `Keys`");
             checks.extend(quote_spanned! {span=>
-                assert!(__derive::accepts_default(&KIND, #default), #message);
+                assert!(__derive::accepts_default(&#natural, &KIND, #default), #message);
             });
         }
         quote!({

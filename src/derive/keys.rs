@@ -2,7 +2,7 @@
 
 use crate::field::{Role, name_constant, named_fields, with_static_lifetimes};
 use proc_macro2::TokenStream;
-use quote::{format_ident, quote};
+use quote::{format_ident, quote, quote_spanned};
 use syn::{DeriveInput, Error, Ident, LitStr, Result};
 
 /// The contents of `#[keys(...)]`.
@@ -22,6 +22,8 @@ struct Pieces {
     /// Slices that together hold the keys of the table.
     lists: Vec<TokenStream>,
     choices: Vec<TokenStream>,
+    /// Assertions about how the fields fit together. Each has the location of its field.
+    checks: Vec<TokenStream>,
     /// The initializer of each field.
     readers: Vec<TokenStream>,
 }
@@ -30,7 +32,8 @@ struct Pieces {
 pub(crate) fn expand(input: &DeriveInput, support: &TokenStream) -> Result<TokenStream> {
     let DeriveInput { ident, vis, generics, .. } = input;
     let Attributes { table, services } = Attributes::parse(input)?;
-    let Pieces { declarations, names, lists, choices, readers } = Pieces::of(input)?;
+    let Pieces { declarations, names, lists, choices, checks, readers } = Pieces::of(input)?;
+    let has_choice = !choices.is_empty();
     let lifetime = match generics.lifetimes().next() {
         Some(lifetime) => quote!(#lifetime),
         None => quote!('a),
@@ -61,7 +64,7 @@ pub(crate) fn expand(input: &DeriveInput, support: &TokenStream) -> Result<Token
                 }
             }
         };
-    } else if services.is_some() || !choices.is_empty() {
+    } else if services.is_some() || has_choice {
         return Err(Error::new(
             ident.span(),
             "`services` and `one_of` need `#[keys(table = ...)]`",
@@ -76,6 +79,8 @@ pub(crate) fn expand(input: &DeriveInput, support: &TokenStream) -> Result<Token
             const __LISTS: &[&[__derive::Key]] = &[#(#lists),*];
             const __KEYS: &[__derive::Key] =
                 &__derive::concat::<{ __derive::total_length(__LISTS) }>(__LISTS);
+            const __HAS_CHOICE: bool = #has_choice;
+            #(#checks)*
 
             #[allow(dead_code)]
             impl #generics #ident #generics {
@@ -84,6 +89,7 @@ pub(crate) fn expand(input: &DeriveInput, support: &TokenStream) -> Result<Token
 
             impl<#lifetime> __derive::Keys<#lifetime> for #ident #generics {
                 const KEYS: &'static [__derive::Key] = __KEYS;
+                const HAS_CHOICE: bool = __HAS_CHOICE;
 
                 fn read(table: &#lifetime __derive::Table) -> Self {
                     Self { #(#readers),* }
@@ -136,11 +142,17 @@ impl Pieces {
                         .declarations
                         .push(quote!(const #declared: __derive::Key = #declaration;));
                     pieces.names.push(name_constant(&input.vis, &constant, name));
-                    pieces.lists.push(quote!(&[#declared]));
+                    pieces.add_list(quote!(&[#declared]), ident);
                     key.reader(&declared)
                 }
                 Role::Flatten => {
-                    pieces.lists.push(inner_keys);
+                    pieces.add_list(inner_keys, ident);
+                    pieces.checks.push(quote_spanned! {ident.span()=>
+                        assert!(
+                            __HAS_CHOICE || !<#static_type as __derive::Keys>::HAS_CHOICE,
+                            "`flatten` would lose the `one_of` keys of this struct"
+                        );
+                    });
                     quote!(__derive::Keys::read(table))
                 }
                 Role::OneOf { decides, keywords } => {
@@ -158,6 +170,15 @@ impl Pieces {
             pieces.readers.push(quote!(#ident: #reader));
         }
         Ok(pieces)
+    }
+
+    /// Adds the slice of `keys` that `field` declares.
+    fn add_list(&mut self, keys: TokenStream, field: &Ident) {
+        let index = self.lists.len();
+        self.lists.push(keys);
+        self.checks.push(quote_spanned! {field.span()=>
+            assert!(__derive::has_new_names(__LISTS, #index), "two keys have the same name");
+        });
     }
 }
 

@@ -18,6 +18,9 @@ pub const fn can_hold(natural: &Kind, declared: &Kind) -> bool {
         (List(Text), Hosts | Refs(_)) => true,
         (Number(_, widest), Number(low, high)) => *low <= *high && *high <= *widest,
         (Number(_, widest), Size) => *widest >= u32::MAX as u64,
+        (Table(natural), Table(declared)) => {
+            is_equal(natural.what.as_bytes(), declared.what.as_bytes())
+        }
         (Keyword(_), Keyword([])) => true,
         (Keyword(words), Keyword([first, rest @ ..])) => {
             contains(words, first.as_bytes()) && can_hold(natural, &Keyword(rest))
@@ -30,7 +33,6 @@ pub const fn can_hold(natural: &Kind, declared: &Kind) -> bool {
         | (Named(..), Named(..) | Table(_) | Vary | Any)
         | (Duration, Duration | Interval | TimeOfDay)
         | (SignedRange, SignedRange | Drift)
-        | (Table(_), Table(_))
         | (Switch, Switch)
         | (Range, Range)
         | (Signed, Signed)
@@ -45,32 +47,46 @@ pub const fn can_hold(natural: &Kind, declared: &Kind) -> bool {
     }
 }
 
-/// Returns whether `default`, which is TOML, has the type, the range and the unit of `kind`.
+/// The largest number in a default with a unit. The longest duration has this many days.
+const QUANTITY_MAX: u64 = 36_525;
+
+/// Returns whether `default`, which is TOML, is sure to be a value of `kind` that a type of the
+/// kind `natural` can read.
 ///
-/// The parsers of values cannot run at compile time. A default with a unit must therefore be one
-/// integer and one unit, and other strings are parsed only when the key is read.
-pub const fn accepts_default(kind: &Kind, default: &str) -> bool {
+/// The parsers of values cannot run at compile time, so only their simplest forms are accepted.
+pub const fn accepts_default(natural: &Kind, kind: &Kind, default: &str) -> bool {
     match (kind, default.as_bytes()) {
-        (Either([first, rest @ ..]), _) => {
-            accepts_default(first, default) || accepts_default(&Either(rest), default)
+        // The reader uses the first alternative that the type can hold.
+        (Either([first, ..]), _) if can_hold(natural, first) => {
+            accepts_default(natural, first, default)
         }
+        (Either([_, rest @ ..]), _) => accepts_default(natural, &Either(rest), default),
         (Switch, b"true" | b"false") | (Amount | Limit, [b'0'..=b'9', ..]) => true,
-        (Number(low, high), _) => match u64::from_str_radix(default, 10) {
-            Ok(number) => *low <= number && number <= *high,
-            Err(_) => false,
-        },
-        (_, [b'"', text @ .., b'"']) => match kind {
-            Switch | Either(_) | List(_) | Table(_) | Named(..) => false,
-            Keyword(words) => contains(words, text),
-            Interval if matches!(text, [b'0', ..]) => false,
-            Duration | Interval | Range | Signed | SignedRange => {
-                has_unit(text, &["ns", "us", "ms", "s", "min", "h", "d"])
-            }
-            Size => has_unit(text, &["B", "KB", "MB", "GB"]),
-            Odds => has_unit(text, &["%"]),
-            Drift => has_unit(text, &["ppm"]),
-            _ => true,
-        },
+        (Number(low, high), digits) => is_quantity(digits, *low, *high, &[""]),
+        (_, [b'"', text @ .., b'"']) => accepts_text(kind, text),
+        _ => false,
+    }
+}
+
+const fn accepts_text(kind: &Kind, text: &[u8]) -> bool {
+    const TIME_UNITS: &[&str] = &["ns", "us", "ms", "s", "min", "h", "d"];
+    match (kind, text) {
+        (Text | Verbatim, _) => true,
+        (Keyword(words), _) => contains(words, text),
+        // An interval is at least 1 ms.
+        (Interval, _) => is_quantity(text, 1, QUANTITY_MAX, &["ms", "s", "min", "h", "d"]),
+        (Duration | Range | Signed | SignedRange | Time, _) => {
+            is_quantity(text, 0, QUANTITY_MAX, TIME_UNITS)
+        }
+        (Size, _) => is_quantity(text, 1, QUANTITY_MAX, &["B", "KB", "MB", "GB"]),
+        (Odds, _) => is_quantity(text, 0, 100, &["%"]),
+        (Drift, _) => is_quantity(text, 0, QUANTITY_MAX, &["ppm"]),
+        (Calendar, [year @ .., b'-', month_tens, month, b'-', day_tens, day]) => {
+            is_quantity(year, 1980, 2100, &[""])
+                && is_quantity(&[*month_tens, *month], 1, 12, &[""])
+                // Every month has these days.
+                && is_quantity(&[*day_tens, *day], 1, 28, &[""])
+        }
         _ => false,
     }
 }
@@ -83,21 +99,30 @@ pub const fn total_length(parts: &[&[Key]]) -> usize {
     }
 }
 
+/// Returns whether no key of `parts[index]` has the name of a key in an earlier part.
+pub const fn has_new_names(parts: &[&[Key]], index: usize) -> bool {
+    let (mut earlier, _) = parts.split_at(index);
+    while let [part, rest @ ..] = earlier {
+        let mut own = parts[index];
+        while let [key, later_keys @ ..] = own {
+            if has_key(part, key.name) {
+                return false;
+            }
+            own = later_keys;
+        }
+        earlier = rest;
+    }
+    true
+}
+
 /// Joins lists that have `N` keys in all.
-///
-/// # Panics
-///
-/// Panics if two keys have the same name.
 pub const fn concat<const N: usize>(mut parts: &[&[Key]]) -> [Key; N] {
     let mut keys = [key("", Any, ""); N];
-    let mut names = [""; N];
     let mut length = 0;
     while let [part, later_parts @ ..] = parts {
         let mut part = *part;
         while let [key, later_keys @ ..] = part {
-            assert!(!contains(&names, key.name.as_bytes()), "two keys have the same name");
             keys[length] = *key;
-            names[length] = key.name;
             length += 1;
             part = later_keys;
         }
@@ -106,11 +131,25 @@ pub const fn concat<const N: usize>(mut parts: &[&[Key]]) -> [Key; N] {
     keys
 }
 
-const fn has_unit(text: &[u8], units: &[&str]) -> bool {
-    match text {
-        [b'0'..=b'9', rest @ ..] => contains(units, rest) || has_unit(rest, units),
-        _ => false,
+const fn has_key(mut keys: &[Key], name: &str) -> bool {
+    while let [key, rest @ ..] = keys {
+        if is_equal(key.name.as_bytes(), name.as_bytes()) {
+            return true;
+        }
+        keys = rest;
     }
+    false
+}
+
+/// Returns whether `text` is an integer from `low` to `high`, followed by one of `units`.
+const fn is_quantity(text: &[u8], low: u64, high: u64, units: &[&str]) -> bool {
+    let mut number: u64 = 0;
+    let mut unit = text;
+    while let [digit @ b'0'..=b'9', rest @ ..] = unit {
+        number = number.saturating_mul(10).saturating_add((*digit - b'0') as u64);
+        unit = rest;
+    }
+    unit.len() < text.len() && low <= number && number <= high && contains(units, unit)
 }
 
 const fn contains(mut words: &[&str], text: &[u8]) -> bool {

@@ -14,7 +14,7 @@ pub use value::Value;
 /// The items that the derive macros use. They are not part of the API.
 #[doc(hidden)]
 pub mod __derive {
-    pub use super::declaration::{accepts_default, can_hold, concat, total_length};
+    pub use super::declaration::{accepts_default, can_hold, concat, has_new_names, total_length};
     pub use super::table::{read_or_default, read_or_empty};
     pub use super::{Keys, Spanned, Value};
     pub use crate::document::{Item, Table, Toml};

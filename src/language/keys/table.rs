@@ -36,7 +36,11 @@ use crate::grammar::{Key, Kind};
 /// | `one_of = "what fails"` | Like `flatten`, but exactly one of those keys is required. |
 /// | `keywords = Fault` | With `one_of`: the plugins' keywords of this kind are alternatives too. |
 ///
-/// A default that is not a fixed value is described in the doc comment, after "Default:".
+/// The compiler checks a `default`, which must therefore be simple: a boolean, an integer, a
+/// keyword, plain text, a date, or an integer with one unit. For any other default, use an `Option`
+/// and describe the value in the doc comment, after "Default:".
+///
+/// `flatten` leaves out the `one_of` keys of the other struct, so it then needs a `one_of` beside it.
 ///
 /// # Attributes of the struct: `#[keys(...)]`
 ///
@@ -50,6 +54,9 @@ use crate::grammar::{Key, Kind};
 pub trait Keys<'a> {
     /// The keys in the order of the fields, except for those of `one_of`.
     const KEYS: &'static [Key];
+
+    /// Whether the struct has a `one_of` field.
+    const HAS_CHOICE: bool = false;
 
     /// Reads the keys from `table`. Reporting invalid values is left to the checker.
     fn read(table: &'a Table) -> Self;

@@ -89,3 +89,35 @@ fn a_kind_must_fit_the_type_of_its_field() {
     assert!(fits::<Option<SimDuration>>(Kind::Duration));
     assert!(!fits::<Option<SimDuration>>(Kind::Switch));
 }
+
+#[test]
+fn every_default_that_compiles_can_be_read() {
+    fn check<T: for<'a> super::Value<'a>>(kind: Kind) {
+        let mut texts = Vec::from(
+            ["soon", "1979-12-28", "1980-01-01", "2100-12-28", "1999-02-29", "1999-13-01"]
+                .map(String::from),
+        );
+        for number in ["", "0", "1", "100", "101", "36525", "36526", "99999999999999999999"] {
+            texts.extend(
+                ["", "ns", "ms", "d", "B", "GB", "%", "ppm"].map(|unit| format!("{number}{unit}")),
+            );
+        }
+        texts.retain(|text| {
+            super::declaration::accepts_default(&T::KIND, &kind, &format!("{text:?}"))
+        });
+        assert!(!texts.is_empty());
+        for text in texts {
+            let table = parse(&format!("key = {text:?}"), &mut Default::default());
+            assert!(T::from_item(&table.entries[0].node, &kind).is_some(), "{text}");
+        }
+    }
+    check::<SimDuration>(Kind::Duration);
+    check::<SimDuration>(Kind::Interval);
+    check::<SimDuration>(Kind::Either(&[Kind::Keyword(&["soon"]), Kind::Interval]));
+    check::<winstorm_base::SimTime>(Kind::Time);
+    check::<winstorm_base::Odds>(Kind::Odds);
+    check::<i64>(Kind::Signed);
+    check::<std::ops::RangeInclusive<i64>>(Kind::Drift);
+    check::<u64>(Kind::Size);
+    check::<u64>(Kind::Calendar);
+}

@@ -41,4 +41,24 @@ struct TypeWithoutDefault {
     tries: u8,
 }
 
+#[derive(Keys)]
+struct BorrowedDefault {
+    /// The help text.
+    #[key(default = "text")]
+    label: &'static str,
+}
+
+#[derive(Keys)]
+struct EmptyName {
+    /// The help text.
+    #[key(name = "")]
+    tries: Option<u8>,
+}
+
+#[derive(Keys)]
+struct NameOfConstant {
+    /// The help text.
+    spec: Option<u8>,
+}
+
 fn main() {}
