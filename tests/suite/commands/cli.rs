@@ -224,8 +224,11 @@ fn an_invalid_output_folder_is_an_error_and_nothing_is_written() {
     fs::write(&taken, "mine").expect("a file");
     let below = taken.join("below");
     // An existing file at the path is a usage error; a refusal by the OS is a system error.
-    for (code, out) in [(2, arg(&taken)), (2, arg(&below)), (2, "/dev/null/out"), (4, "/proc/out")]
-    {
+    let mut cases = vec![(2, arg(&taken)), (2, arg(&below))];
+    if cfg!(target_os = "linux") {
+        cases.extend([(2, "/dev/null/out"), (4, "/proc/out")]);
+    }
+    for (code, out) in cases {
         let output = expect_code(code, &["run", TWO_HOSTS, "--out", out, "--trace", "--pcap"]);
         assert!(output.stderr.starts_with("error: "), "{}", output.stderr);
     }

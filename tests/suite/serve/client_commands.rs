@@ -456,6 +456,7 @@ fn a_refusal_counts_with_and_without_its_record_and_only_for_its_name() {
 }
 
 #[test]
+#[cfg_attr(target_os = "macos", ignore = "needs a second loopback address")]
 fn a_release_gives_the_address_it_is_sent_from() {
     let peer = keeper(3, vec![entry("127.0.0.9", false)], true);
     let out = ask(0, &peer, &["net", "release", "FILES1", "--from", "127.0.0.9", "--scope", "a.b"])
@@ -864,6 +865,7 @@ fn records_and_messages_are_limited() {
 
 /// Runs the session in `docs/tools.md`, changing only the port.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "`serve` needs Linux")]
 fn the_session_in_the_book_prints_what_it_shows() {
     let text = read_file("docs/tools.md");
     let (_, text) = text.split_once("```console\n$ winstorm ").expect("a session");
@@ -877,6 +879,7 @@ fn the_session_in_the_book_prints_what_it_shows() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "`serve` needs Linux")]
 fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
     let folder = temp_dir();
     let file = folder.path().join("lmhosts");
@@ -987,6 +990,7 @@ impl Drop for Server {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "`serve` needs Linux")]
 fn a_name_is_registered_refreshed_and_released_at_a_real_server() {
     let server = Server::start();
     let own = ["--from", "127.0.0.1"];
