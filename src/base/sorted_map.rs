@@ -320,10 +320,12 @@ impl<K: Ord, V> SortedMap<K, V> {
                 match self.chunk_mut(chunk).get_mut(index) {
                     None => (chunk, index) = (chunk + 1, 0),
                     Some((key, _)) if !range.contains(key) => return None,
-                    Some((key, value)) => match is_wanted(key, value) {
-                        true => return Some(self.remove_at((chunk, index))),
-                        false => index += 1,
-                    },
+                    Some((key, value)) => {
+                        if is_wanted(key, value) {
+                            return Some(self.remove_at((chunk, index)));
+                        }
+                        index += 1;
+                    }
                 }
             }
             None

@@ -102,9 +102,10 @@ profile! {
     /// Whether the host is a browser always, never, or only when it is elected or promoted
     /// (MaintainServerList).
     #[key(registry = (PARAMETERS, BrowserParameters::MAINTAIN_SERVER_LIST, keeps_list))]
-    maintain_server_list: MaintainServerList = match nt && role >= DomainRole::BackupController {
-        true => MaintainServerList::Yes,
-        false => MaintainServerList::Auto,
+    maintain_server_list: MaintainServerList = if nt && role >= DomainRole::BackupController {
+        MaintainServerList::Yes
+    } else {
+        MaintainServerList::Auto
     };
 
     /// Whether the host has an advantage in elections and forces an election at startup

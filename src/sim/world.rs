@@ -284,9 +284,10 @@ impl World {
     pub(super) fn adapter_toward(&self, h: usize, to: Ipv4Addr) -> Adapter {
         let host = &self.hosts[h];
         let first = (host.interface, host.subnet, host.address);
-        match host.system.as_ref().is_some_and(|system| !system.bound.is_empty()) {
-            true => self.choose_adapter(h, to).unwrap_or(first),
-            false => first,
+        if host.system.as_ref().is_some_and(|system| !system.bound.is_empty()) {
+            self.choose_adapter(h, to).unwrap_or(first)
+        } else {
+            first
         }
     }
 
@@ -488,9 +489,10 @@ impl World {
         }
         sched.order_recipients(&mut woken);
         let is_impaired = only.is_some() || self.net.impairs_receivers(sched.now());
-        let skipped = match is_impaired {
-            true => self.skipped_recipients(subnet, packet, only, &woken, sched),
-            false => SortedSet::new(),
+        let skipped = if is_impaired {
+            self.skipped_recipients(subnet, packet, only, &woken, sched)
+        } else {
+            SortedSet::new()
         };
         for &h in woken.iter().filter(|h| !skipped.contains(*h)) {
             let host = &self.hosts[h as usize];

@@ -168,7 +168,9 @@ fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostId, keys: &BrowserK
             "the host does not run the Server service"
         } else if !is_electable && is_in(&[BROWSER_KEYS, WINDOWS_BROWSER_KEYS]) {
             "the host never acts as a browser"
-        } else if own.role < DomainRole::BackupController && key == "deaf_after_promotion" {
+        } else if own.role < DomainRole::BackupController
+            && key == BrowserProfile::DEAF_AFTER_PROMOTION
+        {
             "the host is not a domain controller"
         } else {
             continue;

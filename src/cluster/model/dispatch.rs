@@ -127,12 +127,11 @@ impl ClusterHost {
             _ => false,
         };
         for _ in 0..ANSWERS_MAX {
-            let answer = match self.hung {
-                false => self.answers.pop_front(),
-                true => {
-                    let place = self.answers.iter().position(is_for_a_driver);
-                    place.and_then(|place| self.answers.remove(place))
-                }
+            let answer = if self.hung {
+                let place = self.answers.iter().position(is_for_a_driver);
+                place.and_then(|place| self.answers.remove(place))
+            } else {
+                self.answers.pop_front()
             };
             let Some(answer) = answer else { return };
             self.input(answer, cx);

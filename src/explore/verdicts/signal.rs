@@ -719,10 +719,7 @@ mod tests {
             let mut signal = Signal::level(mode, vec![(at(from), at(until))]);
             signal.set(at(0), false);
             for (time, there) in [(0, false), (10, true), (50, false), (60, true), (90, false)] {
-                match there {
-                    true => signal.set(at(time), true),
-                    false => signal.set_no_subject(at(time)),
-                }
+                if there { signal.set(at(time), true) } else { signal.set_no_subject(at(time)) }
             }
             signal.evaluate(at(1000)).0
         };

@@ -30,7 +30,6 @@ struct PowerCutKeys<'a> {
     /// What happens to all the disk writes that are not yet durable. A write of a single sector
     /// cannot be torn, and is kept or lost at random. Default: each write is lost, kept or torn at
     /// random.
-    #[key(kind = Kind::Keyword(&["lost", "kept", "torn"]))]
     writes: Option<UnflushedWrites>,
 }
 

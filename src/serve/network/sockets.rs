@@ -151,6 +151,7 @@ fn explain(what: &str, at: SocketAddrV4, hint: &str, option: &str, error: io::Er
 mod tests {
     use super::*;
 
+    #[cfg(target_os = "linux")]
     #[test]
     fn one_address_is_served_beside_a_program_that_listens_everywhere_but_not_twice() {
         let everywhere = |port: u16| {

@@ -64,10 +64,11 @@ impl World {
     pub(crate) fn update_unaddressed(&mut self, h: usize) {
         let host = &self.hosts[h];
         let key = (host.subnet, HostId(h as u32));
-        match host.is_up() && host.address.is_unspecified() {
-            true => self.unaddressed.insert(key),
-            false => self.unaddressed.remove(&key),
-        };
+        if host.is_up() && host.address.is_unspecified() {
+            self.unaddressed.insert(key);
+        } else {
+            self.unaddressed.remove(&key);
+        }
     }
 
     pub(crate) fn start_services(&mut self, h: usize, sched: &mut Kernel) {
@@ -124,9 +125,12 @@ impl World {
         let is_gone = host.address.is_unspecified();
         self.emit(h, HostEventKind::Moved, sched);
         for slot in by + 1..self.hosts[h].started {
-            self.call(h, slot, sched, |service, cx| match is_gone {
-                true => service.on_host_down(StopKind::ShutDown, cx),
-                false => service.moved(subnet, cx),
+            self.call(h, slot, sched, |service, cx| {
+                if is_gone {
+                    service.on_host_down(StopKind::ShutDown, cx)
+                } else {
+                    service.moved(subnet, cx)
+                }
             });
         }
         if is_gone {

@@ -251,11 +251,13 @@ fn options(router: &mut Router, section: &Section) -> OptionFacts {
                     router.add_option(&mut new, line, code, &values);
                     // `uci del_list` removes only a whole item of a list, in its exact spelling.
                     let is_item = listed.contains(&option) && !line.text.starts_with("option");
-                    let syntax = match is_item && option == format!("{first},{}", values.join(","))
-                    {
-                        true if named.is_some() => OptionSyntax::Keyword,
-                        true => OptionSyntax::Number,
-                        false => OptionSyntax::Custom,
+                    let is_plain = is_item && option == format!("{first},{}", values.join(","));
+                    let syntax = if !is_plain {
+                        OptionSyntax::Custom
+                    } else if named.is_some() {
+                        OptionSyntax::Keyword
+                    } else {
+                        OptionSyntax::Number
                     };
                     router.record(syntax, line, &origin_of(section), &new);
                     options = new.or(&options);

@@ -95,9 +95,10 @@ impl RuleIndex {
     /// packet between the same hosts in the opposite direction.
     #[inline]
     pub(super) fn candidates(&self, packet: &PacketAttributes) -> Cow<'_, [u32]> {
-        match self.all.len() <= SCANNED_MAX {
-            true => Cow::Borrowed(&self.all),
-            false => Cow::Owned(self.search(packet)),
+        if self.all.len() <= SCANNED_MAX {
+            Cow::Borrowed(&self.all)
+        } else {
+            Cow::Owned(self.search(packet))
         }
     }
 

@@ -465,9 +465,10 @@ impl Connection {
         self.received += bytes.len() as u64;
         self.receive_next = self.receive_next.wrapping_add(bytes.len() as u32);
         let mut data = std::mem::take(&mut self.spare);
-        match data.len() == bytes.len() {
-            true => data.copy_from_slice(bytes),
-            false => data = bytes.into(),
+        if data.len() == bytes.len() {
+            data.copy_from_slice(bytes)
+        } else {
+            data = bytes.into()
         }
         self.report_event(StreamEvent::Data(data), out);
     }
