@@ -154,9 +154,6 @@ impl World {
                 BusEventKind::Reset { by, dropped } => {
                     (by, HostEventKind::BusReset { dropped, is_fault })
                 }
-                BusEventKind::ReservationLost { node, .. } => {
-                    (node, HostEventKind::ReservationLost)
-                }
                 BusEventKind::LostDelayedWrite { node, .. } => {
                     (node, HostEventKind::Logged(LOST_DELAYED_WRITE))
                 }

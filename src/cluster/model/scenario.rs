@@ -169,13 +169,11 @@ fn disks(cluster: &ClusterPlan) -> Vec<SharedDiskSpec> {
 /// Returns the bus parameters of a cluster, with its version's quirks and the longest check time
 /// configured for any of its disks.
 fn bus(cluster: &ClusterPlan) -> BusParams {
-    let ClusterProfile { reservation_renewal, arbitration_min, loser_breaks_reservation, .. } =
-        cluster.config.profile;
+    let ClusterProfile { arbitration_min, loser_breaks_reservation, .. } = cluster.config.profile;
     let unsafe_arbitration = arbitration_min.is_zero();
     let usual = BusParams::default();
     let check = cluster.disks.iter().filter_map(|disk| disk.chkdsk).max();
     BusParams {
-        renewal: reservation_renewal,
         check: check.unwrap_or(usual.check),
         check_per_gib: if check.is_some() { SimDuration::ZERO } else { usual.check_per_gib },
         // NTFS uses its log to repair what a dead node left behind.

@@ -138,7 +138,6 @@ pub(crate) fn describe_host_event(host_event: &HostEvent<'_>, plan: &Plan) -> Op
         | HostEventKind::Logged(_)
         | HostEventKind::Registry
         | HostEventKind::BusReset { is_fault: true, .. }
-        | HostEventKind::ReservationLost
         | HostEventKind::VolumeChecked { .. }
         | HostEventKind::Violated(_)
         | HostEventKind::Protocol(..) => return None,

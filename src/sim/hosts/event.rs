@@ -52,8 +52,6 @@ pub enum HostEventKind<'a> {
         /// Whether the reset was an injected fault rather than a node's command.
         is_fault: bool,
     },
-    /// The host could not renew its reservation of a disk on a shared bus.
-    ReservationLost,
     /// The host has checked a shared volume.
     VolumeChecked {
         /// The exit status of the check (Q265533).

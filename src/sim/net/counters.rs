@@ -18,7 +18,7 @@ pub enum DropCause {
     Filtered,
     /// The queue of a bandwidth-limited link was full.
     QueueFull,
-    /// The link or subnet is down, or went down while the packet was on it.
+    /// The link is down, or went down while the packet was on it.
     MediumDown,
     /// The router is down.
     RouterDown,

@@ -37,7 +37,7 @@ use super::packet::{
     HopTarget, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets, PrefetchHistory,
 };
 use super::packet_event::{PacketEvent, PacketEventLog};
-use super::routes::{Hop, Part, Routes};
+use super::routes::{Hop, Routes};
 use super::rules::{PacketAttributes, Rule, RuleCounters, RuleId, Rules};
 use super::topology::{
     Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
@@ -1034,21 +1034,14 @@ impl Network {
             self.media[medium as usize].set_up(up, now);
         }
         self.outages.set(Carrier::Link(link), up);
-        self.update_routes(Part::Carrier(Carrier::Link(link)));
-    }
-
-    /// Brings a subnet (its hub or switch) up or down.
-    pub fn set_subnet_up(&mut self, subnet: SubnetId, up: bool, now: SimTime) {
-        let medium = self.subnets[subnet.0 as usize].medium;
-        self.media[medium as usize].set_up(up, now);
-        self.update_routes(Part::Subnet(subnet));
+        self.update_routes(Carrier::Link(link));
     }
 
     /// Brings a router up or down. Packets that reach it while it is down are lost.
     pub fn set_router_up(&mut self, router: RouterId, up: bool) {
         self.routers[router.0 as usize].up = up;
         self.outages.set(Carrier::Router(router), up);
-        self.update_routes(Part::Carrier(Carrier::Router(router)));
+        self.update_routes(Carrier::Router(router));
     }
 
     /// Brings an interface up or down. While down, it neither sends nor receives.
@@ -1067,14 +1060,13 @@ impl Network {
         self.interfaces[interface.0 as usize].has_link()
     }
 
-    /// Returns `true` if a broadcast from `from` can reach `to`: they share a subnet that is up,
-    /// and no partition separates them.
+    /// Returns `true` if a broadcast from `from` can reach `to`: they share a subnet, and no
+    /// partition separates them.
     ///
     /// The state of the interfaces themselves is ignored.
     pub fn broadcast_reaches(&mut self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
         let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
-        let is_up = self.media[self.subnets[a.subnet.0 as usize].medium as usize].up;
-        a.subnet == b.subnet && is_up && !self.rules.blocks(&PacketAttributes::between(a, b), now)
+        a.subnet == b.subnet && !self.rules.blocks(&PacketAttributes::between(a, b), now)
     }
 
     /// Returns `true` if a packet from `from` can currently reach `to`: both interfaces and the
@@ -1083,15 +1075,12 @@ impl Network {
     /// Does not update any counters.
     pub fn can_deliver(&self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
         let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
-        let is_up = |i: Interface| {
-            i.is_live() && self.media[self.subnets[i.subnet.0 as usize].medium as usize].up
-        };
         let share_network = match (a.unrouted_network(), b.unrouted_network()) {
             (None, None) => true,
             (one, other) => one == other && a.subnet == b.subnet,
         };
-        is_up(a)
-            && is_up(b)
+        a.is_live()
+            && b.is_live()
             && share_network
             && self.is_reachable(a.subnet, b.subnet)
             && self.rules.blocking_rule(&PacketAttributes::between(a, b), now).is_none()

@@ -45,8 +45,7 @@ pub(super) struct Edge {
     /// The number of the edge at each end. Of equally cheap paths, a node takes the one whose first
     /// edge has the lowest number.
     pub(super) exits: [u32; 2],
-    /// The cost, or `None` if the edge is currently absent.
-    pub(super) cost: Option<Cost>,
+    pub(super) cost: Cost,
 }
 
 /// The cost of a path, and the number of its first edge at its first node.
@@ -148,7 +147,7 @@ impl Paths {
     }
 
     /// Changes the costs of edges, which are given by their position in the list passed to `new`.
-    pub(super) fn set_costs(&mut self, changes: &[(usize, Option<Cost>)]) {
+    pub(super) fn set_costs(&mut self, changes: &[(usize, Cost)]) {
         let mut changed = SortedSet::new();
         for &(number, cost) in changes {
             let (region, edge) = &mut self.edges[number];
@@ -227,9 +226,7 @@ impl Paths {
         let region = &mut self.regions[region];
         region.tables = Tables::new(region.node_count);
         for &number in &region.edges {
-            let Edge { ends: [a, b], exits, cost: Some(cost) } = self.edges[number].1 else {
-                continue;
-            };
+            let Edge { ends: [a, b], exits, cost } = self.edges[number].1;
             region.tables.connect(a, b, Path { cost, exit: exits[0] });
             region.tables.connect(b, a, Path { cost, exit: exits[1] });
         }

@@ -44,13 +44,6 @@ pub(super) struct Topology<'a> {
     pub(super) outages: &'a Outages,
 }
 
-/// A part of the network that can go up or down.
-#[derive(Copy, Clone, Debug)]
-pub(super) enum Part {
-    Subnet(SubnetId),
-    Carrier(Carrier),
-}
-
 /// The routes of the whole network.
 #[derive(Default, Debug)]
 pub(super) struct Routes {
@@ -75,8 +68,7 @@ enum Connection {
 }
 
 impl Topology<'_> {
-    /// Returns the cost of a connection, or `None` for an attachment to a subnet that is down.
-    fn cost(&self, connection: Connection) -> Option<Cost> {
+    fn cost(&self, connection: Connection) -> Cost {
         let of_router = |router| self.outages.severity(Carrier::Router(router));
         let (medium, outage) = match connection {
             Connection::Link(id) => {
@@ -85,12 +77,11 @@ impl Topology<'_> {
                 (media[0], own.max(of_router(a)).max(of_router(b)))
             }
             Connection::Attachment(router, subnet) => {
-                let medium = self.subnets[subnet.index()].medium;
-                self.media[medium as usize].up.then(|| (medium, of_router(router)))?
+                (self.subnets[subnet.index()].medium, of_router(router))
             }
         };
         // Give every hop a delay of at least one, so that the next hop is always strictly closer.
-        Some(Cost { outage, delay: self.media[medium as usize].config.delay.0.0.max(1) })
+        Cost { outage, delay: self.media[medium as usize].config.delay.0.0.max(1) }
     }
 
     fn hop(&self, medium: u32, router: RouterId) -> Hop {
@@ -143,12 +134,11 @@ impl Routes {
         }
     }
 
-    /// Updates the routes after `part` has gone up or down.
-    pub(super) fn update(&mut self, part: Part, topology: Topology<'_>) {
-        let edges = match part {
-            Part::Subnet(subnet) => &self.edges_of[subnet.index()][..],
-            Part::Carrier(Carrier::Router(router)) => &self.edges_of[self.node_of(router)],
-            Part::Carrier(Carrier::Link(link)) => &[link.index()],
+    /// Updates the routes after `carrier` has gone up or down.
+    pub(super) fn update(&mut self, carrier: Carrier, topology: Topology<'_>) {
+        let edges = match carrier {
+            Carrier::Router(router) => &self.edges_of[self.node_of(router)][..],
+            Carrier::Link(link) => &[link.index()],
         };
         let change = |&edge: &usize| (edge, topology.cost(self.connections[edge]));
         self.paths.set_costs(&Vec::from_iter(edges.iter().map(change)));
@@ -206,7 +196,7 @@ impl Routes {
         let mut connected = UnionFind::new(self.edges_of.len());
         for &connection in &self.connections {
             let is_left_out = matches!(connection, Connection::Link(link) if links.contains(&link));
-            if !is_left_out && topology.cost(connection).is_some_and(|cost| cost.outage == 0) {
+            if !is_left_out && topology.cost(connection).outage == 0 {
                 let [a, b] = topology.ends(connection);
                 connected.union(a, b);
             }

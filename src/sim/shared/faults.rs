@@ -152,7 +152,7 @@ impl SharedBus {
             BusFault::DiskSlow { disk, factor } => self.disk_mut(disk)?.platter.set_slow(factor),
             BusFault::Media { disk, ref error } => self.disk_mut(disk)?.apply_media_error(error)?,
         }
-        self.bus_changed(now);
+        self.bus_changed();
         Ok(())
     }
 
@@ -172,7 +172,7 @@ impl SharedBus {
         let i = self.index_for_new_signature(disk, spec.signature)?;
         self.lose_all_mounts(i, now);
         self.disks[i] = SharedDisk::new(spec, self.nodes.len());
-        self.bus_changed(now);
+        self.bus_changed();
         Ok(())
     }
 
@@ -247,7 +247,7 @@ impl SharedBus {
             disk.platter.apply_loss(DiskLoss::PowerCut, now, rng);
             disk.platter.stall(self.busy_until);
         }
-        self.bus_changed(now);
+        self.bus_changed();
     }
 
     fn disk_mut(&mut self, disk: Signature) -> Result<&mut SharedDisk, BusChangeError> {

@@ -212,7 +212,6 @@ impl SharedBus {
             Err(ScsiError::Conflict) if self.params.quirks.loser_breaks_reservation => {
                 self.disks[i].reserved_by = None;
                 self.disks[i].platter.stall(now + self.params.reset);
-                self.schedule_renewals(i, now);
                 self.record_reset(node, Some(i), 1, now);
                 Ok(())
             }

@@ -4,13 +4,12 @@
 //! The model is plain data with no callbacks. Every call takes effect immediately and returns a
 //! [`BusAnswer`] with the result and the time at which the calling program receives it; the caller
 //! schedules that delivery. Unsolicited events (a reset, a lost write, an invariant violation) are
-//! kept for [`SharedBus::take_events`]. Background work (a driver's renewals after a reset, cache
-//! write-back) is done before the next call. To have it done on time, arm a timer for
-//! [`SharedBus::next_deadline`].
+//! kept for [`SharedBus::take_events`]. Caches are written back before the next call. To have
+//! that done on time, arm a timer for [`SharedBus::next_deadline`].
 //!
 //! | layer | module | guarantee |
 //! | --- | --- | --- |
-//! | reservations, resets, renewals | `reserve` | at most one holder; other nodes get a reservation conflict |
+//! | reservations, resets | `reserve` | at most one holder; other nodes get a reservation conflict |
 //! | cables, power, boots, media | `faults`, `nodes` | one timed call starts a fault and another ends it |
 //! | volumes: mount, check, dismount | `volume` | programs see a volume only while their node holds the disk |
 //! | files and the node's write cache | `files` | an acknowledged write is on the platter, unless it is write-behind |
@@ -49,7 +48,7 @@ pub use types::{
 
 use super::disk::{Disk, DiskParams};
 use volume::{Mount, Volume};
-use winstorm_base::{SimTime, earliest};
+use winstorm_base::SimTime;
 
 /// The result of a file or volume operation, and the time at which the program receives it.
 type FileAnswer<T = ()> = BusAnswer<T, FileError>;
@@ -141,13 +140,6 @@ struct SharedDisk {
 /// A node's state for one disk.
 #[derive(Debug, Default)]
 struct NodeDiskState {
-    /// The starting point of the node's periodic renewals of its disk reservation. Renewals occur
-    /// at this time and every `BusParams::renewal` after it. `None` if the node is not renewing a
-    /// reservation.
-    renewing_from: Option<SimTime>,
-    /// The time of the next reservation renewal that has to be simulated. Renewals that cannot
-    /// change anything are skipped.
-    due: Option<SimTime>,
     mount: Option<Mount>,
     /// The number of boots at which the node found the disk reserved by another node.
     boot_conflicts: u32,
@@ -223,11 +215,7 @@ impl SharedBus {
         self.events_missed
     }
 
-    /// Returns the time at which the bus next has background work to do, if any.
-    ///
-    /// Background work is writing a node's cached data to disk, or renewing a reservation that
-    /// something has disturbed. Renewals of an undisturbed reservation change nothing and need no
-    /// deadline.
+    /// Returns the time at which a node's cache is next written to disk, if any.
     #[inline]
     pub fn next_deadline(&self) -> Option<SimTime> {
         if self.next_due == SimTime::MAX {
@@ -237,7 +225,7 @@ impl SharedBus {
         self.first_due().map(|(at, ..)| at)
     }
 
-    /// Performs all background work that is due by `now`.
+    /// Writes back the caches that are due by `now`.
     #[inline]
     pub fn on_deadline(&mut self, now: SimTime) {
         if now >= self.next_due {
@@ -247,24 +235,19 @@ impl SharedBus {
 
     fn catch_up(&mut self, now: SimTime) {
         while let Some((at, n, i)) = self.first_due().filter(|&(at, ..)| at <= now) {
-            let node = Initiator(n as u8);
-            if self.disks[i].slots[n].due == Some(at) {
-                self.renew(i, node, at);
-            } else {
-                // No program waits for the result; lost data is reported as an event.
-                let _ = self.write_cache(i, node, at);
-            }
+            // No program waits for the result; lost data is reported as an event.
+            let _ = self.write_cache(i, Initiator(n as u8), at);
         }
         self.next_due = self.first_due().map_or(SimTime::MAX, |(at, ..)| at);
     }
 
-    /// Finds the earliest pending reservation renewal or cache write-back. Returns its time, the
-    /// index of the node and the index of the disk.
+    /// Finds the earliest pending cache write-back. Returns its time, the index of the node and
+    /// the index of the disk.
     fn first_due(&self) -> Option<(SimTime, usize, usize)> {
         let mut first = None;
         for (i, disk) in self.disks.iter().enumerate() {
             for (n, slot) in disk.slots.iter().enumerate() {
-                if let Some(at) = slot.next()
+                if let Some(at) = slot.mount.as_ref().and_then(Mount::cache_due)
                     && self.nodes[n].state == BusNodeState::Up
                     && first.is_none_or(|first| (at, n, i) < first)
                 {
@@ -312,12 +295,5 @@ impl SharedDisk {
             last_mounter: None,
             slots: (0..nodes).map(|_| NodeDiskState::default()).collect(),
         }
-    }
-}
-
-impl NodeDiskState {
-    /// Returns the time of the next renewal or cache write-back, if any.
-    fn next(&self) -> Option<SimTime> {
-        earliest(&[self.due, self.mount.as_ref().and_then(Mount::cache_due)])
     }
 }

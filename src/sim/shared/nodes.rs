@@ -5,7 +5,7 @@
 //! | shutdown | kept until released | dismounted | written |
 //! | crash | kept | dirty | each kept or dropped as a whole |
 //! | power cut | kept; a terminating adapter takes the bus down | dirty | kept, dropped or torn |
-//! | pause | kept, not renewed | unchanged | remain in the cache |
+//! | pause | kept | unchanged | remain in the cache |
 
 use super::{BootReport, BusNodeState, Initiator, ResetScope, SharedBus, Signature};
 use crate::StopKind;
@@ -21,7 +21,7 @@ impl SharedBus {
             return BootReport::default();
         }
         (state.state, state.powered) = (BusNodeState::Up, true);
-        self.bus_changed(now);
+        self.bus_changed();
         let mut report = BootReport::default();
         if self.params.quirks.bios_resets_bus {
             report.reset = self.reset(node, ResetScope::Bus, now).result.is_ok();
@@ -68,7 +68,7 @@ impl SharedBus {
         self.on_deadline(now);
         if self.nodes[usize::from(node.0)].state == BusNodeState::Down {
             self.nodes[usize::from(node.0)].powered &= how == StopKind::Crash;
-            self.bus_changed(now);
+            self.bus_changed();
             return Vec::new();
         }
         // A wipe affects only the node's local disk; for shared disks it is a power cut.
@@ -79,8 +79,7 @@ impl SharedBus {
                 // The dismount fails for every disk that the node does not have online.
                 let _ = self.dismount(node, self.disks[i].signature, now);
             }
-            let slot = self.slot(i, node);
-            (slot.renewing_from, slot.due, slot.mount) = (None, None, None);
+            self.slot(i, node).mount = None;
             let disk = &mut self.disks[i];
             // The operations in the platter's queue belong to the node that mounted the volume
             // last.
@@ -98,7 +97,7 @@ impl SharedBus {
         }
         let state = &mut self.nodes[usize::from(node.0)];
         (state.state, state.powered) = (BusNodeState::Down, how == StopKind::Crash);
-        self.bus_changed(now);
+        self.bus_changed();
         reports
     }
 
@@ -107,8 +106,7 @@ impl SharedBus {
         self.disks.iter().map(|disk| (&disk.platter, disk.last_mounter))
     }
 
-    /// Pauses a node, so that it neither renews reservations nor writes. Its adapter still
-    /// terminates the bus.
+    /// Pauses a node, so that its cache is not written. Its adapter still terminates the bus.
     pub fn pause(&mut self, node: Initiator, now: SimTime) {
         self.on_deadline(now);
         let state = &mut self.nodes[usize::from(node.0)].state;
@@ -117,7 +115,7 @@ impl SharedBus {
         }
     }
 
-    /// Resumes a paused node, making its overdue renewals and cache writes due immediately.
+    /// Resumes a paused node, making its overdue cache writes due immediately.
     pub fn resume(&mut self, node: Initiator, now: SimTime) {
         self.on_deadline(now);
         let n = usize::from(node.0);
@@ -126,9 +124,6 @@ impl SharedBus {
         }
         self.nodes[n].state = BusNodeState::Up;
         for slot in self.disks.iter_mut().map(|disk| &mut disk.slots[n]) {
-            // An overdue timer fires immediately, and its period restarts from then.
-            slot.renewing_from = slot.renewing_from.map(|_| now);
-            slot.due = slot.due.map(|_| now);
             if let Some(mount) = &mut slot.mount {
                 mount.delay_cache(now);
             }
@@ -136,14 +131,12 @@ impl SharedBus {
         self.next_due = SimTime::ZERO;
     }
 
-    /// Updates disk reachability and renewal deadlines after a change in connectivity.
-    pub(super) fn bus_changed(&mut self, now: SimTime) {
-        for i in 0..self.disks.len() {
-            let disk = &self.disks[i];
+    /// Updates disk reachability after a change in connectivity.
+    pub(super) fn bus_changed(&mut self) {
+        for disk in &self.disks {
             let unreachable =
                 disk.last_mounter.is_some_and(|node| self.reach(node, disk.signature).is_err());
             disk.platter.set_unreachable(unreachable);
-            self.schedule_renewals(i, now);
         }
     }
 }

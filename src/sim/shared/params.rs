@@ -25,8 +25,6 @@ pub struct BusParams {
     /// The time that a reset takes for each affected disk, in addition to `reset`. This models the
     /// long stalls of NT 4.0 before service pack 5 (Q234544).
     pub reset_per_disk: SimDuration,
-    /// The interval at which a node's driver renews a reservation (KB 309186: 3 s).
-    pub renewal: SimDuration,
     /// The time for which a write stays in a node's cache before it is written to the disk.
     ///
     /// No source gives this time. The real cache manager wakes every second and writes part of its
@@ -96,7 +94,6 @@ impl Default for BusParams {
             selection_timeout: SimDuration::from_millis(250),
             reset: SimDuration::from_millis(250),
             reset_per_disk: SimDuration::ZERO,
-            renewal: SimDuration::from_secs(3),
             lazy_write: SimDuration::from_secs(2),
             mount: SimDuration::from_millis(500),
             check: SimDuration::from_secs(5),

@@ -1,4 +1,4 @@
-//! SCSI reservations: reserve, release, reset, and the driver's automatic renewals (KB 309186).
+//! SCSI reservations: reserve, release and reset (KB 309186).
 //!
 //! A reservation is stored in the disk, not in the node, so it survives a crash of its holder. It
 //! ends when the holder releases it, when any node sends a reset, or when the disk loses power.
@@ -29,14 +29,10 @@ impl SharedBus {
         self.answer(result, now)
     }
 
-    /// Releases a reservation and stops renewing it. Releasing a disk that the node does not hold
-    /// has no effect and is not an error (SCSI-2 9.2.12).
+    /// Releases a reservation. Releasing a disk that the node does not hold has no effect and is
+    /// not an error (SCSI-2 9.2.12).
     pub fn release(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
-        if let Some(i) = self.index(disk) {
-            let slot = self.slot(i, node);
-            (slot.renewing_from, slot.due) = (None, None);
-        }
         let result = self.reach(node, disk).map(|i| {
             let disk = &mut self.disks[i];
             disk.reserved_by = disk.reserved_by.filter(|&holder| holder != node);
@@ -66,7 +62,6 @@ impl SharedBus {
         for i in targets {
             dropped += u32::from(self.disks[i].reserved_by.take().is_some());
             self.disks[i].platter.stall(until);
-            self.schedule_renewals(i, now);
         }
         self.record_reset(node, disk, dropped, now);
         BusAnswer { at: until, result: Ok(()) }
@@ -101,33 +96,6 @@ impl SharedBus {
         self.on_deadline(now);
         let result = self.reach(node, disk).and_then(|i| self.check_reservation(i, node));
         self.answer(result, now)
-    }
-
-    /// Makes the node's driver renew its reservation every [`BusParams::renewal`] while the node
-    /// runs, until [`SharedBus::release`]. If a renewal is refused, the driver stops and emits
-    /// [`BusEventKind::ReservationLost`].
-    ///
-    /// This is equivalent to calling [`SharedBus::reserve`] periodically, except that renewals with
-    /// no effect cost nothing to simulate.
-    ///
-    /// [`BusParams::renewal`]: super::BusParams::renewal
-    ///
-    /// # Errors
-    ///
-    /// Fails if the node cannot reach the disk or another node holds it.
-    pub fn start_renewing(
-        &mut self,
-        node: Initiator,
-        disk: Signature,
-        now: SimTime,
-    ) -> Result<(), ScsiError> {
-        self.on_deadline(now);
-        let i = self.reach(node, disk)?;
-        self.check_reservation(i, node)?;
-        let slot = self.slot(i, node);
-        (slot.renewing_from, slot.due) = (Some(now), None);
-        self.schedule_renewals(i, now);
-        Ok(())
     }
 
     /// Returns the disks that `node` can reach, in order of position.
@@ -207,7 +175,6 @@ impl SharedBus {
         self.check_not_stale(i, node)?;
         let disk = &mut self.disks[i];
         disk.reserved_by = Some(node);
-        disk.slots[usize::from(node.0)].due = None;
         if let Some(last) = disk.last_mounter.filter(|&last| last != node) {
             self.end_leases(i, last, now);
         }
@@ -216,51 +183,12 @@ impl SharedBus {
 
     /// Handles the failure of an attempt by `node` to reserve the disk at index `i`.
     ///
-    /// The node stops renewing its reservation and loses its mount of the volume. With the
-    /// `loser_breaks_reservation` quirk, the mount survives a reservation conflict.
+    /// The node loses its mount of the volume. With the `loser_breaks_reservation` quirk, the mount
+    /// survives a reservation conflict.
     fn refused(&mut self, i: usize, node: Initiator, why: ScsiError, now: SimTime) {
-        let slot = self.slot(i, node);
-        let was_renewing = slot.renewing_from.take().is_some();
-        slot.due = None;
-        if was_renewing {
-            self.emit(now, Some(i), BusEventKind::ReservationLost { node, why });
-        }
         // Under the quirk, the losing node's file system does not notice and keeps running.
         if why != ScsiError::Conflict || !self.params.quirks.loser_breaks_reservation {
             self.lose_mount(i, node, now);
-        }
-    }
-
-    /// Performs one of the driver's automatic renewals.
-    pub(super) fn renew(&mut self, i: usize, node: Initiator, now: SimTime) {
-        self.slot(i, node).due = None;
-        self.counters_mut(node).reserves += 1;
-        let reached = self.reach(node, self.disks[i].signature);
-        if let Err(why) = reached.and_then(|i| self.claim(i, node, now)) {
-            self.refused(i, node, why, now);
-        }
-    }
-
-    /// Schedules the next reservation renewal for each node whose reservation of disk `i` has been
-    /// cleared, or that can no longer reach the disk.
-    ///
-    /// Call this after any change to the disk or the bus. Renewals of an intact reservation change
-    /// nothing and are not scheduled.
-    pub(super) fn schedule_renewals(&mut self, i: usize, now: SimTime) {
-        for n in 0..self.nodes.len() {
-            let node = Initiator(n as u8);
-            let disk = &self.disks[i];
-            let (Some(phase), None) = (disk.slots[n].renewing_from, disk.slots[n].due) else {
-                continue;
-            };
-            if disk.reserved_by == Some(node) && self.reach(node, disk.signature).is_ok() {
-                continue;
-            }
-            let period = self.params.renewal.nanos().max(1);
-            let past = now.since(phase).nanos() / period + 1;
-            let due = phase + self.params.renewal * past;
-            self.slot(i, node).due = Some(due);
-            self.next_due = self.next_due.min(due);
         }
     }
 

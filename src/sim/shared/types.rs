@@ -199,14 +199,6 @@ pub enum BusEventKind {
         /// The number of reservations that the reset cleared.
         dropped: u32,
     },
-    /// A node could not renew its reservation of a disk. Windows reports this as "did not respond
-    /// to a SCSI maintenance command".
-    ReservationLost {
-        /// The node that lost its reservation.
-        node: Initiator,
-        /// The error that the renewal failed with.
-        why: ScsiError,
-    },
     /// Event 26, "lost delayed write": data that had been acknowledged to a program never reached
     /// the disk.
     LostDelayedWrite {

@@ -101,7 +101,7 @@ impl SharedBus {
         state.volume.record_mount(node, &self.params, now);
         state.last_mounter = Some(node);
         self.slot(i, node).mount = Some(Mount { rule, mounted_at, checked_at, ..Mount::default() });
-        self.bus_changed(now);
+        self.bus_changed();
         BusAnswer { at: checked_at.unwrap_or(mounted_at), result: Ok(()) }
     }
 

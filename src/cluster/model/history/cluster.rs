@@ -180,7 +180,6 @@ fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String
         (HostEventKind::VolumeChecked { status }, _) => {
             format!("checks a volume: chkdsk exits with status {status}")
         }
-        (HostEventKind::ReservationLost, _) => "loses a disk reservation".into(),
         (HostEventKind::Violated(BusViolation::TwoWriters { disk, nodes: [last, _] }), _) => {
             describe_overwrite(disk, now.node(NodeId(last.0 + 1)))
         }

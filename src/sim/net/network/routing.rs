@@ -2,7 +2,8 @@
 
 use super::Network;
 use crate::net::counters::DropCause;
-use crate::net::routes::{Hop, Part, Routes, Topology};
+use crate::net::outage::Carrier;
+use crate::net::routes::{Hop, Routes, Topology};
 use crate::net::rules::Endpoint;
 use crate::net::topology::{LinkId, SubnetId};
 use winstorm_base::{SimTime, SortedSet};
@@ -77,11 +78,11 @@ impl Network {
         }
     }
 
-    /// Updates the routes after `part` has gone up or down.
-    pub(super) fn update_routes(&mut self, part: Part) {
+    /// Updates the routes after `carrier` has gone up or down.
+    pub(super) fn update_routes(&mut self, carrier: Carrier) {
         if self.started {
             let mut routes = std::mem::take(&mut self.routes);
-            routes.update(part, self.topology());
+            routes.update(carrier, self.topology());
             self.routes = routes;
         }
     }

@@ -96,16 +96,11 @@ impl Model {
         model
     }
 
-    fn toggle(&mut self, part: Part) {
-        match part {
-            Part::Subnet(it) => self.media[self.subnets[it.index()].medium as usize].up ^= true,
-            Part::Carrier(carrier) => {
-                let was_down = self.down.contains(&carrier);
-                self.down.retain(|other| *other != carrier);
-                self.down.extend((!was_down).then_some(carrier));
-                self.outages.set(carrier, was_down);
-            }
-        }
+    fn toggle(&mut self, carrier: Carrier) {
+        let was_down = self.down.contains(&carrier);
+        self.down.retain(|other| *other != carrier);
+        self.down.extend((!was_down).then_some(carrier));
+        self.outages.set(carrier, was_down);
     }
 
     /// Returns the neighbors of `node` if `down` have failed, each with the medium to it.
@@ -125,7 +120,6 @@ impl Model {
                 all.extend(is_up(&other).then_some((count + other.index(), medium)));
             }
         }
-        all.retain(|&(_, medium)| self.media[medium as usize].up);
         all
     }
 
@@ -193,16 +187,13 @@ fn routes_and_blame_equal_those_of_a_full_computation() {
         for _ in 0..12 {
             (0..model.subnets.len() as u32).for_each(|to| model.check(&mut routes, SubnetId(to)));
             let (kind, mut any) = (rng.below(6), |count: usize| rng.below(count as u64) as u32);
-            let part = match kind {
-                0 => Part::Subnet(SubnetId(any(model.subnets.len()))),
-                1 if !model.down.is_empty() => Part::Carrier(model.down[0]),
-                2..5 if !model.links.is_empty() => {
-                    Part::Carrier(Carrier::Link(LinkId(any(model.links.len()))))
-                }
-                _ => Part::Carrier(Carrier::Router(RouterId(any(model.routers.len())))),
+            let carrier = match kind {
+                0..2 if !model.down.is_empty() => model.down[0],
+                2..5 if !model.links.is_empty() => Carrier::Link(LinkId(any(model.links.len()))),
+                _ => Carrier::Router(RouterId(any(model.routers.len()))),
             };
-            model.toggle(part);
-            routes.update(part, model.topology());
+            model.toggle(carrier);
+            routes.update(carrier, model.topology());
         }
     }
 }
@@ -223,7 +214,7 @@ fn tables_are_linear_in_the_branches_and_a_failed_line_discards_few() {
         }
         let stored = routes.paths.stored_paths();
         assert!(stored <= 16 * branches as usize, "{stored}");
-        let line = Part::Carrier(Carrier::Link(LinkId(3)));
+        let line = Carrier::Link(LinkId(3));
         model.toggle(line);
         routes.update(line, model.topology());
         assert!(stored - routes.paths.stored_paths() <= 16);

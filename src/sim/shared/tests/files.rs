@@ -308,7 +308,6 @@ fn stale_writer(quirks: BusQuirks, third_reset: bool) -> (SharedBus, SimTime) {
     let now = now + SimDuration::from_secs(1);
     let _ = bus.write_at(A, Q, "data", (100, b"stale"), Flush::Behind, now);
     let now = taken_from_paused_a(&mut bus, now);
-    bus.start_renewing(B, Q, now).expect("it holds it");
     let written = bus.replace(B, Q, "data", &[b'b'; 2000], now);
     if third_reset {
         let _ = bus.reset(B, ResetScope::Bus, written.at);
@@ -340,7 +339,7 @@ fn two_writers_are_found_at_the_write_and_only_under_the_quirks() {
         assert_eq!(events.contains(&lost(A, "data", 5)), !violated, "{case}: or event 26");
         assert!(bus.needs_check(Q, now), "{case}: it is mounted");
         // B continues, because its renewal finds the disk free or still its own.
-        bus.on_deadline(now + SimDuration::from_secs(3));
+        assert_eq!(bus.reserve(B, Q, now + SimDuration::from_secs(3)).result, Ok(()), "{case}");
         let mut expected = vec![b'b'; 2000];
         if violated {
             expected[100..105].copy_from_slice(b"stale");

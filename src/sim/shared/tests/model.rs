@@ -1,5 +1,5 @@
-//! Property tests of the bus against small models: reservation holders, write permission,
-//! conflicting writes, and the winner of a challenge.
+//! Property tests of the bus against small models: reservation holders, write permission and
+//! conflicting writes.
 
 use super::*;
 use proptest::prelude::*;
@@ -276,73 +276,5 @@ proptest! {
             prop_assert_eq!((violations, lost), (model.violations, model.lost), "{:?}", what);
         }
         prop_assert!(violations == 0 || breaks || blind, "two writers without a quirk");
-    }
-
-    /// Checks that the timing of the owner's renewals decides who wins a challenge for a disk.
-    ///
-    /// Node A owns the disk and renews its reservation every three seconds. Node B resets the bus,
-    /// waits, and then tries to reserve the disk. A third node may reset the bus during the wait.
-    /// The times are chosen so that no two events coincide.
-    #[test]
-    fn the_renewals_determine_the_outcome_of_a_challenge(
-        phase in 0u64..300,
-        (pause, paused_for) in (1000u64..3500, 0u64..1500),
-        challenge in 2000u64..3000,
-        third in proptest::option::of(1500u64..3800),
-        wait in 100u64..1500,
-    ) {
-        let wait = wait * 10;
-        let phase = phase * 10 + 1;
-        let (pause, resume) = (pause * 10 + 2, (pause + paused_for) * 10 + 2);
-        let (reset, reserve) = (challenge * 10 + 3, challenge * 10 + 3 + wait);
-        // B does not renew after it has won, so allow no reset after that.
-        let third = third.map(|third| third * 10 + 5).filter(|&third| third < reserve);
-
-        // The model enumerates every renewal.
-        let mut times: Vec<u64> = (0..).map(|k| phase + 3000 * k).take_while(|&at| at < pause).collect();
-        times.extend((0..).map(|k| resume + 3000 * k).take_while(|&at| at < 60_000));
-        let (mut held, mut won) = (true, None);
-        let drops = |from: u64, to: u64| [Some(reset), third].into_iter().flatten()
-            .any(|at| (from..to).contains(&at));
-        let mut last = 0;
-        for at in times.iter().copied().chain([60_000]) {
-            if won.is_none() && reserve < at {
-                held &= !drops(last, reserve);
-                won = Some(!held);
-            }
-            held = won != Some(true);
-            last = at;
-        }
-        let won = won.expect("it tried");
-
-        let mut bus = bus();
-        let _ = bus.reserve(A, Q, t(0));
-        bus.start_renewing(A, Q, t(phase)).expect("it holds it");
-        let mut steps = vec![(pause, 0), (resume, 1), (reset, 2), (reserve, 3)];
-        steps.extend(third.map(|at| (at, 2)));
-        steps.sort_unstable();
-        let mut took = None;
-        for (at, what) in steps {
-            match what {
-                0 => bus.pause(A, t(at)),
-                1 => bus.resume(A, t(at)),
-                2 => drop(bus.reset(B, ResetScope::Bus, t(at))),
-                _ => took = Some(bus.reserve(B, Q, t(at)).result.is_ok()),
-            }
-        }
-        prop_assert_eq!(took, Some(won));
-        bus.on_deadline(t(60_000));
-        prop_assert_eq!(bus.holder(Q), Some(if won { B } else { A }));
-        let lost = take_event_kinds(&mut bus).into_iter()
-            .any(|what| matches!(what, BusEventKind::ReservationLost { node: A, .. }));
-        prop_assert_eq!(lost, won, "the loser learns it");
-        // Check the protocol's guarantee directly.
-        let awake = resume < reset || reserve < pause;
-        if awake && wait > 3000 && third.is_none() {
-            prop_assert!(!won, "a live owner loses against a challenger that waits");
-        }
-        if pause < reset && resume > reserve {
-            prop_assert!(won, "an owner that is paused all the time wins");
-        }
     }
 }

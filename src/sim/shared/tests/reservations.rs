@@ -2,7 +2,6 @@
 
 use super::BusChangeError::{NoSuchDisk, NoSuchNode, NoSuchSector, SignatureTaken};
 use super::*;
-use std::ops::Range;
 
 #[test]
 fn one_node_holds_a_disk_and_the_others_meet_a_conflict() {
@@ -43,82 +42,22 @@ fn a_reset_drops_reservations_and_keeps_the_bus_busy() {
     assert_eq!((bus.holder(Q), bus.holder(D)), (None, Some(A)), "only the target");
 }
 
-/// Simulates node B challenging node A for a disk that A has reserved and keeps renewing. B resets
-/// the bus at 10 s, and tries to reserve the disk `wait` milliseconds later.
-///
-/// `pause` is the period in milliseconds for which A is paused, and must include the reset. Returns
-/// the bus and the result of B's attempt.
-fn challenge(pause: Option<Range<u64>>, wait: u64) -> (SharedBus, Result<(), ScsiError>) {
+#[test]
+fn an_owner_keeps_its_disk_only_by_renewing_after_a_reset() {
+    for (first, second) in [(A, B), (B, A)] {
+        let mut bus = bus();
+        let _ = bus.reserve(A, Q, t(0));
+        let _ = bus.reset(B, ResetScope::Bus, t(10_000));
+        assert_eq!(bus.reserve(first, Q, t(12_500)).result, Ok(()));
+        assert_eq!(bus.reserve(second, Q, t(17_000)).result, Err(ScsiError::Conflict));
+        assert_eq!(bus.holder(Q), Some(first));
+    }
+}
+
+#[test]
+fn a_crash_leaves_the_reservation() {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));
-    bus.start_renewing(A, Q, t(500)).expect("the node holds the disk");
-    if let Some(pause) = &pause {
-        bus.pause(A, t(pause.start));
-    }
-    let _ = bus.reset(B, ResetScope::Bus, t(10_000));
-    if let Some(pause) = pause.filter(|pause| pause.end < 10_000 + wait) {
-        bus.resume(A, t(pause.end));
-    }
-    let won = bus.reserve(B, Q, t(10_000 + wait)).result;
-    (bus, won)
-}
-
-#[test]
-fn a_live_owner_wins_against_seven_seconds_and_a_paused_one_loses() {
-    let (mut bus, won) = challenge(None, 7000);
-    assert_eq!(won, Err(ScsiError::Conflict));
-    assert_eq!(bus.counters(A).reserves, 2, "renewals that change nothing cost nothing");
-    assert_eq!(bus.next_deadline(), None);
-    assert_eq!(take_event_kinds(&mut bus).len(), 1, "the reset");
-    let (bus, won) = challenge(Some(9000..16_999), 7000);
-    assert_eq!((won, bus.holder(Q)), (Err(ScsiError::Conflict), Some(A)), "it woke in time");
-    let (mut bus, won) = challenge(Some(9000..60_000), 7000);
-    assert_eq!(won, Ok(()));
-    bus.resume(A, t(60_000));
-    assert_eq!(bus.next_deadline(), Some(t(60_000)), "overdue timers fire at once");
-    bus.on_deadline(t(60_000));
-    let why = ScsiError::Conflict;
-    assert_eq!(take_event_kinds(&mut bus)[1..], [BusEventKind::ReservationLost { node: A, why }]);
-    assert_eq!(bus.holder(Q), Some(B));
-    // A challenger that waits less than one renewal interval takes the disk although the owner is
-    // alive.
-    assert_eq!(challenge(None, 2400).1, Ok(()));
-    assert_eq!(challenge(None, 2500).1, Err(ScsiError::Conflict), "the renewal of 12.5 s");
-}
-
-#[test]
-fn automatic_renewals_behave_like_explicit_ones_every_three_seconds() {
-    // Run the same sequence twice: once with the driver's renewals and once with explicit ones.
-    for reset_at in [100, 2999, 3000, 3001, 7400, 11_999] {
-        let mut kept = bus();
-        let mut by_hand = bus();
-        for bus in [&mut kept, &mut by_hand] {
-            let _ = bus.reserve(A, Q, t(0));
-        }
-        kept.start_renewing(A, Q, t(0)).expect("the node holds the disk");
-        let mut reset = false;
-        for now in (0..30_000).step_by(50) {
-            if now >= reset_at && !reset {
-                reset = true;
-                for bus in [&mut kept, &mut by_hand] {
-                    let _ = bus.reset(B, ResetScope::Bus, t(reset_at));
-                }
-            }
-            if now > 0 && now % 3000 == 0 && now != reset_at {
-                let _ = by_hand.reserve(A, Q, t(now));
-            }
-            kept.on_deadline(t(now));
-            assert_eq!(kept.snapshot(t(now)), by_hand.snapshot(t(now)), "{reset_at} {now}");
-        }
-        assert!(kept.counters(A).reserves < 4 && by_hand.counters(A).reserves > 8);
-    }
-}
-
-#[test]
-fn a_crash_leaves_the_reservation_and_the_nodes_driver_renews_no_more() {
-    let mut bus = bus();
-    let _ = bus.reserve(A, Q, t(0));
-    bus.start_renewing(A, Q, t(0)).expect("the node holds the disk");
     bus.stop(A, StopKind::PowerCut, t(1000), &mut rng(1));
     assert_eq!(bus.reserve(B, Q, t(20_000)).result, Err(ScsiError::Conflict));
     assert_eq!(bus.reserve(A, Q, t(20_000)).result, Err(ScsiError::NodeDown));
@@ -135,7 +74,6 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
         bus.add_node(terminates);
         bus.add_disk(SharedDiskSpec::new(Q)).expect("a new signature");
         let _ = bus.reserve(B, Q, t(0));
-        bus.start_renewing(B, Q, t(0)).expect("the node holds the disk");
         let mut random = rng(1);
         bus.stop(A, StopKind::Crash, t(1000), &mut random);
         assert_eq!(bus.test(B, Q, t(1000)).result, Ok(()), "a crashed node has power");
@@ -144,11 +82,7 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
         let alone = if terminates { Err(ScsiError::BusDown) } else { Ok(()) };
         assert_eq!(bus.test(B, Q, t(2000)).result, alone, "Q169414");
         // The surviving node also stops (event 1006), because its renewal fails.
-        assert_eq!(bus.next_deadline(), terminates.then_some(t(3000)));
-        bus.on_deadline(t(3000));
-        let why = ScsiError::BusDown;
-        let events = take_event_kinds(&mut bus);
-        assert_eq!(events.contains(&BusEventKind::ReservationLost { node: B, why }), terminates);
+        assert_eq!(bus.reserve(B, Q, t(3000)).result, alone);
         bus.boot(A, t(4000));
         assert_eq!(bus.test(B, Q, t(4000)).result, Ok(()));
         // An unplugged cable has the same effect (Q197047).

@@ -205,16 +205,6 @@ fn a_router_that_goes_down_stops_its_traffic() {
 }
 
 #[test]
-fn a_subnet_that_goes_down_is_silent() {
-    let mut net = TwoSites::new(1, wan());
-    let (from, to, subnet) = (net.hosts[0], net.hosts[1], net.subnets[0]);
-    net.lab.stream(SimTime::ZERO, ms(1), from, to, 10);
-    net.lab.at(at_ms(5), move |network, _| network.set_subnet_up(subnet, false, at_ms(5)));
-    net.lab.run();
-    assert_eq!((net.lab.count(to), net.dropped(DropCause::MediumDown)), (5, 5));
-}
-
-#[test]
 fn an_interface_that_goes_down_neither_sends_nor_receives() {
     let mut net = TwoSites::new(1, wan());
     let (near, far) = (net.hosts[0], net.hosts[3]);

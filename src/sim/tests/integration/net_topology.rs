@@ -3,7 +3,7 @@
 
 use crate::net_support::{Counter, Lab, TwoSites, at_ms, datagram, ms};
 use std::net::Ipv4Addr;
-use winstorm_base::{ActorId, Odds, Prefix, SimTime};
+use winstorm_base::{ActorId, Odds, Prefix};
 use winstorm_sim::net::{
     DropCause, InterfaceId, LinkId, MediumConfig, Network, PAYLOAD_MAX, PacketHeader, RouterConfig,
     SubnetId, TopologyError,
@@ -129,8 +129,6 @@ fn packets_to_unused_addresses_are_counted() {
 #[test]
 fn a_host_reaches_itself_without_the_network() {
     let mut net = TwoSites::new(1, MediumConfig::fixed(ms(20)));
-    let subnet = net.subnets[0];
-    net.lab.world.network.set_subnet_up(subnet, false, SimTime::ZERO);
     let own = net.lab.world.network.interface(net.hosts[0]).1;
     net.lab.send(at_ms(0), net.hosts[0], own, 5);
     net.lab.run();
