@@ -9,6 +9,7 @@ use crate::audit::{NameVerdict, is_through_dns};
 use crate::traffic::{SeenHost, SeenLease, SeenTraffic, is_host_name, short_name};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet, WallTime};
+use winstorm_netbios::wins::model::keywords::PullKeys;
 use winstorm_netbios::wins::replication::from_wire;
 use winstorm_netbios::wins::{NameKind, Owner, WinsProfile, WinsVersion};
 use winstorm_netbios::wire::replication::ReplicaRecord;
@@ -241,13 +242,15 @@ impl Export {
             let seconds =
                 how.pull_interval.map(|interval| (interval + SimDuration::from_millis(500)).secs());
             let interval = seconds.filter(|&seconds| seconds > 0).map(SimDuration::from_secs);
-            let pull =
-                interval.into_iter().map(|time| ("interval", SettingValue::Time(time))).collect();
+            let pull = interval
+                .into_iter()
+                .map(|time| (PullKeys::INTERVAL, SettingValue::Time(time)))
+                .collect();
             let partner = MachineRef::Address(from);
             PartnerFact { at: at.clone(), partner, pull: Some(pull), push: None }
         });
         let renewal = server.renewal_interval.map(SettingValue::Time);
-        let renewal = renewal.map(|value| ("renewal_interval", (at.clone(), value)));
+        let renewal = renewal.map(|value| (WinsProfile::RENEWAL_INTERVAL, (at.clone(), value)));
         let is_unanswered = server.requests > 0 && server.answers == 0;
         // A capture without any answer may hold only one direction, or truncated packets.
         let has_answers = seen.servers.values().any(|other| other.answers > 0);

@@ -6,6 +6,7 @@ use crate::facts::{NMBD, PartnerFact, SettingValue};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
+use winstorm_netbios::wins::model::keywords::{PartnerDefaultKeys, PullKeys, PushKeys};
 use winstorm_netbios::wins::{PULL_INTERVAL, UPDATE_COUNT};
 
 /// The valid range of a push partner's `after_changes` setting, the number of changes after which
@@ -114,8 +115,18 @@ impl ImportedNetwork {
                 None => (Some(SettingValue::Number(UPDATE_COUNT.into())), UPDATE_COUNTS),
             };
             let directions = [
-                (&mut server.pull_from, "pull_interval", "interval", default_interval),
-                (&mut server.push_to, "push_after_changes", "after_changes", default_count),
+                (
+                    &mut server.pull_from,
+                    PartnerDefaultKeys::PULL_INTERVAL,
+                    PullKeys::INTERVAL,
+                    default_interval,
+                ),
+                (
+                    &mut server.push_to,
+                    PartnerDefaultKeys::PUSH_AFTER_CHANGES,
+                    PushKeys::AFTER_CHANGES,
+                    default_count,
+                ),
             ];
             for (partners, server_key, key, default) in directions {
                 let server_wide = server.settings.remove(server_key).map(|(_, value)| value);
@@ -163,8 +174,8 @@ impl ImportedNetwork {
             }
             found.insert(server, time);
             for (&source, settings) in &self.servers[&server].pull_from {
-                let wait = match settings.get("interval") {
-                    _ if settings.contains_key("at") => DAY,
+                let wait = match settings.get(PullKeys::INTERVAL) {
+                    _ if settings.contains_key(PullKeys::AT) => DAY,
                     Some(SettingValue::Time(interval)) => DAY.min(*interval),
                     _ => PULL_INTERVAL,
                 };
@@ -213,10 +224,10 @@ fn clamp_setting(
 
 /// Removes the flags that have their default values, and `main_key` if its value is `default`.
 fn remove_defaults(settings: &mut PartnerSettings, main_key: &str, default: Option<SettingValue>) {
-    let is_pull = main_key == "interval";
+    let is_pull = main_key == PullKeys::INTERVAL;
     settings.retain(|&key, value| match *value {
         SettingValue::Flag(is_on) => {
-            let is_on_by_default = is_pull && key == "on_start";
+            let is_on_by_default = is_pull && key == PullKeys::ON_START;
             is_on != is_on_by_default
         }
         value => key != main_key || Some(value) != default,

@@ -8,6 +8,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_dhcp::model::Platform;
+use winstorm_netbios::wins::WinsProfile;
 use winstorm_netbios::wins::model::samba::SAMBA_PARTNER_KEYS;
 
 /// The reason given for a profile that replaces the one that the sources show.
@@ -142,10 +143,10 @@ impl ImportedNetwork {
             }
             let statics = &server.statics;
             if !statics.is_empty() && statics.iter().all(|record| record.version.is_none()) {
-                server.switch_off("sends_statics");
+                server.switch_off(WinsProfile::SENDS_STATICS);
             }
             if has_stand_in && !has_real {
-                server.switch_off("static_stops_pull");
+                server.switch_off(WinsProfile::STATIC_STOPS_PULL);
             }
             for other in server.pull_from.keys().filter(|other| blocking.contains(other)) {
                 self.findings.caveats.push(format!(
@@ -171,7 +172,7 @@ impl ImportedNetwork {
 
         for (address, server) in self.servers.iter().filter(|(_, server)| server.software.is_some())
         {
-            let dns_proxy = server.settings.get("dns_proxy");
+            let dns_proxy = server.settings.get(WinsProfile::DNS_PROXY);
             if dns_proxy.is_none_or(|(_, value)| *value == SettingValue::Flag(true)) {
                 // A scenario with a DNS server adds this caveat to its results itself.
                 let notes = if self.dns_servers.is_empty() {

@@ -12,11 +12,13 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, keyword_of, sorted_by_key};
 use winstorm_dns::DnsSoftware;
 use winstorm_language::document::quoted_key;
-use winstorm_netbios::wins::NameKind;
+use winstorm_netbios::wins::model::keywords::{PullKeys, ServerKeys};
+use winstorm_netbios::wins::{NameKind, WinsProfile};
 use winstorm_wire::{CodePage, Suffix};
 
 /// Settings that have no effect on a server without partners.
-const PARTNER_ONLY_SETTINGS: [&str; 2] = ["pull_retries", "persistent_associations"];
+const PARTNER_ONLY_SETTINGS: [&str; 2] =
+    [WinsProfile::PULL_RETRIES, WinsProfile::PERSISTENT_ASSOCIATIONS];
 
 impl ImportedNetwork {
     pub(super) fn write_wins(&self, address: Ipv4Addr, page: &mut TomlWriter) {
@@ -44,7 +46,7 @@ impl ImportedNetwork {
         }
         page.mark_guessed(machine.guess("partners"));
         let is_alone = server.pull_from.is_empty() && server.push_to.is_empty();
-        page.list("persona_non_grata", server.persona_non_grata.iter().map(toml_string));
+        page.list(ServerKeys::PERSONA_NON_GRATA, server.persona_non_grata.iter().map(toml_string));
         for (key, (_, value)) in &server.settings {
             if !(is_alone && PARTNER_ONLY_SETTINGS.contains(key)) {
                 page.set(key, value);
@@ -58,7 +60,7 @@ impl ImportedNetwork {
 
     fn partner(&self, address: &Ipv4Addr, how: &PartnerSettings) -> String {
         let setting = |(key, value): (&&str, &SettingValue)| match (*key, value) {
-            ("at", SettingValue::Time(time)) => {
+            (PullKeys::AT, SettingValue::Time(time)) => {
                 let (minutes, seconds) = (time.secs() / 60, time.secs() % 60);
                 format!(", at = \"{:02}:{:02}:{seconds:02}\"", minutes / 60 % 24, minutes % 60)
             }

@@ -7,7 +7,8 @@ use crate::formats::text::fields::{address, is_among, number, starts_with_any, t
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use chrono::NaiveDateTime;
 use winstorm_base::SortedMap;
-use winstorm_netbios::wins::{NameKind, RecordState};
+use winstorm_netbios::wins::model::keywords::{PullKeys, PushKeys};
+use winstorm_netbios::wins::{NameKind, RecordState, WinsProfile};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{Suffix, is_host_address};
 
@@ -147,17 +148,17 @@ fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResul
     let at = export.cite(line);
     let server = &mut export.servers[0];
     (server.is_samba, server.software) = (true, Some(SAMBA_AD));
-    server
-        .settings
-        .extend(retry.map(|step| ("pull_retry_step", (at.clone(), SettingValue::Time(step)))));
+    server.settings.extend(
+        retry.map(|step| (WinsProfile::PULL_RETRY_STEP, (at.clone(), SettingValue::Time(step)))),
+    );
     server.address =
         server.address.or(entry.get("ouraddress", address)?.filter(|&a| is_host_address(a)));
     let partner = server.partner(at, other, (ways & PULL != 0, ways & PUSH != 0))?;
     if let Some(pull) = &mut partner.pull {
-        pull.extend(interval.map(|time| ("interval", SettingValue::Time(time))));
+        pull.extend(interval.map(|time| (PullKeys::INTERVAL, SettingValue::Time(time))));
     }
     if let Some(push) = &mut partner.push {
-        push.extend(changes.map(|count| ("after_changes", SettingValue::Number(count))));
+        push.extend(changes.map(|count| (PushKeys::AFTER_CHANGES, SettingValue::Number(count))));
     }
     Ok(())
 }

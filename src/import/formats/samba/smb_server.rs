@@ -6,20 +6,21 @@ use crate::formats::text::fields;
 use crate::formats::text::fields::is_among;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use winstorm_base::{SimDuration, sort_by_key};
+use winstorm_netbios::wins::WinsProfile;
 
 /// The prefix of the options that only a domain controller reads.
 const CONTROLLER_PREFIX: &str = "wreplsrv:";
 /// The timers, as the normalized key in `smb.conf` and the key of a scenario's `wins` table.
 const TIMERS: [(&str, &str); 9] = [
-    ("minwinsttl", "ttl_min"),
-    ("maxwinsttl", "ttl_max"),
-    ("wreplsrv:renew_interval", "renewal_interval"),
-    ("wreplsrv:tombstone_interval", "extinction_interval"),
-    ("wreplsrv:tombstone_timeout", "extinction_timeout"),
-    ("wreplsrv:tombstone_extra_timeout", "replica_tombstones_wait"),
-    ("wreplsrv:verify_interval", "verification_interval"),
-    ("wreplsrv:scavenging_interval", "scavenge_every"),
-    ("wreplsrv:periodic_interval", "update_count_period"),
+    ("minwinsttl", WinsProfile::TTL_MIN),
+    ("maxwinsttl", WinsProfile::TTL_MAX),
+    ("wreplsrv:renew_interval", WinsProfile::RENEWAL_INTERVAL),
+    ("wreplsrv:tombstone_interval", WinsProfile::EXTINCTION_INTERVAL),
+    ("wreplsrv:tombstone_timeout", WinsProfile::EXTINCTION_TIMEOUT),
+    ("wreplsrv:tombstone_extra_timeout", WinsProfile::REPLICA_TOMBSTONES_WAIT),
+    ("wreplsrv:verify_interval", WinsProfile::VERIFICATION_INTERVAL),
+    ("wreplsrv:scavenging_interval", WinsProfile::SCAVENGE_EVERY),
+    ("wreplsrv:periodic_interval", WinsProfile::UPDATE_COUNT_PERIOD),
 ];
 /// The default of `max wins ttl`.
 const TTL_MAX: SimDuration = SimDuration::from_days(6);
@@ -104,15 +105,18 @@ impl SmbServer {
             export.ok_or_warn(line(setting.at.line, &setting.text), outcome);
         }
         if let Some(mut server) = server {
-            if !server.settings.contains_key("dns_proxy") {
+            if !server.settings.contains_key(WinsProfile::DNS_PROXY) {
                 export.warn(line(server.at.line, "wins support = yes"), DNS_PROXY);
             }
             if let Some(number) = self.client_line {
                 export.warn(line(number, "wins server"), CLIENT_AND_SERVER);
             }
             // In a scenario, the renewal interval would otherwise limit the lifetime of names.
-            if let Some((at, _)) = server.settings.get("renewal_interval").cloned() {
-                server.settings.entry("ttl_max").or_insert((at, SettingValue::Time(TTL_MAX)));
+            if let Some((at, _)) = server.settings.get(WinsProfile::RENEWAL_INTERVAL).cloned() {
+                server
+                    .settings
+                    .entry(WinsProfile::TTL_MAX)
+                    .or_insert((at, SettingValue::Time(TTL_MAX)));
             }
             export.servers.push(server);
         }
@@ -136,7 +140,7 @@ fn apply(Setting { at, key, value, .. }: &Setting, server: &mut WinsServerFact) 
         }
         ("dnsproxy", _) => {
             let is_on = flag(value)?;
-            server.settings.insert("dns_proxy", (at.clone(), SettingValue::Flag(is_on)));
+            server.settings.insert(WinsProfile::DNS_PROXY, (at.clone(), SettingValue::Flag(is_on)));
             if is_on { Err(DNS_PROXY) } else { Ok(()) }
         }
         ("winshook", _) => {

@@ -5,7 +5,8 @@ use crate::formats::text::fields;
 use crate::formats::text::fields::number;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use winstorm_base::SortedMap;
-use winstorm_netbios::wins::NameKind;
+use winstorm_netbios::wins::model::keywords::{PartnerDefaultKeys, PullKeys, PushKeys};
+use winstorm_netbios::wins::{NameKind, WinsProfile};
 use winstorm_wire::Suffix;
 
 /// The known `netsh wins` commands, each with the names (tags) of its arguments. The tags are
@@ -39,34 +40,36 @@ type TagMeaning =
     (&'static str, &'static str, &'static str, fn(&str) -> LineResult<Option<SettingValue>>);
 
 const OF_SERVER: [TagMeaning; 18] = [
-    ("set namerecord", "renew", "renewal_interval", seconds),
-    ("set namerecord", "extinction", "extinction_interval", seconds),
-    ("set namerecord", "extimeout", "extinction_timeout", seconds),
-    ("set namerecord", "verification", "verification_interval", seconds),
-    ("set periodicdbchecking", "maxrec", "verify_records_max", count),
-    ("set periodicdbchecking", "checkagainst", "verify_with_partners", flag),
-    ("set periodicdbchecking", "checkevery", "consistency_check", |h| seconds(&format!("{h}h"))),
-    ("set replicateflag", "state", "only_configured_partners", flag),
-    ("set migrateflag", "state", "migrate_on", flag),
-    ("set pullparam", "state", "persistent_associations", flag),
-    ("set pullparam", "interval", "pull_interval", seconds),
-    ("set pullparam", "retry", "pull_retries", count),
-    ("set pushparam", "update", "push_after_changes", count),
-    ("set burstparam", "state", "burst_handling", flag),
-    ("set burstparam", "value", "burst_queue_size", count),
-    ("set logparam", "dbchange", "logging", flag),
-    ("set logparam", "event", "detailed_events", flag),
-    ("set startversion", "version", "version_start", version),
+    ("set namerecord", "renew", WinsProfile::RENEWAL_INTERVAL, seconds),
+    ("set namerecord", "extinction", WinsProfile::EXTINCTION_INTERVAL, seconds),
+    ("set namerecord", "extimeout", WinsProfile::EXTINCTION_TIMEOUT, seconds),
+    ("set namerecord", "verification", WinsProfile::VERIFICATION_INTERVAL, seconds),
+    ("set periodicdbchecking", "maxrec", WinsProfile::VERIFY_RECORDS_MAX, count),
+    ("set periodicdbchecking", "checkagainst", WinsProfile::VERIFY_WITH_PARTNERS, flag),
+    ("set periodicdbchecking", "checkevery", WinsProfile::CONSISTENCY_CHECK, |h| {
+        seconds(&format!("{h}h"))
+    }),
+    ("set replicateflag", "state", WinsProfile::ONLY_CONFIGURED_PARTNERS, flag),
+    ("set migrateflag", "state", WinsProfile::MIGRATE_ON, flag),
+    ("set pullparam", "state", WinsProfile::PERSISTENT_ASSOCIATIONS, flag),
+    ("set pullparam", "interval", PartnerDefaultKeys::PULL_INTERVAL, seconds),
+    ("set pullparam", "retry", WinsProfile::PULL_RETRIES, count),
+    ("set pushparam", "update", PartnerDefaultKeys::PUSH_AFTER_CHANGES, count),
+    ("set burstparam", "state", WinsProfile::BURST_HANDLING, flag),
+    ("set burstparam", "value", WinsProfile::BURST_QUEUE_SIZE, count),
+    ("set logparam", "dbchange", WinsProfile::LOGGING, flag),
+    ("set logparam", "event", WinsProfile::DETAILED_EVENTS, flag),
+    ("set startversion", "version", WinsProfile::VERSION_START, version),
 ];
 
 const OF_PARTNER: [TagMeaning; 7] = [
-    ("set pullparam", "strtup", "on_start", flag),
-    ("set pullparam", "start", "at", seconds),
-    ("set pushparam", "strtup", "on_start", flag),
-    ("set pushparam", "addchange", "on_address_change", flag),
-    ("set pullpartnerconfig", "start", "at", seconds),
-    ("set pullpartnerconfig", "interval", "interval", seconds),
-    ("set pushpartnerconfig", "update", "after_changes", count),
+    ("set pullparam", "strtup", PullKeys::ON_START, flag),
+    ("set pullparam", "start", PullKeys::AT, seconds),
+    ("set pushparam", "strtup", PushKeys::ON_START, flag),
+    ("set pushparam", "addchange", PushKeys::ON_ADDRESS_CHANGE, flag),
+    ("set pullpartnerconfig", "start", PullKeys::AT, seconds),
+    ("set pullpartnerconfig", "interval", PullKeys::INTERVAL, seconds),
+    ("set pushpartnerconfig", "update", PushKeys::AFTER_CHANGES, count),
 ];
 
 type ByTag<'a> = SortedMap<&'static str, &'a str>;
