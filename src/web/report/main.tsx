@@ -28,7 +28,8 @@ const showsRoutine = signal(false);
 
 const rows = computed(() => {
   const word = filter.value.trim().toLowerCase();
-  const involves = (row: Row) => parties(row).some((it) => [it.name, it.entry].some((it) => it.toLowerCase() === word));
+  const involves = (row: Row) =>
+    parties(row).some((host) => [host.name, host.entry].some((text) => text.toLowerCase() === word));
   const fits = word && all.some(involves) ? involves : (row: Row) => sentence(row).toLowerCase().includes(word);
   const isHidden = (row: Row) => !showsRoutine.value && row.label && row.kind === "routine" && !row.lost.length;
   return all.filter((row) => !row.host || (!isHidden(row) && fits(row)));
@@ -37,7 +38,10 @@ const rows = computed(() => {
 /** The row that was clicked, or else the row or the gap at the current time. */
 const chosen = computed(() => {
   if (clicked.value && (following.value || rows.value.includes(clicked.value))) return clicked.value;
-  const [last, next] = [rows.value.findLast((it) => it.at < time.value), rows.value.find((it) => it.at >= time.value)];
+  const [last, next] = [
+    rows.value.findLast((row) => row.at < time.value),
+    rows.value.find((row) => row.at >= time.value),
+  ];
   return last?.kind === "gap" && next?.at !== time.value ? last : (next ?? last);
 });
 
@@ -115,13 +119,13 @@ const Messages = () => (
       <label>
         Go to{" "}
         <select
-          value={marks.findLast((it) => it.at <= time.value)?.at ?? 0}
+          value={marks.findLast((mark) => mark.at <= time.value)?.at ?? 0}
           onChange={(event) => seek(Number(event.currentTarget.value))}
         >
           <option value={0}>start of the run</option>
-          {marks.map((it, n) => (
-            <option key={n} value={it.at}>
-              {shortClock(it.at)} {it.title}
+          {marks.map((mark, n) => (
+            <option key={n} value={mark.at}>
+              {shortClock(mark.at)} {mark.title}
             </option>
           ))}
         </select>
@@ -172,7 +176,8 @@ for (const link of document.querySelectorAll<HTMLElement>("a[data-at]")) {
   // A fault also links to the first dropped request of the hosts that it hit, preferably a lookup.
   const victims = link.dataset.hit?.match(/[^ ,]+/g);
   const during = lost.filter(
-    (row) => row.at >= from && row.at <= until && (!victims || parties(row).some((it) => victims.includes(it.name))),
+    (row) =>
+      row.at >= from && row.at <= until && (!victims || parties(row).some((host) => victims.includes(host.name))),
   );
   const first = during.find((row) => row.label === "query") ?? during[0];
   const cell = link.closest("tr")?.lastChild;

@@ -41,7 +41,7 @@ export function Diagram({ rows: filtered, unfiltered, chosen, following, onChoos
   }, [ref, rows, index, height, visible, speed]);
 
   const choose = (row?: Row) => row && onChoose(row);
-  const zoomBy = (step: number) => setZoom((it) => clamp(it + step, 0, HEIGHTS.length - 1));
+  const zoomBy = (step: number) => setZoom((level) => clamp(level + step, 0, HEIGHTS.length - 1));
   const commands: [key: string, label: string, act: () => void][] = [
     ["ArrowUp", "Earlier", () => choose(rows[index - 1])],
     ["ArrowDown", "Later", () => choose(rows[index + 1])],
@@ -61,12 +61,12 @@ export function Diagram({ rows: filtered, unfiltered, chosen, following, onChoos
   return (
     <div class="diagram">
       <div
-        class={`columns ${titles.some((it) => it.length * 8 > room) ? "upright" : ""}`}
+        class={`columns ${titles.some((title) => title.length * 8 > room) ? "upright" : ""}`}
         style={`width:${width * 0.4}px`}
         aria-hidden="true"
       >
-        {titles.map((it) => (
-          <b key={it}>{room >= 15 && it}</b>
+        {titles.map((title) => (
+          <b key={title}>{room >= 15 && title}</b>
         ))}
       </div>
       <div
@@ -127,7 +127,7 @@ export function Diagram({ rows: filtered, unfiltered, chosen, following, onChoos
 /** Returns the titles of the vertical lines, and the position of each host's line in percent. */
 function columnsOf(rows: Row[]) {
   const hosts = [...new Set(rows.flatMap(parties))].sort((a, b) => a.index - b.index);
-  const entries = Map.groupBy(hosts, (it) => it.entry);
+  const entries = Map.groupBy(hosts, (host) => host.entry);
   const titleOf = ({ name, entry }: Host) => (hosts.length > COLUMNS_MAX && entries.get(entry)?.[2] ? entry : name);
   const titles = [...new Set(hosts.map(titleOf))];
   return { titles, xOf: (host: Host) => ((titles.indexOf(titleOf(host)) + 0.5) * 100) / titles.length };
@@ -136,7 +136,7 @@ function columnsOf(rows: Row[]) {
 /** Draws a dot on the host's line and, for a message, an arrow to each receiver. A ring marks a broadcast. */
 function Arrows({ row, from, xOf }: { row: Row; from: number; xOf(host: Host): number }) {
   const end = (host = row.to) => (host ? xOf(host) : from);
-  const ends = new Map(row.taken.map((it) => [end(it.host), ""]));
+  const ends = new Map(row.taken.map((receipt) => [end(receipt.host), ""]));
   for (const { host } of row.lost) ends.set(end(host), "lost");
   if (row.to && !ends.size) ends.set(end(), "open");
   return (

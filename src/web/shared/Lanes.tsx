@@ -228,7 +228,7 @@ function Chart({ panel, bar, period }: { panel: ChartPanel; bar: number; period:
     });
     return <path key={name} class={style} d={path.join("")} />;
   });
-  const top = Math.max(...columns.map((it) => it.sum));
+  const top = Math.max(...columns.map((column) => column.sum));
   const scale = `0 to ${grouped(top)}${panel.is_count ? ` per ${duration(bar * merged)}` : ""}`;
   return (
     <Track

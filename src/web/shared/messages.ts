@@ -63,7 +63,9 @@ export function unpack({ hosts, texts, rows }: PackedMessages): Row[] {
 export const compareRows = (a: Row, b: Row) => a.at - b.at || a.order - b.order;
 
 export const parties = (row: Row) =>
-  [row.host, row.to, ...row.taken.map((it) => it.host), ...row.lost.map((it) => it.host)].filter((it) => !!it);
+  [row.host, row.to, ...row.taken.map((receipt) => receipt.host), ...row.lost.map((loss) => loss.host)].filter(
+    (host) => !!host,
+  );
 
 export function sentence(row: Row): string {
   const name = row.host?.name ?? "";
@@ -74,7 +76,7 @@ export function sentence(row: Row): string {
 /** States who received a message, and why it was dropped. */
 export function delivery({ label, taken, lost }: Row): string {
   const some = (all: { host?: Host }[]) => {
-    const names = all.flatMap((it) => it.host?.name ?? []);
+    const names = all.flatMap((recipient) => recipient.host?.name ?? []);
     return names.slice(0, 4).join(", ") + (names.length > 4 ? ` and ${names.length - 4} more` : "");
   };
   const parts = [
@@ -88,13 +90,15 @@ export function delivery({ label, taken, lost }: Row): string {
 export function followed(rows: Row[], row: Row): Row[] {
   const isSame = (other: Row) => !!row.transaction && other.transaction === row.transaction;
   const client = (rows.find((other) => isSame(other) && other.at >= row.at - PAUSE_MAX) ?? row).host;
-  const isAbout = (other: Row) => other.about === row.about && parties(other).some((it) => it === client);
+  const isAbout = (other: Row) => other.about === row.about && parties(other).some((host) => host === client);
   const belongs = (other: Row) => isSame(other) || ((row.about || !row.transaction) && isAbout(other));
   const edge = (side: Row[]) =>
-    rows.indexOf(side.reduce((last, it) => (Math.abs(it.at - last.at) <= PAUSE_MAX && belongs(it) ? it : last), row));
+    rows.indexOf(
+      side.reduce((last, other) => (Math.abs(other.at - last.at) <= PAUSE_MAX && belongs(other) ? other : last), row),
+    );
   const index = rows.indexOf(row);
   const isContext = (other: Row) => !other.host || (other.host === client && !other.label && !other.about);
   return rows
     .slice(edge(rows.slice(0, index).reverse()), edge(rows.slice(index)) + 1)
-    .filter((it) => belongs(it) || isContext(it));
+    .filter((other) => belongs(other) || isContext(other));
 }

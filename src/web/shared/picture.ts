@@ -27,7 +27,7 @@ export const sizeOf = (ranges: HostRanges) => ranges.reduce((sum, [first, end]) 
 
 /** Returns the index of the box that contains `host`, or -1. */
 export const boxOf = (picture: Picture, host: number) =>
-  picture.nodes.findIndex((it) => it.kind === "hosts" && contains(it.hosts, host));
+  picture.nodes.findIndex((node) => node.kind === "hosts" && contains(node.hosts, host));
 
 /** The lanes of each picture by host or by name, and those of each node. Every move in time needs the latter. */
 const lanesByOwner = new WeakMap<Picture, Map<number | string, Lane>>();

@@ -12,10 +12,10 @@ const extend = () => rewrite("Run twice as long", (source) => ask("extend", { so
 
 export function Changes({ run, before }: { run: ShownRun; before: Outcome }) {
   const { outcome: after, lookup_changes: lookups, source } = run;
-  const verdicts = pair(before.expectations, after.expectations, (it) => it.title).filter(
+  const verdicts = pair(before.expectations, after.expectations, (expectation) => expectation.title).filter(
     ([a, b]) => a?.verdict !== b?.verdict,
   );
-  const events = pair(before.events, after.events, (it: TimedEvent) => `${it.at} ${it.who} ${it.what}`);
+  const events = pair(before.events, after.events, (event: TimedEvent) => `${event.at} ${event.who} ${event.what}`);
   const [added, removed] = [events.flatMap(([a, b]) => (!a && b) || []), events.flatMap(([a, b]) => (!b && a) || [])];
   return (
     <>
@@ -24,7 +24,7 @@ export function Changes({ run, before }: { run: ShownRun; before: Outcome }) {
         lines={[
           before.digest === after.digest && "Every event is the same as in the run before.",
           before.seed !== after.seed && "The seeds differ, so any difference may be due to chance.",
-          ...after.warnings.filter((it) => !before.warnings.includes(it)),
+          ...after.warnings.filter((warning) => !before.warnings.includes(warning)),
         ]}
       />
       {before.expectations.length + after.expectations.length > 0 && (
@@ -53,7 +53,9 @@ export function Changes({ run, before }: { run: ShownRun; before: Outcome }) {
       <h3>Who lost which names</h3>
       <LookupRows rows={lookups?.lost ?? []} source={source} />
       {run.has_lookups &&
-        run.picture.marks.some((it) => it.kind === "step" || (it.kind === "fault" && it.until === run.picture.end)) && (
+        run.picture.marks.some(
+          (mark) => mark.kind === "step" || (mark.kind === "fault" && mark.until === run.picture.end),
+        ) && (
           <p>
             The run ends at {shortClock(run.picture.end)}. Leases and registrations that expire later can hide further
             losses. <Link onClick={extend}>Run twice as long</Link>
@@ -96,11 +98,11 @@ export function Changes({ run, before }: { run: ShownRun; before: Outcome }) {
 }
 
 function MetricChanges({ before, after }: { before: Outcome; after: Outcome }) {
-  const changed = pair(before.metrics, after.metrics, (it) => it.name).filter(
+  const changed = pair(before.metrics, after.metrics, (metric) => metric.name).filter(
     ([a, b]) => metricText(a) !== metricText(b),
   );
   const rank = (both: (Metric | undefined)[]) =>
-    (both.some((it) => it?.is_key) ? 0 : 2) + (both.every(Boolean) ? 0 : 1);
+    (both.some((metric) => metric?.is_key) ? 0 : 2) + (both.every(Boolean) ? 0 : 1);
   const trend = (a?: Metric, b?: Metric) => {
     if (!a?.text || !b?.text || a.max === b.max || !b.better || b.better === "neither") return null;
     return b.max < a.max === (b.better === "less") ? <span class="pass">better</span> : <span class="fail">worse</span>;
@@ -122,6 +124,6 @@ function MetricChanges({ before, after }: { before: Outcome; after: Outcome }) {
 /** Pairs the items that have the same key, in order. An item without a counterpart is paired with undefined. */
 function pair<T>(before: T[], after: T[], key: (item: T) => string): [T?, T?][] {
   const unpaired = Map.groupBy(before, key);
-  const paired = after.map((it): [T?, T?] => [unpaired.get(key(it))?.shift(), it]);
-  return [...paired, ...[...unpaired.values()].flat().map((it): [T?, T?] => [it, undefined])];
+  const paired = after.map((item): [T?, T?] => [unpaired.get(key(item))?.shift(), item]);
+  return [...paired, ...[...unpaired.values()].flat().map((item): [T?, T?] => [item, undefined])];
 }

@@ -54,14 +54,14 @@ effect(() => {
 
 effect(() => {
   if (check.value?.text !== editor.state.doc.toString()) return;
-  const own = notes().filter((it) => it.isOwn);
+  const own = notes().filter((note) => note.isOwn);
   editor.dispatch(
     setDiagnostics(
       editor.state,
-      own.map((it) => ({
-        ...rangeOf(it),
-        severity: it.severity,
-        message: [it.message, ...(it.details ?? [])].join("\n"),
+      own.map((note) => ({
+        ...rangeOf(note),
+        severity: note.severity,
+        message: [note.message, ...(note.details ?? [])].join("\n"),
       })),
     ),
   );
@@ -88,10 +88,10 @@ export function showLine(line: number) {
 
 function notes() {
   const { file, errors = [], warnings = [] } = check.value ?? {};
-  return [...errors, ...warnings].map((it, n) => ({
-    ...it,
-    message: it.hint ? `${it.message}; ${it.hint}` : it.message,
-    isOwn: it.file === file,
+  return [...errors, ...warnings].map((diagnostic, n) => ({
+    ...diagnostic,
+    message: diagnostic.hint ? `${diagnostic.message}; ${diagnostic.hint}` : diagnostic.message,
+    isOwn: diagnostic.file === file,
     severity: n < errors.length ? ("error" as const) : ("warning" as const),
   }));
 }
@@ -118,11 +118,12 @@ export function EditPanel() {
       <div ref={holder} />
       <List
         items={notes()}
-        row={(it) => [
+        row={(note) => [
           <>
-            <b class={it.severity === "error" ? "fail" : "inconclusive"}>{it.severity}</b>{" "}
-            {it.isOwn ? <Link onClick={() => goTo(it)}>line {it.line}</Link> : `${it.file}:${it.line}`}: {it.message}
-            <div class="soft">{it.details?.join("; ")}</div>
+            <b class={note.severity === "error" ? "fail" : "inconclusive"}>{note.severity}</b>{" "}
+            {note.isOwn ? <Link onClick={() => goTo(note)}>line {note.line}</Link> : `${note.file}:${note.line}`}:{" "}
+            {note.message}
+            <div class="soft">{note.details?.join("; ")}</div>
           </>,
         ]}
       />

@@ -29,9 +29,11 @@ export function Examples() {
         <Pending error={error} />
       </main>
     );
-  const found = answer.filter((it) => Object.values(it).join(" ").toLowerCase().includes(filter.value.toLowerCase()));
-  const featured = FEATURED.flatMap((name) => found.filter((it) => it.name === name)).map((it) => ({
-    ...it,
+  const found = answer.filter((example) =>
+    Object.values(example).join(" ").toLowerCase().includes(filter.value.toLowerCase()),
+  );
+  const featured = FEATURED.flatMap((name) => found.filter((example) => example.name === name)).map((example) => ({
+    ...example,
     section: "Start here",
   }));
   return (
@@ -46,9 +48,9 @@ export function Examples() {
       </p>
       <Sections
         title="Examples"
-        examples={[...featured, ...found.filter((it) => !it.symptom && !FEATURED.includes(it.name))]}
+        examples={[...featured, ...found.filter((example) => !example.symptom && !FEATURED.includes(example.name))]}
       />
-      <Sections title="Documented failures" examples={found.filter((it) => it.symptom)} />
+      <Sections title="Documented failures" examples={found.filter((example) => example.symptom)} />
     </main>
   );
 }
@@ -59,16 +61,16 @@ function Sections({ title, examples }: { title: string; examples: Example[] }) {
       <h2>
         {title} ({examples.length})
       </h2>
-      {[...Map.groupBy(examples, (it) => it.section)].map(([section, all], n) => (
+      {[...Map.groupBy(examples, (example) => example.section)].map(([section, all], n) => (
         <details key={section} open={n === 0 || examples.length < 30}>
           <summary>
             {section} ({all.length})
           </summary>
           <ul>
-            {all.map((it) => (
-              <li key={it.name}>
-                <Link onClick={() => choose(it.name, true)}>{it.symptom ?? it.title}</Link>{" "}
-                <small class="soft">{it.name}</small>
+            {all.map((example) => (
+              <li key={example.name}>
+                <Link onClick={() => choose(example.name, true)}>{example.symptom ?? example.title}</Link>{" "}
+                <small class="soft">{example.name}</small>
               </li>
             ))}
           </ul>

@@ -43,7 +43,7 @@ async function start(kind: Job["kind"], origin: ShownRun, request: (options: Opt
   try {
     own.summary = await request({
       signal: own.controller.signal,
-      onItem: (it) => own.items.push(it),
+      onItem: (item) => own.items.push(item),
       onProgress: (share) => {
         own.progress = share;
       },
@@ -61,7 +61,7 @@ async function start(kind: Job["kind"], origin: ShownRun, request: (options: Opt
 export function ExplorePanel({ run }: { run: ShownRun }) {
   const { source } = run;
   const search = (only_single_points: boolean) =>
-    start("search", run, (it) => ask("search", { source, only_single_points }, it));
+    start("search", run, (options) => ask("search", { source, only_single_points }, options));
   return (
     <>
       <fieldset disabled={job.value && !job.value.status}>
@@ -83,7 +83,7 @@ export function ExplorePanel({ run }: { run: ShownRun }) {
           <button
             type="button"
             disabled={run.outcome.verdict !== "fail"}
-            onClick={() => start("shrink", run, (it) => ask("shrink", { source }, it))}
+            onClick={() => start("shrink", run, (options) => ask("shrink", { source }, options))}
           >
             Shrink
           </button>{" "}
@@ -143,7 +143,7 @@ function SweepForm({ run }: { run: ShownRun }) {
 
 function Results({ job }: { job: Job }) {
   const { kind, origin, items, progress, status, summary, controller } = job;
-  const { fail = [], inconclusive = [], pass = [] } = Object.groupBy(items, (it) => it.verdict ?? "pass");
+  const { fail = [], inconclusive = [], pass = [] } = Object.groupBy(items, (item) => item.verdict ?? "pass");
   // The chart has a point for each run that passed.
   const hasChart = summary && !Array.isArray(summary) && summary.charts.length > 0;
   return (
@@ -189,11 +189,13 @@ function Results({ job }: { job: Job }) {
       <List
         items={[...fail, ...inconclusive, ...(hasChart ? [] : pass)]}
         limit={20}
-        row={(it) => [
+        row={(item) => [
           <>
-            {it.verdict && <VerdictWord verdict={it.verdict} />}{" "}
-            <Link onClick={() => openVariant(origin, kind, it).then(() => show("Result"), showError)}>{it.title}</Link>
-            <Notes lines={it.details} />
+            {item.verdict && <VerdictWord verdict={item.verdict} />}{" "}
+            <Link onClick={() => openVariant(origin, kind, item).then(() => show("Result"), showError)}>
+              {item.title}
+            </Link>
+            <Notes lines={item.details} />
           </>,
         ]}
       />

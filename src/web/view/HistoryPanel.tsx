@@ -10,7 +10,7 @@ import { Events, Field, Link, List, Moment, Name, Notes, Pending, useAnswer } fr
 const RECENT = 6;
 
 /** A note such as "the key is missing" ends when values appear, which are listed themselves. */
-const isEndOfNote = (it: EntryChange) => it.name === "(note)" && it.state === "removed";
+const isEndOfNote = (change: EntryChange) => change.name === "(note)" && change.state === "removed";
 
 export function HistoryPanel({ run }: { run: ShownRun }) {
   return (
@@ -24,8 +24,8 @@ export function HistoryPanel({ run }: { run: ShownRun }) {
           value={historyName.value}
           onCommit={selectName}
         />
-        {run.registry_keys.slice(0, 12).map((it) => (
-          <Name key={it} name={it} />
+        {run.registry_keys.slice(0, 12).map((key) => (
+          <Name key={key} name={key} />
         ))}
       </p>
       {historyName.value && <NameHistory key={historyName.value} run={run} name={historyName.value} />}
@@ -36,7 +36,7 @@ export function HistoryPanel({ run }: { run: ShownRun }) {
 export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
   const { answer, error, isPending } = useAnswer("history", { source: run.source, name });
   const entries = useMemo(
-    () => [...Map.groupBy(answer?.changes ?? [], (it) => `${it.host} ${it.place} ${it.name}`).values()],
+    () => [...Map.groupBy(answer?.changes ?? [], (change) => `${change.host} ${change.place} ${change.name}`).values()],
     [answer],
   );
   if (!answer || isPending) return <Pending error={error} />;
@@ -49,23 +49,23 @@ export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
       </p>
     );
   // An entry that has left a cache is of no further interest.
-  const isCache = (it: EntryChange) => it.place.includes("cache");
+  const isCache = (change: EntryChange) => change.place.includes("cache");
   const now = entries
-    .flatMap((all) => all.findLast((it) => it.at <= time.value) ?? [])
-    .filter((it) => it.exists || !(isCache(it) || isEndOfNote(it)));
+    .flatMap((all) => all.findLast((change) => change.at <= time.value) ?? [])
+    .filter((change) => change.exists || !(isCache(change) || isEndOfNote(change)));
   now.sort((a, b) => +isCache(a) - +isCache(b) || a.name.localeCompare(b.name));
   const ofKey = run.outcome.events.filter(
-    (it) => run.registry_keys.includes(name) && it.what.toLowerCase().includes(name.toLowerCase()),
+    (event) => run.registry_keys.includes(name) && event.what.toLowerCase().includes(name.toLowerCase()),
   );
-  const losses = ofKey.filter((it) => it.what.startsWith("loses ") && it.at <= time.value);
+  const losses = ofKey.filter((event) => event.what.startsWith("loses ") && event.at <= time.value);
   const events = [
     ...ofKey,
     ...changes
-      .filter((it) => !isEndOfNote(it))
+      .filter((change) => !isEndOfNote(change))
       .map(({ at, host, place, name, state }) => ({ at, who: host, what: `${place}: ${name} → ${state}` })),
   ].sort((a, b) => a.at - b.at);
-  const next = events.findLastIndex((it) => it.at <= time.value) + 1;
-  const [earlier, later] = [events.findLast((it) => it.at < time.value), events[next]];
+  const next = events.findLastIndex((event) => event.at <= time.value) + 1;
+  const [earlier, later] = [events.findLast((event) => event.at < time.value), events[next]];
   return (
     <section class="history">
       <h3>
@@ -75,13 +75,13 @@ export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
       <List
         items={now}
         columns={["where", "name", "state", "since"]}
-        row={(it) => [
+        row={(change) => [
           <>
-            <b>{it.host}</b> {it.place}
+            <b>{change.host}</b> {change.place}
           </>,
-          it.name,
-          it.state,
-          <Moment at={it.at} />,
+          change.name,
+          change.state,
+          <Moment at={change.at} />,
         ]}
       />
       {losses.length > 0 && (

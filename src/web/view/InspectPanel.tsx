@@ -68,7 +68,7 @@ function SelectedPart({ run }: { run: ShownRun }) {
         {[
           ...node.details,
           state && describeState(state),
-          node.joins.length && `connected to ${node.joins.map((it) => picture.nodes[it]?.name).join(", ")}`,
+          node.joins.length && `connected to ${node.joins.map((index) => picture.nodes[index]?.name).join(", ")}`,
           partners.length && `replicates from ${partners.join(", ")}`,
           sizeOf(target.hosts) > 1 && `actions affect all ${plural(sizeOf(target.hosts), "host")}`,
         ]
@@ -88,7 +88,7 @@ function SelectedPart({ run }: { run: ShownRun }) {
       {isOfCluster && run.registry_keys.length > 0 && (
         <>
           <h3>Checkpointed registry keys</h3>
-          <List items={run.registry_keys} row={(it) => [<Name name={it} />]} />
+          <List items={run.registry_keys} row={(key) => [<Name name={key} />]} />
           <p class="soft">To edit a value, click the node that owns its group (◆).</p>
         </>
       )}
@@ -131,12 +131,12 @@ function Actions({ source, target, title, end, active }: ActionsProps) {
       {label}
     </button>
   );
-  const partitions = answer.filter((it) => it.keys.startsWith("partition"));
+  const partitions = answer.filter((action) => action.keys.startsWith("partition"));
   const collapsed = partitions.length > 3 ? partitions : [];
   return (
     <fieldset>
       <legend>Act at {clock(time.value)}</legend>
-      {answer.some((it) => it.kind === "fault") && (
+      {answer.some((action) => action.kind === "fault") && (
         <label>
           A fault lasts{" "}
           <select value={lasts.value} onChange={store(lasts)}>
@@ -148,7 +148,7 @@ function Actions({ source, target, title, end, active }: ActionsProps) {
           </select>
         </label>
       )}
-      <div class="tools">{answer.filter((it) => !collapsed.includes(it)).map(button)}</div>
+      <div class="tools">{answer.filter((action) => !collapsed.includes(action)).map(button)}</div>
       {collapsed.length > 0 && (
         <Disclosure summary="Partition">
           <div class="tools">{collapsed.map(button)}</div>
@@ -162,7 +162,7 @@ function Actions({ source, target, title, end, active }: ActionsProps) {
 function Members({ run: { picture } }: { run: ShownRun }) {
   const [filter, at, { node, members = [] } = {}] = [useSignal(""), time.value, selection.value];
   const sorted = useMemo(() => {
-    const states = [...Map.groupBy(members, (it) => stateAt(picture, it, at))].sort(
+    const states = [...Map.groupBy(members, (member) => stateAt(picture, member, at))].sort(
       (a, b) => a[1].length - b[1].length,
     );
     return states.flatMap(([state, all]) => all.map(({ name }) => ({ name, state })));
@@ -172,7 +172,7 @@ function Members({ run: { picture } }: { run: ShownRun }) {
       <h3>Hosts</h3>
       <input type="search" aria-label="Find a host" placeholder="Find a host" onInput={store(filter)} />
       <List
-        items={sorted.filter((it) => it.name.toLowerCase().includes(filter.value.toLowerCase()))}
+        items={sorted.filter((member) => member.name.toLowerCase().includes(filter.value.toLowerCase()))}
         limit={15}
         row={({ name, state }) => [<Link onClick={() => select(node, name)}>{name}</Link>, describeState(state)]}
       />
@@ -199,7 +199,7 @@ function Tables({ source, host }: { source: Source; host: string }) {
         items={rows}
         limit={6}
         columns={columns}
-        row={(row) => row.map((it, n) => (["name", "key"].includes(columns[n] ?? "") ? <Name name={it} /> : it))}
+        row={(row) => row.map((cell, n) => (["name", "key"].includes(columns[n] ?? "") ? <Name name={cell} /> : cell))}
       />
       <Notes
         lines={[

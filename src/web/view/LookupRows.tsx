@@ -19,27 +19,27 @@ const EFFECTS: Record<LookupRow["effect"], [string, string]> = {
 
 /** `source` is the run that has the failures. Without it, the rows list failures that are gone. */
 export function LookupRows({ rows, source }: { rows: LookupRow[]; source?: Source }) {
-  const row = (it: LookupRow) => {
-    const names = it.names.length < it.name_count ? it.names.slice(0, SAMPLE) : it.names;
+  const row = (group: LookupRow) => {
+    const names = group.names.length < group.name_count ? group.names.slice(0, SAMPLE) : group.names;
     return [
       <div class="loss">
-        <b>{it.who}</b>{" "}
-        <span class={!source ? "pass" : it.effect === "slow" ? "inconclusive" : "fail"}>
-          {EFFECTS[it.effect][source ? 0 : 1]}
+        <b>{group.who}</b>{" "}
+        <span class={!source ? "pass" : group.effect === "slow" ? "inconclusive" : "fail"}>
+          {EFFECTS[group.effect][source ? 0 : 1]}
         </span>{" "}
-        {it.pairs < it.hosts * it.name_count && "some of "}
+        {group.pairs < group.hosts * group.name_count && "some of "}
         {names.map((name, n) => (
           <Fragment key={name}>
             {n > 0 && ", "}
             <Name name={name} />
           </Fragment>
         ))}
-        {it.name_count > names.length && ` and ${grouped(it.name_count - names.length)} more`}
+        {group.name_count > names.length && ` and ${grouped(group.name_count - names.length)} more`}
         <div class="soft">
-          {plural(it.lookups, "lookup")} from <Moment at={it.from} /> to <Moment at={it.last.at} />
-          {source && recovery(it)}
+          {plural(group.lookups, "lookup")} from <Moment at={group.from} /> to <Moment at={group.last.at} />
+          {source && recovery(group)}
         </div>
-        {source && <Why source={source} failure={it.last} />}
+        {source && <Why source={source} failure={group.last} />}
       </div>,
     ];
   };

@@ -16,8 +16,8 @@ export function MessagesPanel({ run }: { run: ShownRun }) {
       <p class="tools">
         <select aria-label="Protocol" value={protocol.value} onChange={store(protocol)}>
           <option value="">all protocols</option>
-          {run.protocols.map((it) => (
-            <option key={it}>{it}</option>
+          {run.protocols.map((name) => (
+            <option key={name}>{name}</option>
           ))}
         </select>
         <Field
@@ -45,7 +45,7 @@ function Excerpt({ run: { source, picture } }: { run: ShownRun }) {
   const [at, current] = [settledTime.value, currentRows.value.at(-1)];
   if (!excerpt.value || at < excerpt.value.from || at > excerpt.value.until) return <Pending />;
   const { rows, from, until } = excerpt.value;
-  const chosen = rows.find((it) => (current ? compareRows(it, current) >= 0 : it.at >= at)) ?? rows.at(-1);
+  const chosen = rows.find((row) => (current ? compareRows(row, current) >= 0 : row.at >= at)) ?? rows.at(-1);
   const isFailedLookup = chosen?.kind === "lookup";
   const onChoose = (row: Row) => {
     seek(row.at);
@@ -83,7 +83,7 @@ function Packet({ source, row, sender }: { source: Source; row: Row; sender: Hos
   });
   if (!answer || isPending) return <Pending error={error} />;
   const { fields, drop } = answer;
-  const isLost = row.lost.some((it) => !it.host) && !row.taken.length;
+  const isLost = row.lost.some((loss) => !loss.host) && !row.taken.length;
   return (
     <section class="fields">
       <p class="tools">

@@ -65,9 +65,9 @@ export function Player({ picture }: { picture: Picture }) {
             eventsPerFrame.value = Number(event.currentTarget.value);
           }}
         >
-          {[1, 5, 25, 200].map((it) => (
-            <option key={it} value={it}>
-              {it}×
+          {[1, 5, 25, 200].map((speed) => (
+            <option key={speed} value={speed}>
+              {speed}×
             </option>
           ))}
         </select>
@@ -103,7 +103,7 @@ export function Packets({ picture, layout }: { picture: Picture; layout: MapLayo
     showMessages();
   };
   return currentRows.value
-    .filter((it) => it.label)
+    .filter((row) => row.label)
     .slice(-PACKETS_MAX)
     .map((row) => {
       const [from = -1] = shownBox(row.host);

@@ -41,7 +41,7 @@ function WholeRun({ run }: { run: ShownRun }) {
   const failedFirst = [...expectations.entries()].sort(
     ([, a], [, b]) => +(a.verdict === "pass") - +(b.verdict === "pass"),
   );
-  const metric = (it: Metric) => [it.title, metricText(it)];
+  const metric = (measured: Metric) => [measured.title, metricText(measured)];
   return (
     <>
       <Introduction run={run} />
@@ -55,7 +55,7 @@ function WholeRun({ run }: { run: ShownRun }) {
         lines={[run.has_lookups && !run.lookup_problems.length && "None.", ...(run.before ? [] : run.lookup_caveats)]}
       />
       <h3>Metrics</h3>
-      <List items={metrics.filter((it) => it.is_key)} limit={20} row={metric} />
+      <List items={metrics.filter((measured) => measured.is_key)} limit={20} row={metric} />
       <Disclosure summary="All metrics">
         <List items={metrics} limit={100} row={metric} />
       </Disclosure>

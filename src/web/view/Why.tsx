@@ -24,12 +24,12 @@ function Explanation({ source, failure }: Props) {
       <p>
         <Moment at={answer.at} /> {answer.title}: {answer.detail}
       </p>
-      {answer.causes.map((it) => (
-        <p key={it}>
-          <b>{it}</b>
+      {answer.causes.map((cause) => (
+        <p key={cause}>
+          <b>{cause}</b>
         </p>
       ))}
-      <List items={answer.details} limit={4} row={(it) => it} />
+      <List items={answer.details} limit={4} row={(detail) => detail} />
       {answer.fix && (
         <p>
           {answer.fix[0]} <code>{answer.fix[1]}</code>

@@ -26,8 +26,8 @@ export const isModified = computed(
 /** Whether closing the page would lose the latest version of any file that the user has changed. */
 export const hasUnsavedWork = computed(() => {
   const { versions, index } = history.value;
-  const isKept = (text?: string) => Object.values(stored.value).some((it) => it.text === text);
-  const files = [...Map.groupBy(versions.slice(0, index + 1), (it) => it.file).values()];
+  const isKept = (text?: string) => Object.values(stored.value).some((version) => version.text === text);
+  const files = [...Map.groupBy(versions.slice(0, index + 1), (version) => version.file).values()];
   return isModified.value || files.some((all) => all.length > 1 && !isKept(all.at(-1)?.text));
 });
 /** Whether the file has changed on disk while the page has unsaved changes, or has become unreadable. */
@@ -125,7 +125,7 @@ export async function openVariant(
   const { versions, index } = history.value;
   const withoutSeed = (text = "") => text.replace(/^seed = \d+\n/m, "");
   const isLatest =
-    withoutSeed(versions.slice(0, index + 1).findLast((it) => it.file === file)?.text) === withoutSeed(text);
+    withoutSeed(versions.slice(0, index + 1).findLast((version) => version.file === file)?.text) === withoutSeed(text);
   const name = isLatest ? file : variantName(file, kind);
   // A new value of a setting replaces the old one.
   const all = "picks" in open ? [...(origin.variant?.picks ?? []), ...open.picks] : [];

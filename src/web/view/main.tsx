@@ -134,7 +134,7 @@ function Panels() {
 
 const focus = (...selectors: string[]) =>
   selectors
-    .map((it) => document.querySelector<HTMLElement>(it))
+    .map((selector) => document.querySelector<HTMLElement>(selector))
     .find(Boolean)
     ?.focus();
 

@@ -5,16 +5,16 @@ import { Why } from "./Why";
 import { VerdictWord } from "./widgets";
 
 /** Formats a metric so that no line break separates a number from its unit. */
-export const metricText = (it?: Metric) => it?.text?.replace(/(\d) /g, "$1\u00a0") ?? "not measured";
+export const metricText = (metric?: Metric) => metric?.text?.replace(/(\d) /g, "$1\u00a0") ?? "not measured";
 
 export function ExpectationRow({ run, index }: { run: ShownRun; index: number }) {
-  const it = run.outcome.expectations[index];
+  const expectation = run.outcome.expectations[index];
   return (
-    it && (
+    expectation && (
       <>
-        <VerdictWord verdict={it.verdict} /> {it.title}
-        <div class="soft">{it.detail}</div>
-        {it.at !== null && <Why source={run.source} failure={{ expectation: index }} />}
+        <VerdictWord verdict={expectation.verdict} /> {expectation.title}
+        <div class="soft">{expectation.detail}</div>
+        {expectation.at !== null && <Why source={run.source} failure={{ expectation: index }} />}
       </>
     )
   );

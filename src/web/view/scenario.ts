@@ -123,7 +123,7 @@ async function checkAndRun(current: Version, change: string, signal: AbortSignal
   const isShown = JSON.stringify(run.peek()?.source) === JSON.stringify(source);
   const result = isShown
     ? undefined
-    : await ask("run", { source, previous: previous?.source }, { signal, onProgress }).catch((it: Error) => it);
+    : await ask("run", { source, previous: previous?.source }, { signal, onProgress }).catch((error: Error) => error);
   if (signal.aborted) return;
   batch(() => {
     progress.value = undefined;

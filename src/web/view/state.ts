@@ -38,10 +38,10 @@ const keyOf = (node: MapNode) => [node.kind, parentOf(node), node.name].filter(B
 /** The selected node, the lanes of its hosts, the one selected host if any, and the target of actions. */
 export const selection = computed(() => {
   const picture = run.value?.picture;
-  const node = picture?.nodes.find((it) => keyOf(it) === selected.value?.node);
+  const node = picture?.nodes.find((candidate) => keyOf(candidate) === selected.value?.node);
   if (!picture || !node) return undefined;
   const members = node.kind === "hosts" ? lanesOf(picture, node) : [];
-  const lane = members.find((it) => sizeOf(node.hosts) === 1 || it.name === selected.value?.host);
+  const lane = members.find((member) => sizeOf(node.hosts) === 1 || member.name === selected.value?.host);
   const hosts: HostRanges = typeof lane?.host === "number" ? [[lane.host, lane.host + 1]] : node.hosts;
   return {
     node,

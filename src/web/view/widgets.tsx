@@ -45,10 +45,10 @@ export const Pending = ({ error }: { error?: string }) =>
 /** Paragraphs of secondary text, in which backticks enclose code. */
 export const Notes = ({ lines }: { lines: (string | false)[] }) =>
   lines.map(
-    (it) =>
-      it && (
-        <p key={it} class="soft">
-          {it.split("`").map((part, n) => (n % 2 ? <code key={n}>{part}</code> : part))}
+    (line) =>
+      line && (
+        <p key={line} class="soft">
+          {line.split("`").map((part, n) => (n % 2 ? <code key={n}>{part}</code> : part))}
         </p>
       ),
   );
@@ -91,8 +91,8 @@ export function List<T>({ items, limit = 10, columns, row }: ListProps<T>) {
           {columns && (
             <thead>
               <tr>
-                {columns.map((it) => (
-                  <th key={it}>{it}</th>
+                {columns.map((column) => (
+                  <th key={column}>{column}</th>
                 ))}
               </tr>
             </thead>
@@ -119,10 +119,10 @@ export const Events = ({ events, limit }: { events: TimedEvent[]; limit?: number
   <List
     items={events}
     limit={limit}
-    row={(it) => [
-      <Moment at={it.at} />,
+    row={(event) => [
+      <Moment at={event.at} />,
       <>
-        <b>{it.who}</b> {it.what}
+        <b>{event.who}</b> {event.what}
       </>,
     ]}
   />
