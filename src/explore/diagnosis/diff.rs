@@ -124,8 +124,8 @@ impl Diagnosis<'_> {
         let our_hosts = self.plan.hosts.iter().map(|host| &host.name);
         let has_same_hosts = plan.hosts.iter().map(|host| &host.name).eq(our_hosts);
         let their_focus = (!has_same_hosts).then(|| Focus::of(&theirs, at, &their_trace, &[]));
-        let theirs = moments(&their_trace, their_focus.as_ref().unwrap_or(&focus));
-        let rows = side_by_side(moments(&trace, &focus), theirs, &other);
+        let their_moments = moments(&their_trace, their_focus.as_ref().unwrap_or(&focus));
+        let rows = side_by_side(moments(&trace, &focus), their_moments, &other);
         Ok(RunDivergence { failure: self.failure.clone(), at, other, verdict, rows })
     }
 }
@@ -155,40 +155,61 @@ fn side_by_side(
     other: &ComparisonRun,
 ) -> Vec<[Option<Reason>; 2]> {
     let mut rows = Vec::from_iter(ours.iter().map(|moment| [Some(moment.reason.clone()), None]));
-    let mut left = Vec::from_iter(&theirs);
+    let mut unpaired = Vec::from_iter(&theirs);
     // Pair exact matches first, so that a missing fault is not paired with its next occurrence.
     // Only with a different seed may matching actions be arbitrarily far apart.
     let any = matches!(other, ComparisonRun::Seed(_)).then_some(u64::MAX);
     let distances = [0, SHIFT_MAX.0].into_iter().chain(any);
-    for (within, is_exact) in distances.flat_map(|within| [(within, true), (within, false)]) {
-        let key = |moment: &Moment| {
-            (moment.likeness.clone(), is_exact.then(|| moment.reason.description.clone()))
-        };
-        let mut open: SortedMap<_, VecDeque<OpenRow>> = SortedMap::new();
-        for (index, moment) in ours.iter().enumerate() {
-            if let [_, None] = rows[index] {
-                let row = OpenRow { index, at_ns: moment.reason.at.0 };
-                open.entry(key(moment)).or_default().push_back(row);
-            }
+    for within in distances {
+        for is_exact in [true, false] {
+            pair_up(&ours, &mut unpaired, Tolerance { within, is_exact }, &mut rows);
         }
-        left.retain(|moment @ Moment { reason, .. }| {
-            let Some(twins) = open.get_mut(&key(moment)) else { return true };
-            let at_ns = reason.at.0;
-            let too_early = twins.partition_point(|twin| twin.at_ns.saturating_add(within) < at_ns);
-            twins.drain(..too_early);
-            let Some(twin) = twins.front().filter(|twin| twin.at_ns.abs_diff(at_ns) <= within)
-            else {
-                return true;
-            };
-            rows[twin.index][1] = Some(reason.clone());
-            twins.pop_front();
-            false
-        });
     }
 
-    rows.extend(left.into_iter().map(|moment| [None, Some(moment.reason.clone())]));
+    rows.extend(unpaired.into_iter().map(|moment| [None, Some(moment.reason.clone())]));
     sort_by_key(&mut rows, |row| row.iter().flatten().next().map(|reason| reason.at));
     let first = rows.iter().position(|row| row.contains(&None));
     let first = first.or_else(|| rows.iter().position(|row| row[0] != row[1]));
     rows.split_off(first.map_or(rows.len(), |first| first.saturating_sub(1)))
+}
+
+/// How much two actions may differ and still share a row.
+struct Tolerance {
+    /// The largest difference in time, in nanoseconds.
+    within: u64,
+    /// Whether the descriptions must be equal, and not only alike.
+    is_exact: bool,
+}
+
+/// Moves each of the `unpaired` actions of the comparison run to the first open row that it matches.
+/// `rows` has one row for each of `ours`.
+fn pair_up(
+    ours: &[Moment],
+    unpaired: &mut Vec<&Moment>,
+    Tolerance { within, is_exact }: Tolerance,
+    rows: &mut [[Option<Reason>; 2]],
+) {
+    let key = |moment: &Moment| {
+        (moment.likeness.clone(), is_exact.then(|| moment.reason.description.clone()))
+    };
+    let mut open: SortedMap<_, VecDeque<OpenRow>> = SortedMap::new();
+    for (index, moment) in ours.iter().enumerate() {
+        if let [_, None] = rows[index] {
+            let row = OpenRow { index, at_ns: moment.reason.at.0 };
+            open.entry(key(moment)).or_default().push_back(row);
+        }
+    }
+    // Both lists are in the order of time, so a row that is too early stays so.
+    unpaired.retain(|moment @ Moment { reason, .. }| {
+        let Some(twins) = open.get_mut(&key(moment)) else { return true };
+        let at_ns = reason.at.0;
+        let too_early = twins.partition_point(|twin| twin.at_ns.saturating_add(within) < at_ns);
+        twins.drain(..too_early);
+        let Some(twin) = twins.front().filter(|twin| twin.at_ns.abs_diff(at_ns) <= within) else {
+            return true;
+        };
+        rows[twin.index][1] = Some(reason.clone());
+        twins.pop_front();
+        false
+    });
 }

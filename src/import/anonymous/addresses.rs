@@ -22,6 +22,9 @@ const PUBLIC: Range<u32> = 0x0B00..0x7F00;
 const BLOCKS_PER_OCTET: u32 = 256;
 
 /// A mapping of address blocks, which are identified by their first 16 bits.
+///
+/// Call `learn` for every address, then `settle`, and then `of`. An address that `settle` has not
+/// seen is hidden too, but may collide with another.
 #[derive(Default)]
 pub(super) struct Renumbering {
     /// The runs of consecutive /16 blocks that must be moved together. The key is the first block
@@ -47,6 +50,8 @@ impl Renumbering {
     pub(super) fn settle(&mut self) {
         let real = self.spans.iter().flat_map(|(&first, &span)| first..first + span);
         let mut used: SortedSet<u32> = real.collect();
+        // Private blocks fill the private ranges in order. Public blocks get a new first octet for
+        // each real one. What does not fit takes spare room from the top of the public range.
         let mut private = PRIVATE.into_iter().flatten();
         let mut public = SortedMap::new();
         let mut spare = PUBLIC.rev();
@@ -59,6 +64,7 @@ impl Renumbering {
             let room = if !Ipv4Addr::from(first << BLOCK_BITS).is_private() {
                 public.entry(first / BLOCKS_PER_OCTET).or_insert(next..PUBLIC.end).find(fits)
             } else if span == BLOCKS_PER_OCTET {
+                // No private range holds a /8, and searching for one would use up `private`.
                 None
             } else {
                 private.find(fits)

@@ -134,7 +134,8 @@ impl RunResult {
         metrics.into_iter().find(|metric| RECOVERY_TIME.parts(&metric.name).is_some())
     }
 
-    /// Returns whether `headline` is that of a storm, and no fault did harm at another time.
+    /// Returns whether `headline` is that of a storm that matters more than the costliest fault:
+    /// that fault is harmless, restarts many hosts itself, or hits a host during a planned storm.
     fn is_storm_the_main_event(&self, headline: &Headline) -> bool {
         let (Subject::Storm, Some((since, until))) = (headline.subject, headline.period) else {
             return false;

@@ -31,6 +31,9 @@ use winstorm_scenario::{
 };
 use winstorm_sim::same_program;
 
+/// The node to which a cause is attributed if it concerns no node in particular.
+const WHOLE_CLUSTER: NodeId = NodeId(1);
+
 /// The longest time from an administrator's request to its first effect on the group's owner.
 const REQUEST_TIME: SimDuration = SimDuration::from_secs(1);
 
@@ -157,7 +160,7 @@ impl Case<'_, '_> {
     fn resource_offline(&mut self, id: ResourceId) -> Option<Reported> {
         let Some(config) = resource(id, self.site, self.world) else {
             let summary = format!("A step has deleted {}.", name_of(id, self.site, self.world));
-            return self.event(NodeId(1), "cluster.resource-deleted", summary);
+            return self.event(WHOLE_CLUSTER, "cluster.resource-deleted", summary);
         };
         if self.state(id) == ResourceState::Online {
             return None;
@@ -198,9 +201,9 @@ impl Case<'_, '_> {
         } else if is(&metrics::RESOURCE_FAILURES) {
             self.failure(self.history.events().rfind(|event| event.failed().is_some())?)
         } else if is(&metrics::DETECT) {
-            self.slow_detection(NodeId(1), "The cluster is slow to detect a node failure")
+            self.slow_detection(WHOLE_CLUSTER, "The cluster is slow to detect a node failure")
         } else if is(&metrics::ARBITRATE) {
-            self.slow_arbitration(NodeId(1), "The quorum arbitration is slow")
+            self.slow_arbitration(WHOLE_CLUSTER, "The quorum arbitration is slow")
         } else if let Some(failover) = self.failover_that_exceeds(name) {
             self.outage(failover, None)
         } else {

@@ -3,6 +3,18 @@
 //!
 //! The layouts are undocumented and labels may be translated, so records are recognized by their
 //! values. Dates use the user's regional format and are ignored.
+//!
+//! A name with its suffix in brackets begins a record, which is either a row or a block. A row
+//! continues on the lines that start with an address, and a block also on lines with a label:
+//!
+//! ```text
+//! CORP    [1Ch] -D-A- 1f3 -I- 10.0.0.5 - 1/2/2026
+//!                             10.0.0.6
+//!
+//! Name       : FILES [20h]
+//! NodeType   : 1
+//! IP Address : 10.0.0.7
+//! ```
 
 use crate::facts::{Export, MachineRef, RecordFact};
 use crate::formats::text::fields;
@@ -32,6 +44,18 @@ const COUNTS_AND_TITLES: [&str; 14] = [
     "time stamp",
 ];
 
+/// Parts of the word "owner" in English, German, and French or Italian.
+const OWNER_WORDS: [&str; 3] = ["owner", "besitzer", "propri"];
+
+/// Parts of the words for the kinds of record, in several languages. The plain group comes last,
+/// because the names of special groups also contain "group".
+const KIND_WORDS: [(NameKind, &[&str]); 4] = [
+    (NameKind::Unique, &["unique", "eindeutig"]),
+    (NameKind::Multihomed, &["multi", "mehrfach"]),
+    (NameKind::InternetGroup, &["internet", "special", "domain", "domäne"]),
+    (NameKind::Group, &["group", "grup"]),
+];
+
 /// The parser state for `netsh wins server show` output.
 #[derive(Default)]
 pub(crate) struct WinsOutputParser {
@@ -56,7 +80,6 @@ impl WinsOutputParser {
             return self.begin(line, before, suffix, rest, export);
         }
         let lower = line.text.to_lowercase();
-        let is_title = starts_with_any(&lower, &COUNTS_AND_TITLES);
         if let Some((record, _)) = &mut self.open {
             let first = lower.split(['-', ' ', '\t']).find(|word| !word.is_empty()).map(address);
             match (first, lower.split_once(':')) {
@@ -70,30 +93,7 @@ impl WinsOutputParser {
                 _ => self.close(export),
             }
         }
-        let cells: Vec<&str> = lower.split(" -").map(str::trim).collect();
-        match cells[..] {
-            [_, other, ways] if contains_any(ways, &["pull", "push", "both"]) => {
-                let at = export.cite(line);
-                let place = export.wins_server(line, server)?;
-                let ways =
-                    (contains_any(ways, &["pull", "both"]), contains_any(ways, &["push", "both"]));
-                let partner = MachineRef::Address(address(other)?);
-                export.servers[place].partner(at, partner, ways).map(drop)
-            }
-            // A table row with a server's address beside its owner ID or a counter.
-            [number, other, _] | [other, number, _] if number.parse::<u32>().is_ok() => {
-                export.wins_server(line, Some(&MachineRef::Address(address(other)?))).map(drop)
-            }
-            _ if lower.starts_with("ip address") && addresses_in(&lower).next().is_some() => {
-                let place = export.wins_server(line, server)?;
-                export.servers[place].address = addresses_in(&lower).next();
-                Ok(())
-            }
-            _ if is_title || lower.contains(" = ") => {
-                Err(LineIssue::left_out("a heading or a counter"))
-            }
-            _ => Err("not a netsh command or a known line of netsh output".into()),
-        }
+        server_line(line, &lower, server, export)
     }
 
     /// Finishes the record currently being parsed, if any, and adds it to `export`.
@@ -131,6 +131,40 @@ impl WinsOutputParser {
     }
 }
 
+/// Parses a line that is not part of a record. `lower` is its text in lowercase.
+fn server_line(
+    line: ExportLine,
+    lower: &str,
+    server: Option<&MachineRef>,
+    export: &mut Export,
+) -> LineResult {
+    let cells: Vec<&str> = lower.split(" -").map(str::trim).collect();
+    match cells[..] {
+        // A row of `show partner`.
+        [_, other, ways] if contains_any(ways, &["pull", "push", "both"]) => {
+            let at = export.cite(line);
+            let place = export.wins_server(line, server)?;
+            let ways =
+                (contains_any(ways, &["pull", "both"]), contains_any(ways, &["push", "both"]));
+            let partner = MachineRef::Address(address(other)?);
+            export.servers[place].partner(at, partner, ways).map(drop)
+        }
+        // A table row with a server's address beside its owner ID or a counter.
+        [number, other, _] | [other, number, _] if number.parse::<u32>().is_ok() => {
+            export.wins_server(line, Some(&MachineRef::Address(address(other)?))).map(drop)
+        }
+        _ if lower.starts_with("ip address") && addresses_in(lower).next().is_some() => {
+            let place = export.wins_server(line, server)?;
+            export.servers[place].address = addresses_in(lower).next();
+            Ok(())
+        }
+        _ if starts_with_any(lower, &COUNTS_AND_TITLES) || lower.contains(" = ") => {
+            Err(LineIssue::left_out("a heading or a counter"))
+        }
+        _ => Err("not a netsh command or a known line of netsh output".into()),
+    }
+}
+
 /// Parses a table row such as `-D-A- 1f3 -U- 10.0.0.5 - date`. Cells are matched by position,
 /// because `A` and `D` are also valid versions.
 fn row(rest: &str, record: &mut RecordFact) -> LineResult {
@@ -161,16 +195,13 @@ fn row(rest: &str, record: &mut RecordFact) -> LineResult {
 }
 
 /// Parses one lower-case line of `show name` output.
+///
+/// Because the label may be translated, the shape of the value decides wherever it can. A counter or
+/// a scope may look like any other value, so those two must be ruled out by their labels first.
 fn field(page: CodePage, label: &str, value: &str, record: &mut RecordFact) -> LineResult {
-    let halves = value.split_once(' ').and_then(|(high, low)| fields::version(high, low, 16).ok());
-    let kinds: [(NameKind, &[&str]); 4] = [
-        (NameKind::Unique, &["unique", "eindeutig"]),
-        (NameKind::Multihomed, &["multi", "mehrfach"]),
-        (NameKind::InternetGroup, &["internet", "special", "domain", "domäne"]),
-        (NameKind::Group, &["group", "grup"]),
-    ];
+    let version = value.split_once(' ').and_then(|(high, low)| fields::version(high, low, 16).ok());
     if let Ok(address) = address(value) {
-        if contains_any(label, &["owner", "besitzer", "propri"]) {
+        if contains_any(label, &OWNER_WORDS) {
             record.owner = record.owner.or(Some(address));
         } else {
             record.addresses.push(address);
@@ -180,15 +211,16 @@ fn field(page: CodePage, label: &str, value: &str, record: &mut RecordFact) -> L
     } else if label.starts_with("scope") {
         record.scope = fields::scope(page, &value.to_uppercase())?;
     } else if let (Ok(bits), None) = (fields::two_bits(value), record.node_type) {
+        // Only the first small number counts: a later one may be a counter with an unknown label.
         record.node_type = Some(NodeType::from_bits(bits));
-    } else if halves.is_some() {
-        record.version = halves;
+    } else if version.is_some() {
+        record.version = version;
     } else if let Some(state) = fields::state_by_word(value) {
         record.state = state;
     } else if starts_with_any(value, &["stati", "dynami"]) {
         record.is_static = value.starts_with('s');
     } else {
-        let kind = kinds.iter().find(|(_, words)| contains_any(value, words));
+        let kind = KIND_WORDS.iter().find(|(_, words)| contains_any(value, words));
         record.kind = kind.ok_or("unknown record field")?.0;
     }
     Ok(())

@@ -67,33 +67,39 @@ pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Ne
 /// about it vacuous. A name that was observed in a real network is not a typo.
 pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     let observed = observed_names(builder);
-    let mut asked = SortedMap::new();
+    let mut looked_up = SortedMap::new();
     let mut counted = SortedMap::new();
     for NameReference { name, span, is_looked_up } in std::mem::take(builder.plan.parts.of_mut()) {
-        let places = if is_looked_up { &mut asked } else { &mut counted };
+        let places = if is_looked_up { &mut looked_up } else { &mut counted };
         if !observed.contains(&span) {
             places.entry(name).or_insert(span);
         }
     }
-    let holders = builder.plan.holders(&counted.keys().copied().collect());
+    warn_of_counted_names(builder, &counted);
+    warn_of_looked_up_names(builder, &looked_up);
+}
+
+/// Warns about unheld names whose owners a condition counts. `places` has each first mention.
+fn warn_of_counted_names(builder: &mut PlanBuilder<'_>, places: &SortedMap<NetbiosName, Span>) {
+    let holders = builder.plan.holders(&places.keys().copied().collect());
     for (name, _) in holders.into_iter().filter(|(_, who)| who.is_never_held()) {
         let near = nearest_held_name(&name, &builder.plan.held_names());
-        let message = format!("no host in this scenario ever owns `{}`", scenario_syntax(&name));
-        let warning = Diagnostic::new(counted[&name], message).suggest(near.as_deref());
+        let warning = never_owned(places[&name], &[name]).suggest(near.as_deref());
         builder.out.warn(warning.note("the number of its owners cannot be checked"));
     }
-    let names: SortedSet<NetbiosName> = asked.keys().copied().collect();
-    let holders = builder.plan.holders(&names);
+}
+
+/// Warns about unheld names that hosts look up. `places` has each first mention.
+fn warn_of_looked_up_names(builder: &mut PlanBuilder<'_>, places: &SortedMap<NetbiosName, Span>) {
+    let holders = builder.plan.holders(&places.keys().copied().collect());
     let unheld = holders.into_iter().filter(|(_, who)| who.is_never_held());
-    let in_order = SortedSet::from_iter(unheld.map(|(name, _)| (asked[&name], name)));
+    let in_order = SortedSet::from_iter(unheld.map(|(name, _)| (places[&name], name)));
     let held = if in_order.is_empty() { SortedSet::new() } else { builder.plan.held_names() };
     // Adjacent names in a list that have no near match share one warning.
     let mut lists: Vec<(Span, Vec<NetbiosName>)> = Vec::new();
     for (span, name) in in_order {
         if let Some(near) = nearest_held_name(&name, &held) {
-            let message =
-                format!("no host in this scenario ever owns `{}`", scenario_syntax(&name));
-            let warning = Diagnostic::new(span, message).suggest(Some(&near));
+            let warning = never_owned(span, &[name]).suggest(Some(&near));
             builder.out.warn(warning.note("every lookup of this name will fail"));
             continue;
         }
@@ -108,17 +114,8 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     for (span, names) in lists {
         let first = names[0];
         let these_names = if names.len() == 1 { "this name" } else { "these names" };
-        // Include the names in the message, so that it is not mistaken for the warning about
-        // another list.
-        let [one, last] = [first, names[names.len() - 1]].map(|name| scenario_syntax(&name));
-        let what = match names.len() {
-            1 => format!("`{one}`"),
-            2 => format!("`{one}` or `{last}`"),
-            count => format!("any of the {count} names `{one}` to `{last}`"),
-        };
-        let message = format!("no host in this scenario ever owns {what}");
         let warning =
-            Diagnostic::new(span, message).note(format!("every lookup of {these_names} will fail"));
+            never_owned(span, &names).note(format!("every lookup of {these_names} will fail"));
         builder.out.warn(match first.suffix() {
             Suffix::DOMAIN_CONTROLLERS => warning.hint(
                 "a host with `nbt.role = \"pdc\"` or `\"bdc\"` registers this name for its \
@@ -131,6 +128,19 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
             _ => warning,
         });
     }
+}
+
+/// Returns the warning about a list of `names`. It quotes them, so that it is not mistaken for the
+/// warning about another list.
+fn never_owned(span: Span, names: &[NetbiosName]) -> Diagnostic {
+    let first = scenario_syntax(&names[0]);
+    let last = scenario_syntax(&names[names.len() - 1]);
+    let what = match names.len() {
+        1 => format!("`{first}`"),
+        2 => format!("`{first}` or `{last}`"),
+        count => format!("any of the {count} names `{first}` to `{last}`"),
+    };
+    Diagnostic::new(span, format!("no host in this scenario ever owns {what}"))
 }
 
 /// Returns the locations of the names in the workloads that were observed in a real network.

@@ -4,6 +4,24 @@
 //! because an included file may not have been imported. They turn each statement into a comment
 //! where it stands, so the undo restores every level and keeps other edits. They are written in
 //! Perl, which every Debian system has, because a statement may span or share lines.
+//!
+//! A command runs the fragments of a [`Dialect`] on each file, in the order of its fields. Later
+//! fragments use the patterns that earlier ones define:
+//!
+//! | pattern | matches | defined by |
+//! |---|---|---|
+//! | `$set` | a statement up to the name of its option (dhcpd, dnsmasq) | `remove_wins` |
+//! | `$alias{codeN}` | the other names that the files give option N (dhcpd) | `remove_wins` |
+//! | `$comment` | a comment (Kea) | `includes` |
+//! | `$text` | a comment or a string (Kea) | `includes` |
+//! | `$context` | a `user-context` with its nested objects (Kea) | `remove_wins` |
+//! | `$entry` | an object that holds no other one, except in `$context` (Kea) | `remove_wins` |
+//!
+//! `A(*SKIP)(*F)|B` matches B anywhere but within A, which keeps edits out of comments and strings.
+//!
+//! Each edit leaves a `#winstorm` marker, which its `UNDO_` constant must match exactly. After a
+//! change, run `cargo xtask ci --only dhcp-checklist`: it applies and undoes the commands on
+//! generated configurations, and asks the real servers what they send.
 
 use super::{DhcpOption, Edit};
 use crate::retire::commands::{Script, Shell, sh};
