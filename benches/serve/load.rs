@@ -370,7 +370,8 @@ impl Load {
     fn retransmit(&mut self, now: Instant) -> io::Result<Vec<usize>> {
         let mut free = Vec::new();
         for index in 0..self.slots.len() {
-            let Some(mut request) = self.slots[index].request.take_if(|it| it.due <= now) else {
+            let Some(mut request) = self.slots[index].request.take_if(|request| request.due <= now)
+            else {
                 continue;
             };
             if request.tries < TRIES {

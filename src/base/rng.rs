@@ -317,7 +317,7 @@ mod tests {
     fn a_fork_changes_only_the_streams_of_its_own_factory() {
         let forked = RngFactory::with_fork(1, Fork::new(SimTime(5), 0));
         let mut streams =
-            [&forked, &RngFactory::new(1)].map(|it| it.stream("host/wins-2/challenge"));
+            [&forked, &RngFactory::new(1)].map(|factory| factory.stream("host/wins-2/challenge"));
         let mut draw = || streams.each_mut().map(RngStream::next_u64);
         assert!(forked.activate_fork(SimTime(4)).is_none());
         assert_eq!(draw(), [PINNED[0]; 2]);

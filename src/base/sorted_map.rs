@@ -781,7 +781,7 @@ mod tests {
                     ) if a >= b => (Bound::Included(b), Bound::Included(a)),
                     range => range,
                 };
-                let many = (key..key + 200).step_by(1 + usize::from(key % 3)).map(|it| (it, key));
+                let many = (key..key + 200).step_by(1 + usize::from(key % 3)).map(|new_key| (new_key, key));
                 match step {
                     0 => agree!(ours, model, |map| map.extend(many.clone())),
                     1 => agree!(ours, model, |map| map.extend(many.clone().rev())),
@@ -793,9 +793,9 @@ mod tests {
                     5 => agree!(ours, model, |map| {
                         Vec::from_iter((0..key % 100).map(|_| map.pop_first()))
                     }),
-                    6 => agree!(ours, model, |map| map.retain(|it, _| it / 100 != key / 100)),
+                    6 => agree!(ours, model, |map| map.retain(|stored_key, _| stored_key / 100 != key / 100)),
                     7 => agree!(ours, model, |map| {
-                        let is_wanted = |it: &u16, _: &mut u16| it % 128 >= key % 8;
+                        let is_wanted = |stored_key: &u16, _: &mut u16| stored_key % 128 >= key % 8;
                         Vec::from_iter(map.extract_if(range, is_wanted).take(key.into()))
                     }),
                     8 => agree!(ours, model, |map| {

@@ -299,7 +299,7 @@ mod tests {
         let all = ["d1-{1..3}", "d10-{1..3}", "d{1..9}", "{a,d}1", "d1-2", "e", "d2-{1..3}"];
         let index = PrefixIndex::new(&mut all.into_iter().enumerate());
         for key in all.into_iter().chain(["", "d1", "x"]) {
-            let expected = (0..all.len()).filter(|&it| may_overlap(all[it], key));
+            let expected = (0..all.len()).filter(|&index| may_overlap(all[index], key));
             assert_eq!(index.candidates(key), Vec::from_iter(expected), "{key}");
         }
     }

@@ -496,7 +496,7 @@ mod tests {
         }
         assert!(
             bandwidth("1MB/s").is_err()
-                && ["64Kb", "64kb", "64"].iter().all(|it| size(it).is_err())
+                && ["64Kb", "64kb", "64"].iter().all(|text| size(text).is_err())
         );
         assert_eq!(cidr("10.1.0.0/255.255.255.0"), cidr("10.1.0.0/24"));
         assert_eq!(cidr("10.1.0.0 255.255.0.0"), cidr("10.1.0.0/16"));

@@ -314,7 +314,8 @@ mod tests {
                 let names = (0..150).map(|number| format!("{number:03}"));
                 let expected = names.filter(|name| old_model.get(name) != model.get(name));
                 let found = old_map.unshared(&map).filter(|(_, old, new)| old != new);
-                prop_assert_eq!(Vec::from_iter(found.map(|it| it.0)), Vec::from_iter(expected));
+                let found = found.map(|(name, ..)| name);
+                prop_assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
             }
         }
     }

@@ -263,7 +263,8 @@ mod tests {
 
     /// Returns whether any of the scripts leaves a record with this name.
     fn stores(scripts: &[Vec<u8>], base: &str) -> bool {
-        let drivers: Vec<_> = scripts.iter().filter_map(|it| run(it, &OPERATIONS)).collect();
+        let drivers: Vec<_> =
+            scripts.iter().filter_map(|script| run(script, &OPERATIONS)).collect();
         drivers.iter().any(|driver| {
             let names = &driver.host.wins().expect("the server is installed").core().names;
             names.iter().any(|record| record.name.to_string().starts_with(base))

@@ -15,7 +15,7 @@ use winstorm_test_support::scaled;
 const TOLERANCE: f64 = 1.15;
 
 fn shipped(name: &str, overrides: &[&str]) -> Arc<Plan> {
-    let overrides = Vec::from_iter(overrides.iter().map(|it| it.to_string()));
+    let overrides = Vec::from_iter(overrides.iter().map(|setting| setting.to_string()));
     Arc::new(lab::file_plan(Path::new("scenarios").join(name), &overrides))
 }
 

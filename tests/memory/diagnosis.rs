@@ -20,7 +20,7 @@ fn the_explanation_of_a_large_run_costs_little_more_than_one_replay() {
     let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
     let why = diagnosis.quick().why().expect("the run can be repeated");
     let (bytes, allocations) = cost_since(start);
-    assert!(why.warnings.iter().any(|it| it.contains("not tried")), "{:?}", why.warnings);
+    assert!(why.warnings.iter().any(|warning| warning.contains("not tried")), "{:?}", why.warnings);
     assert!(bytes <= 2 * run_bytes, "{bytes} bytes, against {run_bytes} for the run");
     // The replay and its records take twice the run's allocations. A second replay would make it
     // three times, and so would formatting every line.

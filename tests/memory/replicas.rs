@@ -25,7 +25,10 @@ host."client-{{1..{clients}}}" = {{ on = "lan", boot = "1min..41min", nbt.server
     let (before, mut cost) = (counting::live(), (0, 0));
     let mut at_end = |world: &World| {
         let servers = world.hosts().iter().filter_map(|host| host.wins());
-        cost = (counting::live() - before, servers.map(|it| it.core().names.len() as i64).sum());
+        cost = (
+            counting::live() - before,
+            servers.map(|server| server.core().names.len() as i64).sum(),
+        );
     };
     run("replicas", &plan, RunOptions { at_end: Some(&mut at_end), ..RunOptions::default() })
         .expect("a run");

@@ -43,7 +43,8 @@ fn memory_does_not_grow_with_packets() {
     digest.capture("rounds", &mut file).expect("a capture");
     let seen = digest.finish();
     assert!(
-        seen.questions.len() == 30 && seen.questions.values().all(|it| it.times as usize == ROUNDS)
+        seen.questions.len() == 30
+            && seen.questions.values().all(|question| question.times as usize == ROUNDS)
     );
     let grown = file.live[ROUNDS - 1] - file.live[5];
     // The test harness allocates a little concurrently.

@@ -20,8 +20,8 @@ pub fn check_fields(plan: impl Into<Arc<Plan>>, expected: &[(&str, &str)]) {
     let mut tracer = |line: &TraceLine<'_>| {
         for event in line.packet_events {
             if let PacketEvent::Sent { header, payload, .. } = event {
-                let it = describe_packet(&plan, header, payload);
-                let kind = format!("{} {}", it.protocol, it.label);
+                let description = describe_packet(&plan, header, payload);
+                let kind = format!("{} {}", description.protocol, description.label);
                 first.entry(kind).or_insert_with(|| (*header, payload.clone()));
             }
         }

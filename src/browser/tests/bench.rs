@@ -80,7 +80,7 @@ impl Bench {
 
     /// Starts a host that is never a browser.
     pub(super) fn add_member(&mut self, version: BrowserVersion, role: DomainRole) -> &mut Bench {
-        self.add_with(version, role, |it| it.maintain_server_list = MaintainServerList::No)
+        self.add_with(version, role, |config| config.maintain_server_list = MaintainServerList::No)
     }
 
     pub(super) fn add_with(

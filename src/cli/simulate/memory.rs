@@ -173,9 +173,10 @@ mod tests {
         let mut files = Vec::new();
         let mut lowest_with = |more: &[(&'static str, &'static str)]| {
             files.extend_from_slice(more);
-            let read =
-                |path: &str| files.iter().rfind(|it| it.0 == path).map_or("", |it| it.1).into();
-            linux_capacity(&read).map(|it| it.bytes)
+            let read = |path: &str| {
+                files.iter().rfind(|file| file.0 == path).map_or("", |file| file.1).into()
+            };
+            linux_capacity(&read).map(|capacity| capacity.bytes)
         };
         assert_eq!(lowest_with(&[]), None);
         let unlimited = [

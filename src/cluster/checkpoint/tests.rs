@@ -38,7 +38,7 @@ impl Harness for Environment {
     type Event = ();
 
     fn handle_event(lab: &mut CheckpointLab, (): ()) {
-        lab.act(|it, cx| it.on_deadline(cx));
+        lab.act(|checkpoints, cx| checkpoints.on_deadline(cx));
     }
 
     fn deadline(&self) -> Option<(SimTime, ())> {
@@ -64,7 +64,7 @@ impl CheckpointLab {
 
     fn load(&mut self) {
         let listed = self.listed.clone();
-        self.act(|it, cx| it.load(listed, true, cx));
+        self.act(|checkpoints, cx| checkpoints.load(listed, true, cx));
     }
 
     fn act(&mut self, act: impl FnOnce(&mut Checkpoints, &mut Context<'_>)) {
@@ -89,7 +89,7 @@ impl CheckpointLab {
                     let next = self.listed.len() as u32 + 1;
                     self.listed.push(listed(next, "Software\\Added"));
                     self.load();
-                    self.act(|it, cx| it.proposed(number, Ok(()), cx));
+                    self.act(|checkpoints, cx| checkpoints.proposed(number, Ok(()), cx));
                 }
                 other => panic!("{other:?}"),
             }
@@ -98,7 +98,7 @@ impl CheckpointLab {
             match output {
                 ClusterOutput::Registry { ticket, action } => {
                     if let Some(reply) = self.keys.act(*ticket, action) {
-                        self.act(|it, cx| it.registry(*ticket, reply, cx));
+                        self.act(|checkpoints, cx| checkpoints.registry(*ticket, reply, cx));
                     }
                 }
                 ClusterOutput::Log(_) | ClusterOutput::Observe(_) => {}
@@ -109,7 +109,7 @@ impl CheckpointLab {
 
     fn signals(&mut self) {
         for ticket in self.keys.signals() {
-            self.act(|it, cx| it.registry(ticket, RegistryReply::Changed, cx));
+            self.act(|checkpoints, cx| checkpoints.registry(ticket, RegistryReply::Changed, cx));
         }
     }
 
@@ -156,7 +156,7 @@ impl CheckpointLab {
                 QuorumFileResult::Done
             }
         };
-        self.act(|it, cx| it.file_done(ticket, result, cx));
+        self.act(|checkpoints, cx| checkpoints.file_done(ticket, result, cx));
         true
     }
 
@@ -185,7 +185,7 @@ impl CheckpointLab {
     /// Starts the save that is due, leaving its write queued at the disk.
     fn begin_save(&mut self) {
         self.now = self.checkpoints.next_deadline().expect("a save");
-        self.act(|it, cx| it.on_deadline(cx));
+        self.act(|checkpoints, cx| checkpoints.on_deadline(cx));
         assert_eq!(self.disk.len(), 1);
     }
 
@@ -205,10 +205,10 @@ impl CheckpointLab {
 
     fn online_of(&mut self, resource: ResourceId) {
         let before = self.restored.len();
-        self.act(|it, cx| it.restore(resource, cx));
+        self.act(|checkpoints, cx| checkpoints.restore(resource, cx));
         while self.disk_step() {}
         assert_eq!(self.restored.len(), before + 1, "the resource waits for its keys for ever");
-        self.act(|it, cx| it.watch(resource, cx));
+        self.act(|checkpoints, cx| checkpoints.watch(resource, cx));
     }
 
     fn offline(&mut self, save: bool) {
@@ -217,7 +217,7 @@ impl CheckpointLab {
 
     fn offline_of(&mut self, resource: ResourceId, save: bool) {
         let before = self.saved.len();
-        self.act(|it, cx| it.close(resource, save, cx));
+        self.act(|checkpoints, cx| checkpoints.close(resource, save, cx));
         while self.disk_step() {}
         assert_eq!(self.saved.len(), before + 1, "the resource waits for its keys for ever");
     }
@@ -264,8 +264,8 @@ fn lab() -> CheckpointLab {
 fn the_four_conditions() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     lab.set("Software\\Added", 1);
-    lab.act(|it, cx| {
-        it.add(Proposer::Control(77), listed(1, "Software\\Added"), cx);
+    lab.act(|checkpoints, cx| {
+        checkpoints.add(Proposer::Control(77), listed(1, "Software\\Added"), cx);
     });
     lab.rest();
     assert_eq!((lab.saved_value(1), lab.answers.as_slice()), (Some(1), [(77, Ok(()))].as_slice()));
@@ -400,7 +400,7 @@ fn cut_at(profile: &ClusterProfile, save: u32, tear: Tear) -> ([u64; 2], Checkpo
         lab.fill(value);
         held = [held[1], lab.digest()];
         match value {
-            3 => lab.act(|it, cx| it.close(R, true, cx)),
+            3 => lab.act(|checkpoints, cx| checkpoints.close(R, true, cx)),
             _ => lab.begin_save(),
         }
         if value == save {
@@ -549,7 +549,7 @@ fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
             lab.act(|checkpoints, _| *checkpoints = Checkpoints::default());
             lab.load();
         }
-        lab.act(|it, cx| it.load(Vec::new(), false, cx));
+        lab.act(|checkpoints, cx| checkpoints.load(Vec::new(), false, cx));
         lab.rest();
         assert_eq!(lab.files.len(), left, "watches: {watches}, has saved: {has_saved}");
     }
@@ -558,7 +558,9 @@ fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
 #[test]
 fn a_key_that_is_not_there_cannot_be_added() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
-    lab.act(|it, cx| it.add(Proposer::Control(1), listed(1, "Software\\None"), cx));
+    lab.act(|checkpoints, cx| {
+        checkpoints.add(Proposer::Control(1), listed(1, "Software\\None"), cx)
+    });
     assert_eq!(lab.answers, [(1, Err(errors::FILE_NOT_FOUND))]);
 }
 
@@ -570,7 +572,7 @@ fn adding(online: bool) -> CheckpointLab {
         lab.online();
     }
     let added = listed(1, "Software\\Added");
-    lab.act(|it, cx| it.add(Proposer::Control(7), added, cx));
+    lab.act(|checkpoints, cx| checkpoints.add(Proposer::Control(7), added, cx));
     assert_eq!((lab.disk.len(), lab.answers.len()), (1, 0));
     lab
 }
@@ -625,7 +627,7 @@ fn whatever_happens_while_online_the_last_state_is_saved() {
                 3 => {
                     if let Some(due) = lab.checkpoints.next_deadline() {
                         lab.now = lab.now.max(due);
-                        lab.act(|it, cx| it.on_deadline(cx));
+                        lab.act(|checkpoints, cx| checkpoints.on_deadline(cx));
                     }
                 }
                 4 if online => {

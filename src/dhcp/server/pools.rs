@@ -88,7 +88,10 @@ mod tests {
         });
         let pools = Pools::new(&scopes);
         for at in (0..=255).map(address) {
-            assert_eq!(pools.scope_of(at), scopes.iter().position(|it| it.subnet.contains(at)));
+            assert_eq!(
+                pools.scope_of(at),
+                scopes.iter().position(|scope| scope.subnet.contains(at))
+            );
         }
     }
 }

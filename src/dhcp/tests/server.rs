@@ -304,7 +304,8 @@ fn changed_options_keep_the_leases_and_withdraw_the_offers() {
     let server = bench.server.as_mut().expect("it runs");
     server.change_options(&change, Some(ScopeSubnet::new(near(0), 24)));
     let scopes = server.config().scopes.iter();
-    let servers = scopes.map(|it| it.options.addresses(OptionCode::NetBiosNameServers).count());
+    let servers =
+        scopes.map(|scope| scope.options.addresses(OptionCode::NetBiosNameServers).count());
     assert_eq!(Vec::from_iter(servers), [0, 2], "the other scope keeps the server's value");
     assert_eq!(lease(&mut bench, 3), offer.yours);
     assert_eq!(bench.last(MessageType::Ack).options.get(OptionCode::NetBiosNameServers), None);

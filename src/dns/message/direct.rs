@@ -221,7 +221,7 @@ mod tests {
     #[test]
     fn the_messages_of_an_ordinary_client_need_no_library() {
         let addresses = vec![Ipv4Addr::new(10, 0, 0, 1)];
-        let answers = [addresses.clone(), Vec::new()].map(|it| DnsAnswer::of(it, 60));
+        let answers = [addresses.clone(), Vec::new()].map(|addresses| DnsAnswer::of(addresses, 60));
         let others = [DnsBody::Query, DnsBody::Update(addresses, 60), DnsBody::Updated(Refused)];
         for body in answers.map(DnsBody::Answer).into_iter().chain(others) {
             let message = DnsMessage { id: 7, name: "erp.corp.example".parse().unwrap(), body };

@@ -72,9 +72,10 @@ mod tests {
         for step in 1..8 {
             let mut cursor = ActiveIntervals::new(&intervals, SimDuration(1));
             for now in (0..35).step_by(step).flat_map(|now| [now, now]) {
-                let contains =
-                    |&it: &usize| (intervals[it].0.0..=intervals[it].1.0 + 1).contains(&now);
-                let found = sorted_by_key(cursor.advance_to(SimTime(now)), |it| *it);
+                let contains = |&index: &usize| {
+                    (intervals[index].0.0..=intervals[index].1.0 + 1).contains(&now)
+                };
+                let found = sorted_by_key(cursor.advance_to(SimTime(now)), |index| *index);
                 assert_eq!(found, Vec::from_iter((0..intervals.len()).filter(contains)));
             }
         }

@@ -400,14 +400,15 @@ mod tests {
                 };
                 let mut all = Vec::from_iter(table.with_slots());
                 all.sort_by_key(|(slot, record)| (record.stamp, *slot));
-                let due = all.iter().map(|it| it.1.clone()).filter(|it| it.stamp.0 <= wall);
-                prop_assert!(table.expired(None, WallTime(wall)).map(|it| it.1).eq(due));
+                let due = all.iter().map(|entry| entry.1.clone()).filter(|record| record.stamp.0 <= wall);
+                prop_assert!(table.expired(None, WallTime(wall)).map(|entry| entry.1).eq(due));
                 all.sort_by_key(|(slot, record)| (record.version, *slot));
                 for owner in [1, 2].map(|n| Owner(host(n))) {
-                    let owned = all.iter().map(|it| it.1.clone()).filter(|it| it.owner == owner);
+                    let records = all.iter().map(|(_, record)| record.clone());
+                    let owned = records.filter(|record| record.owner == owner);
                     prop_assert!(table.of_owner(owner, VersionId::ALL).eq(owned.clone()));
                     for state in STATES {
-                        let count = owned.clone().filter(|it| it.state == state).count();
+                        let count = owned.clone().filter(|record| record.state == state).count();
                         prop_assert_eq!(table.count_of(owner, state), count);
                     }
                 }
@@ -437,7 +438,8 @@ mod tests {
             } else {
                 table.put(record);
             }
-            let scanned = table.iter().filter(|it| it.name.suffix() == Suffix::DOMAIN_MASTER);
+            let scanned =
+                table.iter().filter(|record| record.name.suffix() == Suffix::DOMAIN_MASTER);
             assert!(table.domain_masters().eq(scanned));
         }
     }

@@ -5,7 +5,8 @@ use super::*;
 #[test]
 fn the_first_change_makes_a_hive_dirty() {
     let mut registry = Registry::with_hives();
-    let [system, software] = ["system", "Software"].map(|it| registry.hive(it).expect("mounted"));
+    let [system, software] =
+        ["system", "Software"].map(|name| registry.hive(name).expect("mounted"));
     assert_eq!(registry.mounted().collect::<Vec<_>>(), [system, software]);
     assert!(!registry.has_dirtied());
     let key = path(r"System\CurrentControlSet\Services\Wins");

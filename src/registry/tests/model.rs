@@ -110,7 +110,8 @@ impl Model {
 fn flat(key: &RegKey, path: &[String], out: &mut SortedMap<Vec<String>, ModelKey>) {
     for (name, key) in key.keys() {
         let path = [path, &[name.to_uppercase()]].concat();
-        let entry = |(name, it): (&str, &Value)| (name.to_uppercase(), (name.into(), it.clone()));
+        let entry =
+            |(name, value): (&str, &Value)| (name.to_uppercase(), (name.into(), value.clone()));
         let values = key.values().map(entry);
         let model = ModelKey { spelling: name.to_string(), values: values.collect() };
         let twice = out.insert(path.clone(), model);

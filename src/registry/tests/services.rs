@@ -83,7 +83,8 @@ fn wins_reads_what_an_administrator_wrote() {
     };
     assert_eq!(settings.push_to.into_iter().collect::<Vec<_>>(), [(address(2), partner)]);
     let key = r"System\CurrentControlSet\Services\Wins";
-    let errors = parsed.diagnostics.iter().map(|it| it.to_string().replace(key, "KEY"));
+    let errors =
+        parsed.diagnostics.iter().map(|diagnostic| diagnostic.to_string().replace(key, "KEY"));
     let expected = [
         "`VerifyInterval` of key `KEY\\Parameters` is the string `soon`; expected a REG_DWORD",
         "`SpTime` of key `KEY\\Partners\\Pull\\10.1.0.2` is the string `25:00:00`; expected a \

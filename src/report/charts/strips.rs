@@ -239,7 +239,8 @@ mod tests {
         let mut out = Vec::new();
         draw(&mut out, &chart);
         assert!(
-            out.iter().any(|it| matches!(it, Shape::Dot { colour: own, .. } if *own == colour(1)))
+            out.iter()
+                .any(|shape| matches!(shape, Shape::Dot { colour: own, .. } if *own == colour(1)))
         );
     }
 

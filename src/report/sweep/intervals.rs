@@ -206,8 +206,8 @@ mod tests {
     #[test]
     fn median_intervals_have_the_ranks_of_the_sign_test() {
         let interval = |n: u32| {
-            let sample = Sample::new((1..=n).map(|it| Bounds::exact(it.into()))).unwrap();
-            sample.median_interval().map(|it| (it.low, it.high))
+            let sample = Sample::new((1..=n).map(|value| Bounds::exact(value.into()))).unwrap();
+            sample.median_interval().map(|interval| (interval.low, interval.high))
         };
         assert_eq!(
             [1, MEDIAN_VALUES_MIN as u32 - 1].map(interval),
@@ -235,7 +235,9 @@ mod tests {
         assert_eq!(rate(20, 20).describe_interval(), "83 to 100 %");
         assert_eq!((rate(1, 1).interval, Rate::new(0, 0)), (Err(NoInterval::TooFewRuns), None));
         // Both examples are from Newcombe's papers of 1998.
-        let digits = |rate: Rate| rate.interval.map(|it| format!("{:.2} {:.2}", it.low, it.high));
+        let digits = |rate: Rate| {
+            rate.interval.map(|interval| format!("{:.2} {:.2}", interval.low, interval.high))
+        };
         assert_eq!(digits(rate(81, 263)).unwrap(), "25.53 36.62");
         assert_eq!(digits(rate(56, 70).minus(rate(48, 80))).unwrap(), "5.24 33.39");
     }

@@ -89,10 +89,11 @@ mod tests {
                 Vec::from_iter((0..count).map(|_| [8; 2].map(|n| random.below(n) as usize)));
             for (removed, is_dead_end) in dead_ends(&edges, &has_hosts).into_iter().enumerate() {
                 let mut islands = UnionFind::new(8);
-                for (_, &[a, b]) in edges.iter().enumerate().filter(|it| it.0 != removed) {
+                for (_, &[a, b]) in edges.iter().enumerate().filter(|edge| edge.0 != removed) {
                     islands.union(a, b);
                 }
-                let is_empty = |end| !(0..8).any(|it| has_hosts[it] && islands.equiv(it, end));
+                let is_empty =
+                    |end| !(0..8).any(|node| has_hosts[node] && islands.equiv(node, end));
                 assert_eq!(is_dead_end, edges[removed].into_iter().any(is_empty), "{edges:?}");
             }
         }

@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn a_harmful_fault_ranks_before_an_earlier_harmless_one() {
         let result = run(&[(10.0, 20.0), (30.0, 40.0), (50.0, 60.0)], &[(30, 33), (55, 90)]);
-        assert_eq!(Vec::from_iter(result.faults_by_cost().iter().map(|it| it.0)), [2, 1, 0]);
+        assert_eq!(Vec::from_iter(result.faults_by_cost().iter().map(|entry| entry.0)), [2, 1, 0]);
         assert_eq!(result.main_fault(), 2);
     }
 

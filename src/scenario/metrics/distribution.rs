@@ -317,7 +317,8 @@ mod tests {
                 model.record(value).unwrap();
             }
             assert_eq!(matches!(all.values, Values::Listed(_)), count <= LISTED_MAX);
-            let quantiles = [0.5, 0.9, 0.99].map(|it| all.seconds(model.value_at_quantile(it)));
+            let quantiles =
+                [0.5, 0.9, 0.99].map(|quantile| all.seconds(model.value_at_quantile(quantile)));
             assert_eq!(all.summary().unwrap().figures[1..4], quantiles);
             assert_eq!(all.values.cumulative(), Values::Counted(Box::new(model)).cumulative());
         }
@@ -326,8 +327,8 @@ mod tests {
     #[test]
     fn mean_and_deviation_are_those_of_the_values_however_large() {
         for base in [0, 400 * 86_400_000_000] {
-            let it = of(&[2, 4, 4, 4, 5, 5, 7, 9].map(|us| base + us));
-            assert_eq!((it.mean, it.deviation), ((base + 5) as f64 * 1e-6, 2e-6));
+            let summary = of(&[2, 4, 4, 4, 5, 5, 7, 9].map(|us| base + us));
+            assert_eq!((summary.mean, summary.deviation), ((base + 5) as f64 * 1e-6, 2e-6));
         }
         let two = of(&[1, 2]);
         assert_eq!((two.mean, two.deviation), (1.5 * 1e-6, 0.5 * 1e-6));

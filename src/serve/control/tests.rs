@@ -150,7 +150,10 @@ fn refused_requests_change_nothing() {
         ),
     ] {
         let response = ask(&mut server, request);
-        assert!(response["refused"].as_str().is_some_and(|it| it.contains(why)), "{response}");
+        assert!(
+            response["refused"].as_str().is_some_and(|reason| reason.contains(why)),
+            "{response}"
+        );
     }
     assert_eq!(list(&mut server, json!({})), before);
 }
@@ -201,7 +204,7 @@ fn a_restore_renumbers_owned_records_and_raises_other_owners_last() {
     ask(&mut server, json!({ "command": "restore-end", "owners": owners }));
     assert_eq!(server.wins().core().names.maximum(other).0, 7);
     let versions =
-        Vec::from_iter(list(&mut server, json!({})).iter().map(|it| it["version"].clone()));
+        Vec::from_iter(list(&mut server, json!({})).iter().map(|record| record["version"].clone()));
     assert_eq!(versions, [VERSION_JUMP + 52, VERSION_JUMP + 51, 9]);
     assert_eq!(restore(&mut server, &records)["ok"]["restored"], 0);
     assert_eq!(restore(&mut server, &[record("SUPERSEDED", OTHER, 6)])["ok"]["restored"], 0);

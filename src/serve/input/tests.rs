@@ -181,7 +181,7 @@ fn the_host_registers_its_names_with_its_own_server_and_refuses_others() {
     assert_eq!(fixture.seen.codes(), [Rcode::Active]);
     let own = NetbiosName::new("OURSRV", Suffix::SERVER).expect("a name");
     let names = &fixture.host.wins().expect("it runs").core().names;
-    assert!(names.get(&own, &ScopeId::none()).is_some_and(|it| it.is_active()));
+    assert!(names.get(&own, &ScopeId::none()).is_some_and(|record| record.is_active()));
     let mut status = Vec::new();
     let any = NetbiosName::ANY;
     compose::node_status_request(9, &any, &ScopeId::none(), false, &mut status);
@@ -228,7 +228,7 @@ fn a_refused_claim_names_the_holder_and_node_status_invents_no_adapter() {
     let (_, answer) = fixture.seen.sent.pop().expect("an answer, also to the broadcast bit");
     let packet = NamePacket::decode(&answer).expect("a packet");
     let status = packet.answer.expect("a record").node_status().expect("a table");
-    assert_eq!(status.statistics().map(|it| it.unit_id), Some([0; 6]));
+    assert_eq!(status.statistics().map(|statistics| statistics.unit_id), Some([0; 6]));
 }
 
 #[test]
@@ -272,8 +272,8 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
         let datagram = |bytes| HostInput::Datagram { from: CLIENT, bytes };
         let written = bytes.clone();
         change(n, &mut bytes);
-        let [recorded, delivered] =
-            [&written, &bytes].map(|it| if it.is_empty() { input } else { datagram(it) });
+        let [recorded, delivered] = [&written, &bytes]
+            .map(|payload| if payload.is_empty() { input } else { datagram(payload) });
         feed(&mut host, delivered, now, &mut effects);
         recorder.input(&recorded, now, host.digest());
         if delivered == HostInput::Commit {
@@ -325,7 +325,11 @@ fn every_changed_byte_of_a_recording_is_noticed() {
         std::fs::write(&path, &changed).expect("written");
         let replayed = Recording::read(&path).and_then(replay);
         let is_accepted = |verdict| matches!(verdict, ReplayVerdict::Same | ReplayVerdict::CutOff);
-        assert!(!replayed.is_ok_and(|it| is_accepted(it.verdict)), "byte {at} of {}", whole.len());
+        assert!(
+            !replayed.is_ok_and(|replay| is_accepted(replay.verdict)),
+            "byte {at} of {}",
+            whole.len()
+        );
     }
 }
 
@@ -334,7 +338,8 @@ fn a_corrupt_length_is_not_mistaken_for_a_truncated_recording() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = record(folder.path(), |_, _| {});
     let (whole, last) = (std::fs::read(&path).expect("the recording"), registration("HOST-29"));
-    let at = whole.windows(last.len()).position(|it| it == last).expect("the last datagram");
+    let at =
+        whole.windows(last.len()).position(|window| window == last).expect("the last datagram");
     let verdict = |bytes: &[u8]| {
         std::fs::write(&path, bytes).expect("written");
         Recording::read(&path).and_then(replay).map(|replayed| replayed.verdict)

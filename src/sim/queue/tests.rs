@@ -60,7 +60,7 @@ impl Chaos {
     }
 
     fn when(&mut self, now: SimTime) -> SimTime {
-        let scale = self.pick(|it| &it.scales);
+        let scale = self.pick(|world| &world.scales);
         let delay = self.draw(1 << scale);
         let delay = if self.clump { delay >> (scale / 2) << (scale / 2) } else { delay };
         match self.draw(40) {
@@ -76,9 +76,9 @@ impl Chaos {
         let now = kernel.now();
         match self.draw(12) {
             0..=3 => _ = kernel.schedule(self.when(now), actor, 1),
-            4..=5 => _ = kernel.schedule_on(self.pick(|it| &it.channels), actor, 2),
-            6..=8 => kernel.arm(self.pick(|it| &it.timers), self.when(now)),
-            9..=10 => kernel.cancel(self.pick(|it| &it.timers)),
+            4..=5 => _ = kernel.schedule_on(self.pick(|world| &world.channels), actor, 2),
+            6..=8 => kernel.arm(self.pick(|world| &world.timers), self.when(now)),
+            9..=10 => kernel.cancel(self.pick(|world| &world.timers)),
             _ => kernel.fold(self.state),
         }
     }
@@ -111,7 +111,7 @@ fn chaos_on<Q: Queue>(mut world: Chaos, peek: bool) -> (Vec<Dispatched>, Vec<u64
         if peek {
             seen.push(kernel.next_time().map_or(1, |time| time.0));
         }
-        let scale = world.pick(|it| &it.scales);
+        let scale = world.pick(|world| &world.scales);
         let end = kernel.now() + SimDuration(world.draw(1 << scale));
         kernel.run_observed(end, u64::MAX, &mut world, &mut log);
         seen.push(kernel.pending() as u64);

@@ -79,7 +79,8 @@ fn a_suspended_partner_shows_its_last_success_and_the_pull_that_will_take_place(
         &["suspended until 05:30:", "4 pulls in a row"],
     );
     assert_eq!(after["tables"]["replication partners"][0]["status"], "ok");
-    let [behind, current] = [during, after].map(|it| it["tables"]["owner-version maps"][1].clone());
+    let [behind, current] =
+        [during, after].map(|state| state["tables"]["owner-version maps"][1].clone());
     assert_eq!([&behind["owner"], &current["owner"]], ["w1", "w1"]);
     assert_ne!(behind["highest version"], current["highest version"]);
 }
@@ -174,11 +175,12 @@ fn the_history_of_a_name_covers_servers_and_caches() {
 fn a_history_can_be_narrowed_by_suffix_domain_host_and_time() {
     let changes = |options: &[&str]| {
         let json = show(0, OFFICE, &[options, &["--format", "json"]].concat()).json();
-        let line =
-            |it: &serde_json::Value| format!("{} {}", it["name"], it["change"]).replace('"', "");
+        let line = |change: &serde_json::Value| {
+            format!("{} {}", change["name"], change["change"]).replace('"', "")
+        };
         Vec::from_iter(json["changes"].as_array().expect("a list").iter().map(line))
     };
-    assert!(changes(&["--name", "FILES#20"]).iter().all(|it| it.starts_with("FILES<20> ")));
+    assert!(changes(&["--name", "FILES#20"]).iter().all(|line| line.starts_with("FILES<20> ")));
     assert_eq!(changes(&["--name", "files.lab.example"]), ["files.lab.example set"]);
     let cached = changes(&["--name", "files", "--host", "old", "--at", "17min"]);
     assert_eq!(cached, ["FILES<20> set", "FILES<20> expired"]);

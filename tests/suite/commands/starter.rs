@@ -87,15 +87,18 @@ fn every_template_passes_without_warnings_and_each_expectation_can_fail() {
         for seed in 2..sized(30, 5) {
             let result = run_plan(&plan, RunOptions { seed: Some(seed), ..RunOptions::default() });
             assert!(
-                result.expectations.iter().all(|it| it.verdict == Verdict::Pass),
+                result.expectations.iter().all(|expectation| expectation.verdict == Verdict::Pass),
                 "{name} {seed}"
             );
         }
-        let mut never_failed = Vec::from_iter(plan.expects.iter().map(|it| it.name.clone()));
+        let mut never_failed =
+            Vec::from_iter(plan.expects.iter().map(|expectation| expectation.name.clone()));
         for overrides in breakages {
             let results = run_plan(&plan_of(&file, overrides), RunOptions::default()).expectations;
             never_failed.retain(|name| {
-                !results.iter().any(|it| it.name == *name && it.verdict == Verdict::Fail)
+                !results.iter().any(|expectation| {
+                    expectation.name == *name && expectation.verdict == Verdict::Fail
+                })
             });
         }
         assert_eq!(never_failed, [""; 0], "{name}");
@@ -155,9 +158,11 @@ fn every_command_has_a_manual_page() {
     let folder = temp_dir();
     run_in(folder.path(), 0, &["manpages", "man1"]);
     let help = expect_code(0, &["--help"]).stdout;
-    let list = help.lines().skip_while(|line| *line != "Commands:").take_while(|it| !it.is_empty());
+    let list =
+        help.lines().skip_while(|line| *line != "Commands:").take_while(|line| !line.is_empty());
     let commands = list.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-    for command in commands.filter(|it| !["", "help"].contains(it)).chain(["serve-wins"]) {
+    for command in commands.filter(|command| !["", "help"].contains(command)).chain(["serve-wins"])
+    {
         let page = read_file(folder.path().join(format!("man1/winstorm-{command}.1")));
         assert_contains(&page, &[".SH SYNOPSIS"]);
     }

@@ -36,12 +36,19 @@ fn both_traces_conform_to_their_formats() {
     let all =
         |key: &'static str| events.iter().flat_map(move |event| event[key].as_array()).flatten();
     documented(&events);
-    let sent: SortedSet<_> = all("sends").map(|it| it["message"].as_u64()).collect();
-    assert!(all("takes").chain(all("loses")).all(|it| sent.contains(&it["message"].as_u64())));
-    assert!(all("sends").any(|it| it["says"] == "a positive response (FILES<20> is at 10.1.0.50)"));
-    assert!(all("incidents").any(|it| it["by"] == "wins-a" && it["says"] == "loses power"));
+    let sent: SortedSet<_> = all("sends").map(|event| event["message"].as_u64()).collect();
+    assert!(
+        all("takes").chain(all("loses")).all(|event| sent.contains(&event["message"].as_u64()))
+    );
+    assert!(
+        all("sends")
+            .any(|event| event["says"] == "a positive response (FILES<20> is at 10.1.0.50)")
+    );
+    assert!(
+        all("incidents").any(|event| event["by"] == "wins-a" && event["says"] == "loses power")
+    );
     let transactions: SortedSet<_> =
-        all("sends").filter_map(|it| it["transaction"].as_str()).collect();
+        all("sends").filter_map(|event| event["transaction"].as_str()).collect();
     let trace: Value = serde_json::from_str(&read("trace.perfetto.json")).expect("JSON");
     fit_for_perfetto(
         trace["traceEvents"].as_array().expect("events"),
@@ -79,8 +86,8 @@ fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
         assert!(pairs.all(|((at, length), next)| at + length <= *next), "overlap");
     }
     let names: SortedMap<_, _> = of("M")
-        .filter(|it| it["name"] == "thread_name")
-        .map(|it| (track(it), &it["args"]["name"]))
+        .filter(|event| event["name"] == "thread_name")
+        .map(|event| (track(event), &event["args"]["name"]))
         .collect();
     assert!(tracks.keys().eq(names.keys()), "every track has a name");
     for host in lab::plan(lab::SITES).hosts.iter() {
@@ -96,7 +103,10 @@ fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
         "from the start of the run"
     );
     assert_eq!(
-        (of("s").map(|it| it["id"].as_u64()).collect::<SortedSet<_>>().len(), of("f").count()),
+        (
+            of("s").map(|event| event["id"].as_u64()).collect::<SortedSet<_>>().len(),
+            of("f").count()
+        ),
         (taken, taken)
     );
     for (start, finish) in of("s").zip(of("f")) {
@@ -146,7 +156,7 @@ fn packets_of_every_protocol_are_described_and_tracing_changes_nothing() {
         "connect",
     ];
     assert!(
-        wanted.iter().all(|it| labels.contains(*it)) && !labels.contains("unknown"),
+        wanted.iter().all(|label| labels.contains(*label)) && !labels.contains("unknown"),
         "{labels:?}"
     );
 }
@@ -170,7 +180,7 @@ fn lanes_show_host_state_failover_and_owners_by_name() {
     assert!(lane(&sites, "client-n1").starts_with("off; booting; on; failed over to wins-b"));
     let group = lane(&shipped("cluster/crash-loses-last-change"), "group \"count\"");
     assert!(
-        ["; on node-1", "; no owner", "; on node-2"].iter().all(|it| group.contains(it)),
+        ["; on node-1", "; no owner", "; on node-2"].iter().all(|text| group.contains(text)),
         "{group}"
     );
 }

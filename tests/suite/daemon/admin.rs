@@ -134,7 +134,11 @@ fn an_export_carries_a_database_to_a_new_file_and_partners_keep_up() {
     let export = folders[0].path().join("export");
     let records = |folder| {
         let mut records = admin(0, folder, "list PC-* --format json").json()["records"].take();
-        records.as_array_mut().unwrap().iter_mut().for_each(|it| it["version"] = Value::Null);
+        records
+            .as_array_mut()
+            .unwrap()
+            .iter_mut()
+            .for_each(|record| record["version"] = Value::Null);
         records
     };
     let before = records(&folders[0]);

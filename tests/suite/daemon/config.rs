@@ -183,7 +183,8 @@ fn files_are_private_whatever_the_umask_and_their_earlier_mode() {
     let backup = folder.path().join("copy");
     let options = ["--backup", arg(&backup)];
     let files = || {
-        let paths = fs::read_dir(folder.path()).expect("a folder").flatten().map(|it| it.path());
+        let paths =
+            fs::read_dir(folder.path()).expect("a folder").flatten().map(|entry| entry.path());
         Vec::from_iter(paths.filter(|path| path.is_file()))
     };
     for _ in 0..2 {
@@ -225,7 +226,8 @@ fn user_drops_root_or_is_refused_without_root() {
     let owner = store.metadata().expect("a database").uid();
     assert_ne!(owner, 0);
     let status = fs::read_to_string(format!("/proc/{}/status", server.pid())).expect("a process");
-    let field = |name| status.lines().find_map(|it| it.strip_prefix(name)).expect("a field").trim();
+    let field =
+        |name| status.lines().find_map(|line| line.strip_prefix(name)).expect("a field").trim();
     assert!(field("Uid:").split('\t').all(|id| id == owner.to_string()), "{status}");
     assert!(field("Gid:").split('\t').all(|id| id != "0"), "{status}");
     assert_eq!((field("Groups:"), field("CapPrm:").trim_matches('0')), ("", ""));

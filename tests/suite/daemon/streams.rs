@@ -126,7 +126,9 @@ fn non_partners_that_never_read_take_little_memory() {
     let _streams: Vec<_> = (0..64).map(|n| request_records(outsider(n), &server, 150)).collect();
     server.wait_for_log("too many responses are unread");
     let response = receive(&mut request_records(outsider(64), &server, 1));
-    assert!(matches!(response, ReplicationBody::RecordsResponse(it) if it.len() == 30_000));
+    assert!(
+        matches!(response, ReplicationBody::RecordsResponse(records) if records.len() == 30_000)
+    );
     assert!(take_peak_kb(&server) < idle + MEMORY_KB_MAX);
 }
 
@@ -179,7 +181,8 @@ fn failures_of_the_hook_are_rate_limited_and_quote_its_last_line() {
     assert_eq!(client.register("LAST", 0x20), Rcode::Ok);
     wait_for("the last change", || done.exists());
     server.wait_for_log("similar log lines were suppressed");
-    let failures: Vec<_> = server.log().into_iter().filter(|it| it.contains("stderr=")).collect();
+    let failures: Vec<_> =
+        server.log().into_iter().filter(|line| line.contains("stderr=")).collect();
     assert!((1..100).contains(&failures.len()), "{failures:?}");
     let line = &failures[0];
     assert!(line.contains(r"no \u{1b}[2Jroute") && !line.contains("first"), "{line}");

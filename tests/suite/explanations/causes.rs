@@ -336,7 +336,8 @@ fn a_step_without_which_the_run_passes_is_the_cause() {
         "expect=[{ never = 'late', registered.hosts = ['files', 'pc'] }]",
     ];
     let found = findings(SITES, &more);
-    let step = found.causes.iter().find(|it| it.code == "trial.step").expect("the step is named");
+    let step =
+        found.causes.iter().find(|cause| cause.code == "trial.step").expect("the step is named");
     assert!(step.summary.contains("the step `oops` at 00:03"), "{found:#?}");
 }
 
@@ -345,7 +346,7 @@ fn the_cause_comes_first_and_the_tested_fix_last() {
     let text = SERVICE.replace("automatic = true", "starts_in = \"1h\", automatic = true");
     let fix = "--set host.app.service.Orders.starts_in=";
     let why = output(0, &["why"], &text);
-    let lines = Vec::from_iter(why.lines().skip_while(|it| *it != "cause").map(str::trim));
+    let lines = Vec::from_iter(why.lines().skip_while(|line| *line != "cause").map(str::trim));
     assert_eq!(lines[1], "Orders on app is still starting, which takes 1 h.");
     assert!(lines[2].contains("starts_in = \"1h\"") && why.contains("case.toml:5"), "{why}");
     assert_eq!(lines.last(), Some(&fix));
@@ -440,7 +441,7 @@ fn the_impact_table_states_the_cause_and_keeps_it_in_saved_results() {
     let unexplained = run_default(&plan).impact.unwrap();
     let shards = [unexplained, serde_json::from_str(&saved).unwrap()];
     let merged = Impact::worst_of(shards.iter()).unwrap();
-    assert_eq!(merged.needs[0].cause().map(|it| &*it.code), Some("host.shut-down"));
+    assert_eq!(merged.needs[0].cause().map(|cause| &*cause.code), Some("host.shut-down"));
 }
 
 #[test]

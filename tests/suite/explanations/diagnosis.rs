@@ -40,7 +40,7 @@ fn json(command: &[&str], more: &[&str]) -> Value {
 }
 
 fn lines(reasons: &Value) -> String {
-    let line = |it: &Value| format!("{} {}\n", it["who"], it["says"]).replace('"', "");
+    let line = |reason: &Value| format!("{} {}\n", reason["who"], reason["says"]).replace('"', "");
     reasons.as_array().expect("a list").iter().map(line).collect()
 }
 
@@ -330,8 +330,11 @@ fn the_harm_of_an_article_is_named() {
     ]) {
         let file = format!("scenarios/kb/{article}.toml");
         let text: toml::Table = read_file(&file).parse().expect("TOML");
-        let harm =
-            text["kb"]["harm"].as_array().expect("a list").iter().filter_map(|it| it.as_str());
+        let harm = text["kb"]["harm"]
+            .as_array()
+            .expect("a list")
+            .iter()
+            .filter_map(|setting| setting.as_str());
         let command = ["why", &file].into_iter().chain(harm.flat_map(|set| ["--set", set]));
         let output = expect_code(0, &Vec::from_iter(command)).stdout;
         assert_contains_all(output.split("causal chain").next().expect("three lines"), &[expected]);

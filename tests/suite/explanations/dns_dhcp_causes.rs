@@ -85,7 +85,7 @@ fn a_node_type_from_a_lease_is_corrected_on_the_server() {
     ];
     let found = findings(&cases().base["lease"], &overrides);
     let lease = Origin::Lease { server: "dhcp".into(), option: 46 };
-    assert!(found.causes[0].settings.iter().any(|it| it.origin[0] == lease), "{found:?}");
+    assert!(found.causes[0].settings.iter().any(|setting| setting.origin[0] == lease), "{found:?}");
     assert_eq!(found.fix.concat().replace('"', ""), "host.dhcp.dhcp_server.node_type=H");
 }
 

@@ -29,7 +29,7 @@ fn causes(name: &str) -> Vec<Cause> {
     let file = format!("{}/scenarios/kb/{name}.toml", env!("CARGO_MANIFEST_DIR"));
     let scenario: toml::Table = toml::from_str(&read_file(&file)).expect("valid TOML");
     let harm = scenario["kb"]["harm"].as_array().expect("a list of overrides");
-    let plan = plan_of(&file, &Vec::from_iter(harm.iter().filter_map(|it| it.as_str())));
+    let plan = plan_of(&file, &Vec::from_iter(harm.iter().filter_map(|setting| setting.as_str())));
     let result = run_default(&plan);
     let failure = result.first_failure().expect("the harm makes the run fail");
     let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
@@ -41,7 +41,7 @@ fn the_documented_cause_comes_first() {
     for (name, code, words) in CASES {
         let found = causes(name);
         let is_right =
-            found.first().is_some_and(|it| it.code == code && it.summary.contains(words));
+            found.first().is_some_and(|cause| cause.code == code && cause.summary.contains(words));
         assert!(is_right, "{name}: {found:?}");
     }
 }
@@ -50,7 +50,7 @@ fn the_documented_cause_comes_first() {
 fn an_exhausted_scope_accounts_for_unaccepted_offers() {
     let found = causes("Q138222");
     assert!(
-        found.iter().any(|it| it.summary.contains("10 held for 15 min by offers")),
+        found.iter().any(|cause| cause.summary.contains("10 held for 15 min by offers")),
         "{found:?}"
     );
 }

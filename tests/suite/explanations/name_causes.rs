@@ -61,15 +61,17 @@ fn timeline(faults: &str) -> Vec<String> {
         fault = [{faults}]
         "#
     ));
-    let lines = result.notable.iter().map(|it| format!("{} {} {}", it.at, it.who, it.what));
+    let lines =
+        result.notable.iter().map(|event| format!("{} {} {}", event.at, event.who, event.what));
     lines.filter(|line| line.contains("suspends") || line.contains("agree")).collect()
 }
 
 #[test]
 fn the_timeline_says_why_a_partner_rests_and_when_the_databases_agree_again() {
     let lines = timeline(r#"{ at = "2h", lasts = "2h", link_down = "wan" }"#);
-    let has =
-        |start: &str, text: &str| lines.iter().any(|it| it.starts_with(start) && it.contains(text));
+    let has = |start: &str, text: &str| {
+        lines.iter().any(|line| line.starts_with(start) && line.contains(text))
+    };
     assert!(
         has("03:3", "w2 suspends its pulls from w1 after 3 failed retries, until 05:30"),
         "{lines:?}"

@@ -28,7 +28,7 @@ fn output(code: i32, command: &str, scenario: &str) -> String {
     let mut args = Vec::from_iter(command.split(' '));
     args.insert(1, arg(&file));
     let output = expect_code(code, &args);
-    Vec::from_iter([&output.stdout, &output.stderr].iter().flat_map(|it| it.split_whitespace()))
+    Vec::from_iter([&output.stdout, &output.stderr].iter().flat_map(|text| text.split_whitespace()))
         .join(" ")
 }
 
@@ -36,7 +36,11 @@ fn output(code: i32, command: &str, scenario: &str) -> String {
 fn lost_changes_is_inconclusive_without_a_checkpoint() {
     let verdict = |scenario: &str| {
         let result = winstorm_test_support::lab::run(&winstorm::plugins(), scenario);
-        let result = result.expectations.iter().find(|it| it.name.contains("loses")).unwrap();
+        let result = result
+            .expectations
+            .iter()
+            .find(|expectation| expectation.name.contains("loses"))
+            .unwrap();
         format!("{:?}: {}", result.verdict, result.detail)
     };
     let none = CLUSTER.replace(CHECKPOINTS, "");
@@ -127,7 +131,9 @@ fn no_description_of_a_scenario_contains_a_rule_marker() {
     for path in files_in(&["scenarios"], &["toml"]) {
         let text = read_file(&path);
         let is_marker = |line: &str| {
-            ["# rule:", "# cluster rule:", "# browser rule:"].iter().any(|it| line.starts_with(it))
+            ["# rule:", "# cluster rule:", "# browser rule:"]
+                .iter()
+                .any(|prefix| line.starts_with(prefix))
         };
         let mut description = text.lines().take_while(|line| line.starts_with('#'));
         assert!(

@@ -91,7 +91,7 @@ fn a_browser_setting_from_the_registry_is_traced_to_its_value() {
 #[test]
 fn a_misspelled_checkpoint_is_replaced() {
     let table = table();
-    let case = table.case.iter().find(|it| it.cause[2].ends_with("Shopp")).expect("the case");
+    let case = table.case.iter().find(|case| case.cause[2].ends_with("Shopp")).expect("the case");
     let found = findings(&(table.base["cluster"].clone() + &case.more), &[&case.set[0]]);
     assert!(found.fix.concat().ends_with(r"checkpoints=['Software\Shop']"), "{:?}", found.fix);
 }
@@ -102,7 +102,7 @@ fn the_path_of_a_group_that_is_never_started_has_no_timing() {
         + r#"fault = [{ at = "5min", crash = "a" }]
              expect = [{ goal = "g", group_online = "app", after = "7min", within = "1min" }]"#;
     let found = findings(&text, &[r#"cluster.c.group.app.resource.shop.possible_owners=["a"]"#]);
-    let path = Vec::from_iter(found.causes[0].path.iter().map(|it| it.description.as_str()));
+    let path = Vec::from_iter(found.causes[0].path.iter().map(|step| step.description.as_str()));
     assert_eq!(path, ["b owns group app"]);
 }
 

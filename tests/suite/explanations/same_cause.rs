@@ -140,7 +140,7 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
         let body = String::from_iter(text.lines().filter(|line| !line.starts_with('#')));
         assert_contains(&body, kept);
         // The lookup of a misconfigured network is not moved into the start of the hosts.
-        let duration = text.lines().find(|it| it.starts_with("duration")).expect("a duration");
+        let duration = text.lines().find(|line| line.starts_with("duration")).expect("a duration");
         assert!(steps != LOOKUP || duration.contains("min"), "{text}");
     }
 }
@@ -247,10 +247,10 @@ fn a_sweep_groups_failures_with_one_message_by_their_causes() {
     let json = expect_code(1, &arguments).json();
     let groups = json["failures"].as_array().expect("a list");
     assert_eq!(groups.len(), 2, "{groups:#?}");
-    assert_eq!(groups.iter().filter_map(|it| it["count"].as_u64()).sum::<u64>(), 12);
-    let causes = groups.iter().map(|it| it["what"].as_str().expect("a signature"));
+    assert_eq!(groups.iter().filter_map(|group| group["count"].as_u64()).sum::<u64>(), 12);
+    let causes = groups.iter().map(|group| group["what"].as_str().expect("a signature"));
     assert_contains(&read_file(out.join("failures.csv")), &Vec::from_iter(causes));
-    assert!(groups.iter().all(|it| it["cause"].is_string()), "{groups:#?}");
+    assert!(groups.iter().all(|group| group["cause"].is_string()), "{groups:#?}");
 }
 
 #[test]
@@ -260,7 +260,10 @@ fn damage_does_not_explain_a_metric_that_is_too_good() {
         r#"expect = [{ always = "slow", metric = { name = "replication.lag", at_least = "1h" } }]"#;
     let hosts = SLOW_PULL.replace("12h", "20min");
     let (_folder, file) = temp_file("s.toml", &format!("{network}{expect}{hosts}"));
-    assert_eq!(first_cause(arg(&file))["code"].as_str().filter(|it| it.starts_with("wins.")), None);
+    assert_eq!(
+        first_cause(arg(&file))["code"].as_str().filter(|code| code.starts_with("wins.")),
+        None
+    );
 }
 
 #[test]

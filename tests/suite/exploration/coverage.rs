@@ -21,7 +21,7 @@ fn recording<'a>(seed: u64) -> RunOptions<'a> {
 #[test]
 fn the_swarms_feed_every_state_machine_and_reach_no_impossible_cell() {
     let mut sum = Coverage::default();
-    let swarms = ["addresses", "browsers", "cluster", "names"].map(|it| format!("swarms/{it}"));
+    let swarms = ["addresses", "browsers", "cluster", "names"].map(|name| format!("swarms/{name}"));
     for file in swarms.iter().map(String::as_str).chain(["retire/global-names"]) {
         let plan = plan_of(format!("scenarios/{file}.toml"), &[]);
         for seed in 1..=if cfg!(debug_assertions) { 2 } else { 50 } {
@@ -37,19 +37,22 @@ fn the_swarms_feed_every_state_machine_and_reach_no_impossible_cell() {
     let plugins = winstorm::plugins();
     let catalogue = plugins.catalogue();
     assert_no_problems(&coverage_violations(&sum, catalogue));
-    let fed = Vec::from_iter(sum.matrices(catalogue).iter().map(|it| it.machine.name));
-    assert_eq!(fed, Vec::from_iter(catalogue.state_machines().iter().map(|it| it.name)));
+    let fed = Vec::from_iter(sum.matrices(catalogue).iter().map(|matrix| matrix.machine.name));
+    assert_eq!(fed, Vec::from_iter(catalogue.state_machines().iter().map(|machine| machine.name)));
 }
 
 #[test]
 fn a_cell_has_the_state_before_its_input_and_unused_machines_are_left_out() {
     let result = run_plan(&plan_of(TWO_HOSTS, &[]), recording(1));
     let matrices = result.coverage.matrices(&result.catalogue);
-    let names = Vec::from_iter(matrices.iter().map(|it| it.machine.name));
+    let names = Vec::from_iter(matrices.iter().map(|matrix| matrix.machine.name));
     assert_eq!(names, ["WINS server", "NetBT name", "NetBT lookup"]);
     let count = |machine: usize, state, input| {
         let mut cells = matrices[machine].cells();
-        cells.find(|it| (it.state, it.input) == (state, input)).expect("a declared cell").count
+        cells
+            .find(|cell| (cell.state, cell.input) == (state, input))
+            .expect("a declared cell")
+            .count
     };
     assert!(count(1, "registering", "positive response") > 0);
     assert_eq!(count(1, "registered", "positive response"), 0);
@@ -108,7 +111,7 @@ fn an_impossible_cell_is_reported_with_the_first_run_that_had_it() {
     assert_contains(&text, &[matrix, bug, "rerun  winstorm run doors.toml --seed 2\n"]);
     let files =
         winstorm_report::sweep_files(&swept, &Default::default(), winstorm_report::FileSet::All);
-    let file = |name| str::from_utf8(&files.iter().find(|it| it.0 == name).unwrap().1).unwrap();
+    let file = |name| str::from_utf8(&files.iter().find(|file| file.0 == name).unwrap().1).unwrap();
     assert_contains(file("coverage.csv"), &["door,shut,push,0,missed,", "shut,timer,2,violated,"]);
     assert_contains(file("coverage.html"), &["<td class=\"n fail\">!2</td>"]);
     assert_contains(file("report.html"), &["declared impossible", "href=\"coverage.html\""]);
@@ -131,7 +134,7 @@ fn coverage_survives_shards_sharing_and_resuming() {
     let dir = temp_dir();
     let [whole, one, two, merged, shared, resumed, plain] =
         ["whole", "one", "two", "merged", "shared", "resumed", "plain"]
-            .map(|it| dir.path().join(it));
+            .map(|name| dir.path().join(name));
     let run = |code, rest: &[&str]| {
         expect_code(code, &[&["sweep", TWO_HOSTS, "--seeds", "1..4"], rest].concat())
     };
@@ -167,7 +170,8 @@ fn coverage_survives_shards_sharing_and_resuming() {
     insta::assert_snapshot!(messages, @"resuming after 2 of 4 runs");
 
     for folder in [merged, shared, resumed] {
-        let [own, expected] = [&folder, &whole].map(|it| read_file(it.join("coverage.csv")));
+        let [own, expected] =
+            [&folder, &whole].map(|folder| read_file(folder.join("coverage.csv")));
         assert_eq!(own, expected, "{}", folder.display());
     }
     assert!(!run(0, &["--out", arg(&plain)]).stdout.contains("state coverage"));
@@ -198,7 +202,7 @@ fn a_sweep_fails_only_if_no_run_of_a_setting_reaches_the_condition() {
     let (early, late): (Vec<u64>, Vec<u64>) = (1..=12).partition(is_early);
     assert!(early.len() > 1 && !late.is_empty(), "{early:?}");
 
-    let [out, one, two, merged] = ["out", "one", "two", "merged"].map(|it| dir.path().join(it));
+    let [out, one, two, merged] = ["out", "one", "two", "merged"].map(|name| dir.path().join(name));
     let sweep = |code, out: &Path, rest: &[&str]| {
         output_of(
             code,
@@ -227,7 +231,7 @@ fn a_sweep_fails_only_if_no_run_of_a_setting_reaches_the_condition() {
 #[test]
 fn a_single_run_that_misses_the_condition_is_inconclusive() {
     let (dir, file) = temp_file("rare.toml", RARE);
-    let [out, chart] = ["out", "chart"].map(|it| dir.path().join(it));
+    let [out, chart] = ["out", "chart"].map(|name| dir.path().join(name));
     let (file, never) = (arg(&file), "--set=host.pc.boot=5min");
     output_of(0, &["run", file, "--set=host.pc.boot=2min"]);
     output_of(1, &["run", file, never, "--set=expect.1.in=every-run"]);

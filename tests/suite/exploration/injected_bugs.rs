@@ -78,28 +78,29 @@ fn the_catalogue_has_every_switch_and_no_other() {
 #[test]
 fn there_are_twenty_in_all_protocols_and_each_swarm_serves_five() {
     let all = catalogue();
-    for (name, it) in &all {
-        let served = all.values().filter(|other| other.scenario == it.scenario).count();
-        let plan = lab::file_plan(&it.scenario, &[]);
-        assert!(served >= 5 && plan.swarm.is_some(), "{} serves {served}", it.scenario);
-        assert!((1..=1000).contains(&it.seed) && (1..=3).contains(&it.step.len()), "{name}");
+    for (name, entry) in &all {
+        let served = all.values().filter(|other| other.scenario == entry.scenario).count();
+        let plan = lab::file_plan(&entry.scenario, &[]);
+        assert!(served >= 5 && plan.swarm.is_some(), "{} serves {served}", entry.scenario);
+        assert!((1..=1000).contains(&entry.seed) && (1..=3).contains(&entry.step.len()), "{name}");
     }
     assert!(all.len() >= 20, "only {}", all.len());
-    assert_eq!(BTreeSet::from_iter(all.values().map(|it| &*it.protocol)), PROTOCOLS.into());
+    assert_eq!(BTreeSet::from_iter(all.values().map(|entry| &*entry.protocol)), PROTOCOLS.into());
 }
 
 #[test]
 fn each_is_found_by_its_invariant() {
-    on_two_threads(&sample(catalogue()), |(name, it)| {
-        let (_, result) = run_with(name, &it.scenario, it.seed);
+    on_two_threads(&sample(catalogue()), |(name, entry)| {
+        let (_, result) = run_with(name, &entry.scenario, entry.seed);
         let rule = result.first_failure().and_then(|failure| failure.violation.as_ref()?.invariant);
-        assert_eq!(rule, Some(it.rule.as_str()), "{name}, seed {}", it.seed);
+        assert_eq!(rule, Some(entry.rule.as_str()), "{name}, seed {}", entry.seed);
     });
 }
 
 #[test]
 fn the_same_seeds_pass_without_injected_bugs() {
-    let runs = BTreeSet::from_iter(catalogue().into_values().map(|it| (it.scenario, it.seed)));
+    let runs =
+        BTreeSet::from_iter(catalogue().into_values().map(|entry| (entry.scenario, entry.seed)));
     on_two_threads(&sample(runs), |(scenario, seed)| {
         let (_, result) = run_with("nothing", scenario, *seed);
         assert_eq!(result.verdict(), Verdict::Pass, "{scenario}, seed {seed}");
@@ -110,16 +111,16 @@ fn the_same_seeds_pass_without_injected_bugs() {
 #[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
 fn why_names_three_quarters_in_its_three_lines() {
     let all = Vec::from_iter(catalogue());
-    let missed = on_two_threads(&all, |(name, it)| {
-        let (plan, result) = run_with(name, &it.scenario, it.seed);
+    let missed = on_two_threads(&all, |(name, entry)| {
+        let (plan, result) = run_with(name, &entry.scenario, entry.seed);
         let failure = result.first_failure().unwrap_or_else(|| panic!("{name} is not found"));
         let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
         let brief = diagnosis.why().expect("the run can be repeated").brief;
         let lines = String::from_iter(
-            brief.iter().take(3).map(|it| format!("  {} {}\n", it.who, it.description)),
+            brief.iter().take(3).map(|step| format!("  {} {}\n", step.who, step.description)),
         );
-        let wanted = format!("{name}: {}, {}, {:?}", it.host, it.object, it.step);
-        (!it.is_named_in(&lines)).then(|| format!("{wanted} are not all in\n{lines}"))
+        let wanted = format!("{name}: {}, {}, {:?}", entry.host, entry.object, entry.step);
+        (!entry.is_named_in(&lines)).then(|| format!("{wanted} are not all in\n{lines}"))
     });
     let missed = Vec::from_iter(missed.into_iter().flatten());
     println!("{}", missed.concat());
@@ -151,8 +152,8 @@ fn generated_page_is_current() {
     let mut new = format!("{}{MARK}", old.split_once(MARK).expect("the page has the marker").0);
     for plugin in PROTOCOLS {
         new += &format!("\n## Bugs in {plugin}\n");
-        for (name, it) in all.iter().filter(|(_, it)| it.protocol == plugin) {
-            let CatalogueEntry { what, seen, rule, scenario, seed, host, object, step, .. } = it;
+        for (name, entry) in all.iter().filter(|(_, entry)| entry.protocol == plugin) {
+            let CatalogueEntry { what, seen, rule, scenario, seed, host, object, step, .. } = entry;
             new += &format!(
                 "\n### {name}\n\n{what}\n\n- Real-world evidence: {seen}\n- Violated invariant: \
                  `{rule}`\n- To reproduce: `winstorm why {scenario} --seed {seed} --set \
@@ -170,12 +171,12 @@ fn generated_page_is_current() {
 #[test]
 #[cfg_attr(debug_assertions, ignore = "diagnosing the failure needs many runs; use --release")]
 fn a_violation_fails_a_scenario_that_does_not_ask_for_it() {
-    let it = &catalogue()["late-rearm"];
-    assert!(!read_file(&it.scenario).contains("violation"));
+    let entry = &catalogue()["late-rearm"];
+    assert!(!read_file(&entry.scenario).contains("violation"));
     for (injected, code) in [("nothing", 0), ("late-rearm", 1)] {
-        let (seed, set) = (it.seed.to_string(), format!("vary.bug={injected}"));
+        let (seed, set) = (entry.seed.to_string(), format!("vary.bug={injected}"));
         let output =
-            expect_code(code, &["run", &it.scenario, "--seed", &seed, "--set", &set]).stdout;
+            expect_code(code, &["run", &entry.scenario, "--seed", &seed, "--set", &set]).stdout;
         let named = output.contains("FAIL  mars: changes-are-saved");
         assert_eq!(named, code == 1, "{injected}: a violated invariant must be named:\n{output}");
     }

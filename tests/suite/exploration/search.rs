@@ -27,7 +27,7 @@ host.client = { on = "south", boot = "1min", nbt.servers = ["wins"] }
 "#;
 
 fn prepare(text: &str, sets: &[&str], options: SearchOptions) -> Result<Search, SearchError> {
-    let sets = Vec::from_iter(sets.iter().map(|it| it.to_string()));
+    let sets = Vec::from_iter(sets.iter().map(|setting| setting.to_string()));
     let loaded = load_text(&winstorm::plugins(), Path::new("x.toml"), text.into(), &sets, &[]);
     Search::prepare(&loaded.unwrap_or_else(|errors| panic!("{errors}")), options, &|| false)
 }
@@ -51,7 +51,13 @@ fn search(text: &str, options: SearchOptions) -> (Search, SearchResults) {
 }
 
 fn points(search: &Search, kind: PointKind) -> u64 {
-    search.outline().classes.iter().filter(|it| it.kind == kind).map(|it| it.points).sum()
+    search
+        .outline()
+        .classes
+        .iter()
+        .filter(|class| class.kind == kind)
+        .map(|class| class.points)
+        .sum()
 }
 
 fn scenario_of(search: &Search, reproduction: &Reproduction) -> String {
@@ -65,9 +71,9 @@ fn each_message_write_and_part_is_a_point() {
     );
     let search = prepare(&text, &[], SearchOptions { is_exhaustive: true, ..DEFAULT }).unwrap();
     let classes = &search.outline().classes;
-    assert!(classes.iter().all(|it| it.planned == it.points));
+    assert!(classes.iter().all(|class| class.planned == class.points));
     let count = |description: &str| {
-        classes.iter().find(|it| it.description == description).map(|it| it.points)
+        classes.iter().find(|class| class.description == description).map(|class| class.points)
     };
     let names =
         count("a message of kind \"registration\" from a client is lost").expect("registrations");
@@ -135,7 +141,11 @@ fn invariants_are_checked_even_if_the_scenario_does_not_ask() {
         .replace("wins.commit", "wins.injected_bugs = ['answers-before-commit'], wins.commit");
     let (search, results) = search(&buggy, DEFAULT);
     assert!(
-        search.outline().classes.iter().any(|it| it.description.ends_with("during a disk write"))
+        search
+            .outline()
+            .classes
+            .iter()
+            .any(|class| class.description.ends_with("during a disk write"))
     );
     let [(key, reproduction)] = Vec::from_iter(&results.findings)[..] else {
         panic!("{:?}", results.findings)
@@ -161,16 +171,17 @@ fn only_a_failure_that_outlasts_its_fault_is_a_finding() {
     // With lazy commits, a power cut loses the registration until the client refreshes it.
     let (search, results) = search(&text.replace("\"strict\"", "\"lazy\""), DEFAULT);
     assert!(
-        ["lookups", "soon", "late"].iter().all(|it| results.impact.contains_key(*it)),
+        ["lookups", "soon", "late"].iter().all(|name| results.impact.contains_key(*name)),
         "{:?}",
         results.impact
     );
-    let violated = SortedSet::from_iter(results.findings.values().map(|it| it.violated.as_str()));
+    let violated =
+        SortedSet::from_iter(results.findings.values().map(|finding| finding.violated.as_str()));
     assert_eq!(Vec::from_iter(violated), ["late"]);
     for reproduction in results.findings.values() {
         let again = run(&scenario_of(&search, reproduction));
         assert_eq!(
-            again.first_failure().map(|it| &*it.name),
+            again.first_failure().map(|failure| &*failure.name),
             Some("late"),
             "the impact is left out"
         );
@@ -249,8 +260,11 @@ expect = [{ always = "two losses", metric = { name = "lookup.time", at_most = "2
     let search = prepare(text, &[], options).unwrap();
     let outline = search.outline();
     let job_of = |description: &str| {
-        let class =
-            outline.classes.iter().position(|it| it.description == description).expect(description);
+        let class = outline
+            .classes
+            .iter()
+            .position(|class| class.description == description)
+            .expect(description);
         let is_it = |job: &u64| search.run_job(*job, &|| false).unwrap().tried.contains_key(&class);
         (0..outline.single_jobs).find(is_it).expect("a job")
     };
@@ -290,10 +304,10 @@ fn a_scenario_without_servers_is_searched_for_lost_messages() {
         DEFAULT,
     );
     assert!(
-        search.outline().classes.iter().all(|it| it.kind == PointKind::LostMessage)
+        search.outline().classes.iter().all(|class| class.kind == PointKind::LostMessage)
             && results.runs > 0
     );
-    assert!(search.outline().notes.iter().any(|it| it.contains("no servers")));
+    assert!(search.outline().notes.iter().any(|note| note.contains("no servers")));
     let silent = prepare(&format!("{lan}host.pc = {{ on = 'lan', boot = 'off' }}"), &[], DEFAULT);
     assert!(matches!(silent, Err(SearchError::NoPoints(_))));
 }
@@ -316,14 +330,16 @@ fn relays_and_all_potential_browsers_are_single_points() {
 #[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
 fn a_write_of_several_operations_is_cut_between_them() {
     let search = prepare(&read_file("scenarios/swarms/cluster.toml"), &[], DEFAULT).unwrap();
-    assert!(search.outline().classes.iter().any(|it| it.description.ends_with("is incomplete")));
+    assert!(
+        search.outline().classes.iter().any(|class| class.description.ends_with("is incomplete"))
+    );
 }
 
 #[test]
 fn the_triggers_of_the_scenario_are_checked() {
     let waits = "[[fault]]\nwhen = { message = { from = 'client' }, nth = 9999 }\ncrash = 'wins'\n";
     let search = prepare(&format!("{OFFICE}{waits}"), &[], DEFAULT).unwrap();
-    assert!(search.outline().notes.iter().any(|it| it.contains("never occurred")));
+    assert!(search.outline().notes.iter().any(|note| note.contains("never occurred")));
     let full = prepare(&format!("{OFFICE}{}", waits.repeat(100)), &[], DEFAULT);
     assert!(matches!(full, Err(SearchError::TooManyTriggers)));
     let goal = "expect = [{ goal = 'up', after = 'heal', within = '5min', \
@@ -339,7 +355,7 @@ fn the_triggers_of_the_scenario_are_checked() {
 fn a_large_class_is_sampled_evenly() {
     let lookups = "workload.w.lookups = { hosts = 'client', names = 'wins', every = '500ms', from = '2min', cache = false }";
     let search = prepare(&format!("{OFFICE}{lookups}"), &[], DEFAULT).unwrap();
-    let largest = search.outline().classes.iter().max_by_key(|it| it.points).unwrap();
+    let largest = search.outline().classes.iter().max_by_key(|class| class.points).unwrap();
     assert!(largest.points > 2000 && (3..=8).contains(&largest.planned), "{largest:?}");
 }
 
@@ -353,9 +369,9 @@ fn runs_to_find(text: &str, bug: &str, limit: u64) -> Option<u64> {
     };
     let runs = |results: &SearchResults| search.outline().preparation_runs + results.runs;
     let is_found = |results: &SearchResults| {
-        results.findings.values().any(|it| it.detail.contains("violated at"))
+        results.findings.values().any(|finding| finding.detail.contains("violated at"))
     };
-    let results = results_until(&search, |it| is_found(it) || runs(it) >= limit);
+    let results = results_until(&search, |results| is_found(results) || runs(results) >= limit);
     is_found(&results).then(|| runs(&results))
 }
 
@@ -365,7 +381,8 @@ fn every_injected_bug_is_found_without_a_slow_disk() {
     let catalog: toml::Table = read_file("tests/injected_bugs.toml").parse().unwrap();
     for (bug, entry) in &catalog {
         let text = read_file(entry["scenario"].as_str().unwrap());
-        let text = Vec::from_iter(text.lines().filter(|it| !it.contains("slow_disk"))).join("\n");
+        let text =
+            Vec::from_iter(text.lines().filter(|line| !line.contains("slow_disk"))).join("\n");
         let is_narrow = ["acks-before-write", "answers-before-commit"].contains(&bug.as_str());
         assert!(runs_to_find(&text, bug, if is_narrow { 50 } else { 500 }).is_some(), "{bug}");
     }
@@ -377,7 +394,7 @@ fn each_protocol_survives_a_search() {
     for swarm in ["names", "addresses", "browsers", "cluster"] {
         let search =
             prepare(&read_file(format!("scenarios/swarms/{swarm}.toml")), &[], DEFAULT).unwrap();
-        let results = results_until(&search, |it| !it.findings.is_empty());
+        let results = results_until(&search, |results| !results.findings.is_empty());
         assert!(
             results.findings.is_empty() && results.runs > 100,
             "{swarm}: {:#?}",

@@ -150,7 +150,7 @@ fn says_all(text: &str) -> bool {
 #[track_caller]
 fn point<'a>(summary: &'a Value, name: &str) -> &'a Value {
     let mut points = summary["single_points"].as_array().expect("a list").iter();
-    points.find(|it| it["name"] == name).unwrap_or_else(|| panic!("no {name} in {summary:#}"))
+    points.find(|point| point["name"] == name).unwrap_or_else(|| panic!("no {name} in {summary:#}"))
 }
 
 #[test]
@@ -500,8 +500,10 @@ fn the_failover_of_a_cluster_group_is_an_effect() {
     here.write("cluster.toml", scenario.split_once("[[fault]]").expect("a fault").0);
     let summary = here.json(0, "search cluster.toml --single-points --set duration=20min");
     let services = point(&summary, "node-1")["services"]["first"].as_array().expect("a list");
-    let group =
-        services.iter().find(|it| it["title"] == "Group \"files\" offline").expect("a failover");
+    let group = services
+        .iter()
+        .find(|service| service["title"] == "Group \"files\" offline")
+        .expect("a failover");
     assert_eq!(group["is_lower_bound"], false);
     assert!((1..120).contains(&(group["duration_ns"].as_u64().expect("a time") / 1_000_000_000)));
     assert_eq!(point(&summary, "node-2")["services"]["count"], 0);

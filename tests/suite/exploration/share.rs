@@ -107,7 +107,7 @@ impl SweepFixture {
 fn made(output: &Finished) -> usize {
     let printed = &output.stderr;
     let numbers =
-        printed.split("this process completed ").skip(1).filter_map(|it| it.split(' ').next());
+        printed.split("this process completed ").skip(1).filter_map(|rest| rest.split(' ').next());
     numbers.map(|number| number.parse::<usize>().expect("a number")).sum()
 }
 
@@ -240,7 +240,7 @@ fn two_scenarios_are_refused_with_both_digests_also_if_they_start_together() {
         });
         let mut ended = started.map(Finished::wait);
         ended.sort_by_key(|output| output.code);
-        assert_eq!(ended.each_ref().map(|it| it.code), [Some(0), Some(2)], "{ended:?}");
+        assert_eq!(ended.each_ref().map(|output| output.code), [Some(0), Some(2)], "{ended:?}");
         assert!(digests.iter().all(|digest| ended[1].stderr.contains(digest)), "{ended:?}");
     }
     let before = contents(&one.shared);
@@ -415,12 +415,12 @@ fn the_merging_process_is_awaited_and_replaced_if_killed() {
     let mut waiting = [fixture.start("1..6"), fixture.start("1..6")];
     wait_until("all blocks", || fixture.done().len() == 6);
     std::thread::sleep(Duration::from_millis(500));
-    assert!(waiting.iter_mut().all(|it| it.try_wait().expect("a process").is_none()));
+    assert!(waiting.iter_mut().all(|process| process.try_wait().expect("a process").is_none()));
     assert!(fs::read(fixture.shared.join("runs.csv")).expect("a table") == before);
     turn.unlock().expect("unlocked");
     let output = waiting.map(|process| Finished::wait(process).expect_code(0).stderr);
     assert_eq!(
-        output.iter().filter(|it| it.contains("the results are written")).count(),
+        output.iter().filter(|stderr| stderr.contains("the results are written")).count(),
         1,
         "{output:?}"
     );

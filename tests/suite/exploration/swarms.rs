@@ -54,7 +54,7 @@ fn seeds_have_whole_families_and_all_of_them_heal() {
         let [some, all] = ["", "odds = \"100%\""].map(|swarm| run_seed(&pair(swarm), seed));
         let on = some.swarm.expect("a swarm").on;
         let family = |fault: &FaultSpan| {
-            fault.name.split(' ').next().map(|it| it.replace('_', "-").replace("pause", "naps"))
+            fault.name.split(' ').next().map(|kind| kind.replace('_', "-").replace("pause", "naps"))
         };
         let kept: Vec<_> = all
             .faults
@@ -173,7 +173,8 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
     };
     let medians =
         summary["metrics"]["loss.unresolved_time"]["combinations"].as_array().expect("settings");
-    let highest = medians.iter().filter_map(|it| it["median"].as_f64()).fold(0.0, f64::max);
+    let highest =
+        medians.iter().filter_map(|setting| setting["median"].as_f64()).fold(0.0, f64::max);
     let hottest = format!("0.60)\">{}</td>", winstorm_base::figures::value(highest, "s"));
     let maps = section("Heat maps: swarm.odds and swarm.heal_at");
     assert!(maps.contains(&hottest), "{hottest} in {maps}");

@@ -383,7 +383,9 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
     let swept = read_sweep(winstorm::plugins().catalogue(), &read).expect("the sweep");
     let files = ["report.html", "summary.json", "runs.csv", "failures.csv", "rows.jsonl"];
-    for (width, verbose) in [60, 80, 100].into_iter().flat_map(|it| [(it, false), (it, true)]) {
+    for (width, verbose) in
+        [60, 80, 100].into_iter().flat_map(|width| [(width, false), (width, true)])
+    {
         let files = files.map(PathBuf::from).to_vec();
         let extras = SummaryExtras { files, verbose, ..SummaryExtras::default() };
         let printed = sweep_text(&swept, &extras, Style { colour: false, width });

@@ -64,7 +64,7 @@ fn each_harm_is_reported_in_order_of_urgency() {
     ];
     assert_eq!(reported, wanted);
     assert_eq!(
-        ["cut_off", "slowed"].map(|it| figure(&result, &format!("impact.{it}"))),
+        ["cut_off", "slowed"].map(|name| figure(&result, &format!("impact.{name}"))),
         [6.0, 0.0]
     );
     let (archive, worst) = (findings[2].1[0], findings[2].1[0].worst.as_ref().unwrap());
@@ -103,7 +103,7 @@ fn of_several_runs_the_worst_counts_and_one_that_asked_settles_it() {
 #[test]
 fn nothing_is_measured_without_a_later_lookup() {
     let result = run(&OFFICE.replace("from = '5min'", "until = '15min'"));
-    assert!(result.metrics.iter().all(|it| !it.name.starts_with("impact.")));
+    assert!(result.metrics.iter().all(|metric| !metric.name.starts_with("impact.")));
     assert!(result.impact.unwrap().findings().iter().all(|(harm, _)| *harm == NotAsked));
 }
 
@@ -230,7 +230,7 @@ fn every_variant_of_every_retirement_scenario_has_its_stated_outcome_and_they_di
                 "{path:?} {way}: {:?}",
                 result.expectations
             );
-            result.impact.map(|it| (it.cut_off, it.slowed))
+            result.impact.map(|impact| (impact.cut_off, impact.slowed))
         }));
         outcomes.dedup();
         // The point of this scenario is that its fix changes nothing.

@@ -37,9 +37,12 @@ fn expect(condition: &str) -> String {
 /// Returns, for each fault, the whole minutes of the interruptions whose title starts with `title`.
 fn minutes(result: &RunResult, title: &str) -> Vec<u64> {
     let of = |fault| {
-        let all = result.interruptions.iter().filter(|it| it.title.starts_with(title));
-        let periods = all.flat_map(|it| it.caused_by(fault, &result.faults));
-        periods.map(|it| result.length_of(&it).secs()).sum::<u64>() / 60
+        let all = result
+            .interruptions
+            .iter()
+            .filter(|interruptions| interruptions.title.starts_with(title));
+        let periods = all.flat_map(|interruptions| interruptions.caused_by(fault, &result.faults));
+        periods.map(|period| result.length_of(&period).secs()).sum::<u64>() / 60
     };
     result.faults.iter().map(of).collect()
 }
@@ -64,7 +67,11 @@ fn an_outage_before_the_first_start_is_downtime() {
 fn downtime_begins_when_a_service_crashes() {
     let fault = "{ at = '10min', service_crash = { on = 'owner-of db', service = 'Sql' } }";
     let result = with(CLUSTER, fault, "");
-    let db = result.interruptions.iter().find(|it| it.title.starts_with(DB)).expect("a group");
+    let db = result
+        .interruptions
+        .iter()
+        .find(|interruptions| interruptions.title.starts_with(DB))
+        .expect("a group");
     assert_eq!(db.caused_by(&result.faults[0], &result.faults)[0].0.as_secs_f64(), 600.0);
 }
 

@@ -26,7 +26,7 @@ fn sites(faults: &str, more: &str) -> RunResult {
 }
 
 fn find<'a>(result: &'a RunResult, name: &str) -> Option<&'a Metric> {
-    result.metrics.iter().find(|it| it.name == name)
+    result.metrics.iter().find(|metric| metric.name == name)
 }
 
 #[test]
@@ -94,7 +94,8 @@ fn a_pause_that_begins_during_a_crash_applies_when_the_host_comes_up() {
     let (short, long) = (after_crash_of("5min"), after_crash_of("30min"));
     assert!(figure(&long, "lookup.success") <= figure(&short, "lookup.success"));
     assert!(!long.faults[1].had_no_effect);
-    let missed = ["off", "frozen"].map(|it| figure(&long, &format!("fault.{it}.missed_lookups")));
+    let missed =
+        ["off", "frozen"].map(|fault| figure(&long, &format!("fault.{fault}.missed_lookups")));
     assert!(missed[0] >= 30.0 && missed[1] >= 50.0, "{missed:?}");
     assert_eq!(missed[0] + missed[1], figure(&long, "lookup.client_down"));
 }
@@ -133,7 +134,7 @@ fn a_lookup_that_is_overdue_at_the_end_prevents_a_pass() {
     let overdue = ending_at("119min 57s");
     assert_eq!(verdict(&overdue, "it"), Inconclusive);
     assert!(figure(&overdue, "lookup.success") < 100.0);
-    assert!(find(&overdue, "lookup.time").is_some_and(|it| it.is_lower_bound));
+    assert!(find(&overdue, "lookup.time").is_some_and(|metric| metric.is_lower_bound));
 }
 
 #[test]
@@ -185,7 +186,7 @@ fn a_crash_of_a_host_that_is_off_drops_no_packets() {
          { at = '25min', lasts = '2min', crash = 'wb' }",
         "",
     );
-    assert_eq!(result.faults[1].packets.map(|it| it.count), Some(0));
+    assert_eq!(result.faults[1].packets.map(|packets| packets.count), Some(0));
 }
 
 #[test]
@@ -195,7 +196,7 @@ fn a_filter_on_its_port_or_total_loss_on_its_link_makes_a_server_unreachable() {
         let base = base.replace("on = 'a', boot = '45min'", "on = 'b', boot = '45min'");
         let text = format!("{base}fault = [{{ at = '1h', {action} }}]");
         let plan = crate::lab::try_load(&text, &[]).expect("a valid scenario");
-        let wa = plan.host_refs().find(|&it| plan.name_of(it) == "wa").expect("the server");
+        let wa = plan.host_refs().find(|&host| plan.name_of(host) == "wa").expect("the server");
         let (_, world) = winstorm_explore::run_keeping_world("", &plan, Default::default())
             .expect("a valid plan");
         winstorm_scenario::observation::serving::is_unreachable(wa, &world)
@@ -215,7 +216,7 @@ host.dhcp = { on = 'a', boot = 'off', \
 dhcp_server.scopes = [{ subnet = 'a', range = '10.1.0.100..10.1.0.150' }] }
 host.'pc-{1..2}' = { on = 'a', boot = '00:00', dhcp = true }");
     let summary = summary_of(&result, 200);
-    let row = summary.lines().find(|it| it.contains("Time to get an address")).expect("a row");
+    let row = summary.lines().find(|line| line.contains("Time to get an address")).expect("a row");
     assert!(row.contains("  at least "), "{row}");
 }
 

@@ -50,7 +50,12 @@ fn with_faults(base: &str, faults: &str) -> RunResult {
 }
 
 fn is_lower_bound(result: &RunResult, name: &str) -> bool {
-    result.metrics.iter().find(|it| it.name == name).expect("the metric is present").is_lower_bound
+    result
+        .metrics
+        .iter()
+        .find(|metric| metric.name == name)
+        .expect("the metric is present")
+        .is_lower_bound
 }
 
 #[test]

@@ -220,12 +220,12 @@ fn what_is_gone_is_reported_as_gone() {
                 delete_resource = 'inventory'\n[[expect]]\nalways = 'it'\nfrom = '01:20'\n\
                 resource_state = { resource = 'inventory', state = 'online' }\n";
     let result = run(&(shipped + more));
-    let it = result
+    let expectation = result
         .expectations
         .iter()
-        .find(|it| it.name == "it")
+        .find(|expectation| expectation.name == "it")
         .expect("the expectation is evaluated");
-    assert!(it.detail.ends_with(": inventory has been deleted"), "{}", it.detail);
+    assert!(expectation.detail.ends_with(": inventory has been deleted"), "{}", expectation.detail);
 }
 
 #[test]

@@ -182,8 +182,8 @@ fn converse(stranger: Option<(usize, &[u8])>, features: &mut Features) -> Vec<Ve
                 }
                 SessionOutput::Send { stream, bytes } => {
                     let bytes = stranger
-                        .filter(|it| it.0 == messages.len())
-                        .map_or(done.bytes(bytes), |it| it.1);
+                        .filter(|replacement| replacement.0 == messages.len())
+                        .map_or(done.bytes(bytes), |replacement| replacement.1);
                     messages.push(
                         [&[u8::try_from(messages.len()).expect("a session ends")], bytes].concat(),
                     );

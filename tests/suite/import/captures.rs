@@ -55,18 +55,21 @@ fn a_damaged_file_is_read_as_far_as_it_goes() {
 #[test]
 fn the_verdict_counts_what_was_not_read() {
     let cases: [(Wrapper, &str); 9] = [
-        (|it| in_udp(1701, &[&[0, 2, 0, 1, 0, 1, 0xFF, 3, 0, 0x21], &it[14..]]), "tunnel"),
-        (|it| ethernet(0x8847, &[&[0, 1, 1, 64], &it[14..]].concat()), "tunnel"),
-        (|it| ethernet(0x8864, &[&[0x11, 0, 0, 1, 0, 80, 0, 0x21], &it[14..]].concat()), "tunnel"),
-        (|it| [&[8; 24][..], &[0xAA, 0xAA, 3, 0, 0, 0], &it[12..]].concat(), "Wi-Fi"),
-        (|it| (0..20).fold(it.to_vec(), |it, _| in_ip(4, &[&it[14..]])), "tunnel"),
+        (|frame| in_udp(1701, &[&[0, 2, 0, 1, 0, 1, 0xFF, 3, 0, 0x21], &frame[14..]]), "tunnel"),
+        (|frame| ethernet(0x8847, &[&[0, 1, 1, 64], &frame[14..]].concat()), "tunnel"),
+        (
+            |frame| ethernet(0x8864, &[&[0x11, 0, 0, 1, 0, 80, 0, 0x21], &frame[14..]].concat()),
+            "tunnel",
+        ),
+        (|frame| [&[8; 24][..], &[0xAA, 0xAA, 3, 0, 0, 0], &frame[12..]].concat(), "Wi-Fi"),
+        (|frame| (0..20).fold(frame.to_vec(), |inner, _| in_ip(4, &[&inner[14..]])), "tunnel"),
         (|_| in_ip(50, &[&[7; 90]]), "encrypted"),
         (|_| in_udp(4500, &[&[7; 90]]), "encrypted"),
-        (|it| [&it[..20], &[0x20], &it[21..]].concat(), "IP fragments"),
-        (|it| it[..70].to_vec(), "truncated"),
+        (|frame| [&frame[..20], &[0x20], &frame[21..]].concat(), "IP fragments"),
+        (|frame| frame[..70].to_vec(), "truncated"),
     ];
     for (wrap, reason) in cases {
-        let file = quiet_with(wrapped(lookup(), wrap).frames.into_iter().map(|it| it.1));
+        let file = quiet_with(wrapped(lookup(), wrap).frames.into_iter().map(|frame| frame.1));
         let output = on_folder("audit", 0, &[("a", file.clone())]);
         assert_contains(&output, &["does not show whether", "; 2 packets not read.", reason]);
         assert!(!output.contains(COMFORTING));
@@ -94,7 +97,7 @@ fn unrelated_traffic_is_not_reported() {
         dns_over_ipv6.clone(),
     ];
     assert_contains(&on_folder("audit", 0, &[("a", quiet_with(frames))]), &[COMFORTING]);
-    let needs_dns = lookup().frames.into_iter().map(|it| it.1).chain([dns_over_ipv6]);
+    let needs_dns = lookup().frames.into_iter().map(|frame| frame.1).chain([dns_over_ipv6]);
     assert_contains(&seen(&[&quiet_with(needs_dns)]).notes.concat(), &["DNS over IPv6"]);
 }
 

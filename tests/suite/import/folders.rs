@@ -25,8 +25,8 @@ fn a_router_without_wins_is_valid() {
     let switch =
         "hostname sw1\nservice timestamps log uptime\nvlan 7\n name hall\nntp server 10.7.9.5\n";
     let text = sample("cisco-asa.txt");
-    let lines = text.lines().filter(|it| !it.contains("wins"));
-    for text in [switch.to_string(), lines.flat_map(|it| [it, "\n"]).collect()] {
+    let lines = text.lines().filter(|line| !line.contains("wins"));
+    for text in [switch.to_string(), lines.flat_map(|line| [line, "\n"]).collect()] {
         assert_eq!(warned_lines(&parse(&text), NotUnderstood), [0; 0]);
         imported(&[arg(folder_with(&[("config", text)]).path())]);
     }
@@ -92,6 +92,6 @@ fn no_output_contains_a_password() {
     assert_contains(&output_of(2, &["import", arg(out.path())]), &["has no files to import"]);
     let written = contents(out.path());
     assert!(written.len() > 2);
-    text.extend(written.values().map(|it| String::from_utf8_lossy(it)));
+    text.extend(written.values().map(|bytes| String::from_utf8_lossy(bytes)));
     assert!(!text.to_lowercase().contains(SECRET));
 }

@@ -21,7 +21,8 @@ host.last = { on = "lab" }
 
 fn load_at(path: &Path, text: &str, set: &[&str], vary: &[&str]) -> Result<SweepPlan, String> {
     let owned = |all: &[&str]| Vec::from_iter(all.iter().map(ToString::to_string));
-    load_text(&plugins(), path, text.into(), &owned(set), &owned(vary)).map_err(|it| it.to_string())
+    load_text(&plugins(), path, text.into(), &owned(set), &owned(vary))
+        .map_err(|error| error.to_string())
 }
 
 #[track_caller]
@@ -61,8 +62,8 @@ fn old_names_work_everywhere_with_a_warning() {
     ];
     for (text, set, vary) in cases {
         let [old, new] = ["statics_to_strangers", "statics_to_non_partners"].map(|key| {
-            let [set, vary] =
-                [set, vary].map(|all| Vec::from_iter(all.iter().map(|it| it.replace('@', key))));
+            let [set, vary] = [set, vary]
+                .map(|all| Vec::from_iter(all.iter().map(|setting| setting.replace('@', key))));
             let [set, vary] =
                 [&set, &vary].map(|all| Vec::from_iter(all.iter().map(String::as_str)));
             sweep(&text.replace('@', key), &set, &vary).plan
@@ -153,7 +154,8 @@ fn overriding_a_member_changes_no_other_address() {
 fn member_overrides_nest_and_can_be_set() {
     let plan =
         sweep("host.'client-{2..4}'.profile = 'w95'", &["host.client-3.profile=xp"], &[]).plan;
-    let profiles = Vec::from_iter(plan.host_refs().map(|it| plan.group_of(it).profile.to_string()));
+    let profiles =
+        Vec::from_iter(plan.host_refs().map(|host| plan.group_of(host).profile.to_string()));
     assert_eq!(
         profiles[1..6],
         ["NT 4.0 SP6", "Windows 95", "Windows XP", "Windows 95", "NT 4.0 SP6"]
@@ -181,7 +183,7 @@ fn included_files_merge_and_keep_their_own_paths() {
     let load = |text: &str| load_at(&folder.path().join("top.toml"), text, &["seed=2"], &[]);
     let top =
         "include = ['base.toml', 'parts/more.toml']\ntitle = 'top'\nsubnet.lab.delay = '1ms'\n";
-    let loaded = load(&format!("{top}{}", fault("last"))).unwrap_or_else(|it| panic!("{it}"));
+    let loaded = load(&format!("{top}{}", fault("last"))).unwrap_or_else(|error| panic!("{error}"));
     let labels = Vec::from_iter(loaded.plan.faults.iter().map(|fault| &*fault.label));
     assert_eq!((&*loaded.plan.title, labels), ("top", vec!["crash wins", "crash last"]));
     assert!(loaded.combination(0).is_ok());
@@ -268,7 +270,7 @@ fn line_endings_and_a_byte_order_mark_do_not_change_the_plan() {
     let text =
         format!("# A comment.\n{BASE}host.x = {{ on = 'lab', registry = '''\nREGEDIT4\n''' }}");
     let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-    let [unix, windows] = [text, windows].map(|it| load_at(Path::new("t.toml"), &it, &[], &[]));
+    let [unix, windows] = [text, windows].map(|text| load_at(Path::new("t.toml"), &text, &[], &[]));
     assert!(identity(unix.unwrap().plan) == identity(windows.unwrap().plan));
 }
 
@@ -292,8 +294,9 @@ fn including(more: &str, top: &str) -> Result<SweepPlan, String> {
 /// Returns all addresses of the host `name`, the primary one first.
 fn addresses(plan: &Plan, name: &str) -> String {
     let host = plan.hosts.iter().find(|host| host.name == name).expect(name);
-    let all = [host.address].into_iter().chain(host.interfaces.iter().map(|it| it.address));
-    Vec::from_iter(all.map(|it| it.to_string())).join(" ")
+    let all =
+        [host.address].into_iter().chain(host.interfaces.iter().map(|interface| interface.address));
+    Vec::from_iter(all.map(|address| address.to_string())).join(" ")
 }
 
 #[test]
@@ -486,7 +489,11 @@ fn likely_errors_cause_one_warning() {
         ("vary.'link.wan.delay' = '5ms..50ms step 100ms'", "only one value"),
     ] {
         let notes = plan(more).notes;
-        assert_eq!(notes.iter().filter(|it| it.message.contains(message)).count(), 1, "{notes:?}");
+        assert_eq!(
+            notes.iter().filter(|note| note.message.contains(message)).count(),
+            1,
+            "{notes:?}"
+        );
     }
     assert_eq!(plan("vary.title = ['1..3']").notes, []);
 }

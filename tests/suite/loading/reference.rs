@@ -24,7 +24,8 @@ fn descriptions_of(page: &str, name: &str) -> Vec<String> {
 /// the article numbers and registry value names in parentheses do not count.
 fn is_sentence(help: &str) -> bool {
     let meaning = help.split("Default:").next().unwrap_or_default();
-    let outside = meaning.split('(').map(|part| part.split_once(')').map_or(part, |it| it.1));
+    let outside =
+        meaning.split('(').map(|part| part.split_once(')').map_or(part, |halves| halves.1));
     let words = outside.flat_map(str::split_whitespace).map(str::to_lowercase);
     let words = Vec::from_iter(words.filter(|word| word.contains(char::is_alphanumeric)));
     let joiners =
@@ -39,8 +40,8 @@ fn is_sentence(help: &str) -> bool {
 /// a choice, and keywords that install a service.
 fn needs_default(plugins: &Plugins, table: &Spec, key: &Key) -> bool {
     let chosen = table.choices.iter().flat_map(|choice| choice.keys(plugins.vocabulary()));
-    let services = plugins.keywords(|it| it.keywords.hosts);
-    let services = services.chain(plugins.keywords(|it| it.keywords.routers));
+    let services = plugins.keywords(|plugin| plugin.keywords.hosts);
+    let services = services.chain(plugins.keywords(|plugin| plugin.keywords.routers));
     let services = services.filter(|_| table.services.is_some()).map(|keyword| &keyword.key);
     !key.required && !chosen.chain(services).any(|exempt| exempt.name == key.name)
 }
@@ -107,7 +108,7 @@ fn every_link_leads_to_exactly_one_heading() {
     let titles =
         page.lines().filter_map(|line| line.strip_prefix("## ").or(line.strip_prefix("### ")));
     let anchors = Vec::from_iter(
-        titles.map(|it| it.to_lowercase().replace(['`', '.'], "").replace(' ', "-")),
+        titles.map(|title| title.to_lowercase().replace(['`', '.'], "").replace(' ', "-")),
     );
     let links = page.split("](").skip(1).filter_map(|rest| rest.split(')').next());
     let (pages, sections): (Vec<_>, Vec<_>) = links.partition(|link| link.ends_with(".md"));

@@ -103,8 +103,8 @@ fn swarms_violate_the_invariants_only_with_a_bug() {
             .unwrap();
             let seeds = 1..=if FULL_SIZE || bug != "nothing" { 150 } else { 3 };
             let found = seeds
-                .map(|it| (it, scenario.run(it).expectations.remove(0)))
-                .find(|it| it.1.verdict == Verdict::Fail);
+                .map(|seed| (seed, scenario.run(seed).expectations.remove(0)))
+                .find(|outcome| outcome.1.verdict == Verdict::Fail);
             assert_eq!(found.is_some(), bug != "nothing", "{swarm}, {bug}: {found:?}");
         }
     }
@@ -122,7 +122,7 @@ fn a_released_address_may_be_leased_again() {
 #[test]
 fn observing_packets_does_not_change_a_run() {
     let [observed, plain] = [&[][..], &["expect=[]"]]
-        .map(|it| load("scenarios/conformance/restart.toml", it).unwrap().run(1));
+        .map(|overrides| load("scenarios/conformance/restart.toml", overrides).unwrap().run(1));
     assert_eq!((observed.digest, observed.metrics), (plain.digest, plain.metrics));
 }
 

@@ -156,7 +156,7 @@ fn generated_conformance_table_is_current() {
         fs::read_to_string(PAGE).unwrap().split_inclusive(MARKER).next().unwrap().to_string();
     page += &format!(
         "\n| Story | Expectation | {} |\n|{}\n",
-        SERVERS.map(|it| it.0).join(" | "),
+        SERVERS.map(|server| server.0).join(" | "),
         " --- |".repeat(7)
     );
     for file in files_in(&["scenarios/conformance"], &[".toml"]) {
@@ -167,13 +167,15 @@ fn generated_conformance_table_is_current() {
         });
         let expectations = runs[0].iter().flatten().enumerate();
         for (index, expectation) in
-            expectations.filter(|it| it.1.name != "the workload performs lookups")
+            expectations.filter(|entry| entry.1.name != "the workload performs lookups")
         {
-            let cells = runs.iter().map(|run| match run.as_ref().map(|it| it[index].verdict) {
-                Some(Verdict::Pass) => "pass",
-                Some(Verdict::Fail) => "**fail**",
-                Some(Verdict::Inconclusive) => "inconclusive",
-                None => "not supported",
+            let cells = runs.iter().map(|run| {
+                match run.as_ref().map(|expectations| expectations[index].verdict) {
+                    Some(Verdict::Pass) => "pass",
+                    Some(Verdict::Fail) => "**fail**",
+                    Some(Verdict::Inconclusive) => "inconclusive",
+                    None => "not supported",
+                }
             });
             page += &format!(
                 "| {story} | {} | {} |\n",

@@ -101,8 +101,8 @@ fn no_process_or_file_outlives_a_run_even_if_winstorm_is_killed() {
                 let folders = fs::read_dir("/proc")
                     .unwrap()
                     .flatten()
-                    .flat_map(|it| it.path().join("cwd").read_link());
-                folders.filter(|it| it.starts_with(&temporary)).count()
+                    .flat_map(|entry| entry.path().join("cwd").read_link());
+                folders.filter(|folder| folder.starts_with(&temporary)).count()
             };
             let mut run = folder.command("run test.toml --allow-programs");
             let mut run =

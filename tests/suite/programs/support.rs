@@ -54,7 +54,7 @@ pub(crate) fn output(code: i32, command: &mut Command) -> String {
 
 pub(crate) fn load(path: impl AsRef<Path>, overrides: &[&str]) -> Result<Scenario, String> {
     Scenario::from_file(&winstorm::plugins().allowing_programs(), path.as_ref(), overrides)
-        .map_err(|it| it.to_string())
+        .map_err(|error| error.to_string())
 }
 
 /// Returns the entry of a host whose program has `keys`, and starts at 30 seconds with an exact clock.
@@ -78,11 +78,13 @@ pub(crate) fn subject(arguments: &str) -> String {
 /// Returns the output lines in the timeline of a run that has passed, each after its whole second.
 pub(crate) fn printed(result: &RunResult) -> Vec<String> {
     assert_eq!(result.verdict(), Verdict::Pass, "{:?}", result.expectations);
-    let lines =
-        result.notable.iter().filter_map(|it| Some((it.at, it.what.split_once(" prints: ")?.1)));
+    let lines = result
+        .notable
+        .iter()
+        .filter_map(|event| Some((event.at, event.what.split_once(" prints: ")?.1)));
     lines.map(|(at, line)| format!("{} {line}", at.0 / 1_000_000_000)).collect()
 }
 
 pub(crate) fn metric(result: &RunResult, name: &str) -> f64 {
-    result.metrics.iter().find(|it| it.name == name).expect(name).max
+    result.metrics.iter().find(|metric| metric.name == name).expect(name).max
 }

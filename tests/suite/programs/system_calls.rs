@@ -43,7 +43,7 @@ fn written_datagrams_keep_their_order_and_may_be_empty() {
         host("a", &subject("receive 0.0.0.0 9")) + &host("b", &subject("write 10.1.0.10 9"));
     assert_eq!(
         printed(&Workspace::new(&hosts).run(1)),
-        [0, 1, 2].map(|it| format!("31 received {it}"))
+        [0, 1, 2].map(|number| format!("31 received {number}"))
     );
 }
 
@@ -64,7 +64,11 @@ fn packets_without_a_receiver_are_counted_and_shown() {
             metric(&result, "program.undelivered"),
             if reason.is_some() { 3.0 } else { 0.0 }
         );
-        assert!(reason.is_none_or(|it| result.warnings[0].contains(it)), "{:?}", result.warnings);
+        assert!(
+            reason.is_none_or(|reason| result.warnings[0].contains(reason)),
+            "{:?}",
+            result.warnings
+        );
         assert!(reason.is_some() || metric(&result, "program.packets") == 3.0);
     }
 }

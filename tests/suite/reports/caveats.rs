@@ -31,13 +31,13 @@ expect = [
 fn only_results_about_a_server_that_is_not_modeled_are_marked() {
     let modeled = run(&partners("w2k3"));
     assert!(modeled.metric_caveats.is_empty());
-    assert!(!modeled.expectations.iter().any(|it| it.has_caveat()));
+    assert!(!modeled.expectations.iter().any(|expectation| expectation.has_caveat()));
     let result = run(&partners("w2019"));
-    let marked = result.expectations[..4].iter().map(|it| it.caveats == [WINS]);
+    let marked = result.expectations[..4].iter().map(|expectation| expectation.caveats == [WINS]);
     assert_eq!(Vec::from_iter(marked), [true, true, false, false]);
     let metrics = ["replication.lag", "server.wb.pulls", "server.wa.pulls", "lookup.success"];
     assert_eq!(
-        metrics.map(|it| result.metric_caveats.contains_key(it)),
+        metrics.map(|metric| result.metric_caveats.contains_key(metric)),
         [true, true, false, false]
     );
 }

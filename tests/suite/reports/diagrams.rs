@@ -90,7 +90,7 @@ fn last_tone(result: &RunResult, name: &str) -> LaneTone {
 #[test]
 fn the_overview_leads_the_page_and_agrees_with_the_convergence_time() {
     let result = run_with_lanes(SPLIT);
-    let metric = result.metrics.iter().find(|it| it.name == "fault.split.convergence_time");
+    let metric = result.metrics.iter().find(|metric| metric.name == "fault.split.convergence_time");
     let converged = 1800.0 + metric.expect("the databases converge").max;
     let &(at, differing) = differing_records(&result).last().expect("measured");
     assert!(differing == 0.0 && (at - converged).abs() <= 1.0, "{at} and {converged}");

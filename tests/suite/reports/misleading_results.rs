@@ -40,7 +40,7 @@ fn output(code: i32, command: &str, scenario: &str, options: &[&str]) -> String 
 #[test]
 fn a_sweep_does_not_pass_if_one_setting_is_always_inconclusive() {
     let folder = temp_dir();
-    let [shared, one, two, all] = ["shared", "1", "2", "all"].map(|it| folder.path().join(it));
+    let [shared, one, two, all] = ["shared", "1", "2", "all"].map(|name| folder.path().join(name));
     let sweep = |code, more: &[&str]| {
         let vary = ["--seeds", "1..2", "--vary", "host.wins.wins.migrate_on=false,true"];
         output(code, "sweep", PAYROLL, &[&vary, more].concat())

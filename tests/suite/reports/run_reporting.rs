@@ -61,7 +61,7 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     assert_eq!(idle.faults[0].packets.expect("counted").count, 0);
     for (place, text) in &shown(&idle)[..3] {
         assert!(
-            ["Packets dropped: 0", " 0 packets dropped"].iter().any(|it| text.contains(it)),
+            ["Packets dropped: 0", " 0 packets dropped"].iter().any(|phrase| text.contains(phrase)),
             "the {place} does not report it:\n{text}"
         );
     }

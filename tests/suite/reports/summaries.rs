@@ -39,7 +39,10 @@ fn every_metric_has_a_distinct_title() {
         let title = metric.display_title();
         assert!(title.starts_with(char::is_uppercase), "{title}");
         assert!(!title.contains(['.', '_', '{', '}']), "{title}");
-        assert!(plugins.catalogue().find_by_printed_name(&title).any(|it| it == metric), "{title}");
+        assert!(
+            plugins.catalogue().find_by_printed_name(&title).any(|found| found == metric),
+            "{title}"
+        );
         assert!(seen.insert(title.to_lowercase()), "two metrics have the title {title}");
     }
     let listed = output_of(0, &["help", "metrics", "lookup.within_1s"]);
@@ -87,7 +90,9 @@ fn the_short_summary_keeps_failures_the_costliest_fault_and_tested_metrics() {
     assert_contains(&text, &parts);
     assert_contains(&text, &["a server was overloaded", "digest", "--verbose"]);
     assert!(!text.contains("fine") && !text.contains(lookups::WRONG.title), "{text}");
-    assert!(result.metrics.iter().any(|it| it.name == lookups::WRONG.name && it.max == 0.0));
+    assert!(
+        result.metrics.iter().any(|metric| metric.name == lookups::WRONG.name && metric.max == 0.0)
+    );
 }
 
 /// Returns the output of a sweep of `scenario`, which must exit with `code`.
@@ -158,7 +163,8 @@ lookup_success = { at_least = '100%' }
 [[expect]]
 always = 'some ran'
 metric = { name = 'lookup.count', at_least = 1 }"));
-    let success = result.metrics.iter().find(|it| it.name == lookups::SUCCESS.name).unwrap();
+    let success =
+        result.metrics.iter().find(|metric| metric.name == lookups::SUCCESS.name).unwrap();
     let percent = winstorm_base::figures::value(success.max, "%");
     let detail = &result.expectations[0].detail;
     assert!(detail.ends_with(&format!("({percent})")), "{detail}");
@@ -232,7 +238,7 @@ fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     let folder = temp_dir();
     let exports = files_in(&["docs/retire"], &["txt"]);
     let mut import = winstorm(&["import", "--out", "f.toml"]);
-    import.args(exports.iter().map(|it| winstorm_test_support::root().join(it)));
+    import.args(exports.iter().map(|export| winstorm_test_support::root().join(export)));
     import.current_dir(&folder).finish().expect_code(0);
     let seeds = sized("1..20", "1..2");
     let mut sweep = winstorm(&["sweep", "f.toml", "--seeds", seeds, "--metric", "impact.slowed"]);

@@ -117,8 +117,8 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
         for line in text.lines() {
             is_guarded |= has_alternative
                 && ["#[cfg(unix)]", "#[cfg(target_os = \"linux\")]"].contains(&line);
-            let is_unix = NAMES.iter().any(|it| line.contains(it) && code(line).contains(it))
-                || !may_try && PATHS.iter().any(|it| line.contains(it));
+            let is_unix = NAMES.iter().any(|name| line.contains(name) && code(line).contains(name))
+                || !may_try && PATHS.iter().any(|path| line.contains(path));
             guarded += usize::from(is_unix && is_guarded);
             if is_unix && !is_guarded {
                 problems.push(format!("{file}: {}: see serve/platform.rs", line.trim()));

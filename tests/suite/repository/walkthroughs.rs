@@ -93,10 +93,12 @@ fn without_elapsed_time(arguments: &str, text: &str) -> String {
 
 /// Returns the paragraphs of `text` that begin with one of `starts`, with `...` for each gap.
 fn excerpt(text: &str, starts: &str) -> String {
-    let paragraphs = Vec::from_iter(text.split("\n\n").map(|it| it.trim_matches('\n')));
+    let paragraphs =
+        Vec::from_iter(text.split("\n\n").map(|paragraph| paragraph.trim_matches('\n')));
     let mut shown = vec!["..."; paragraphs.len()];
     for start in starts.split("; ") {
-        let index = paragraphs.iter().position(|it| it.trim_start().starts_with(start));
+        let index =
+            paragraphs.iter().position(|paragraph| paragraph.trim_start().starts_with(start));
         let index = index.unwrap_or_else(|| panic!("no paragraph starts with {start:?}:\n{text}"));
         shown[index] = paragraphs[index];
     }
@@ -138,7 +140,8 @@ fn check_page(path: &Path, folder: &Path) {
             ("sh", None | Some(("exit", _))) => {
                 let code = marker.map_or(0, |(_, code)| code.parse().expect("an exit code"));
                 for line in body.lines() {
-                    if let Some(rest) = COMMAND_PREFIXES.iter().find_map(|it| line.strip_prefix(it))
+                    if let Some(rest) =
+                        COMMAND_PREFIXES.iter().find_map(|prefix| line.strip_prefix(prefix))
                     {
                         let check = rest.strip_prefix("view ").map(|file| format!("check {file}"));
                         output = run(folder, check.as_deref().unwrap_or(rest), code);

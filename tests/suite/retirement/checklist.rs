@@ -85,11 +85,11 @@ struct Retired {
 impl Retired {
     fn titles(&self) -> Vec<&str> {
         let steps = self.json["fix"]["steps"].as_array().unwrap();
-        steps.iter().map(|it| it["title"].as_str().unwrap()).collect()
+        steps.iter().map(|step| step["title"].as_str().unwrap()).collect()
     }
 
     fn step(&self, title: &str) -> &Value {
-        let index = self.titles().iter().position(|it| it.contains(title));
+        let index = self.titles().iter().position(|candidate| candidate.contains(title));
         &self.json["fix"]["steps"][index.unwrap_or_else(|| panic!("{title}: {:?}", self.titles()))]
     }
 }
@@ -513,8 +513,8 @@ fn the_servers_of_an_old_client_keep_netbios() {
     ] {
         let retired = retire(0, &parts, &["--plan", "netbios-llmnr-off"]);
         let steps = retired.json["fix"]["steps"].as_array().unwrap();
-        let disabled = steps.iter().filter(|it| it["title"] == "Disable NetBIOS");
-        assert_eq!(Vec::from_iter(disabled.map(|it| &it["hosts"])), [&json!(["ns", "wins"])]);
+        let disabled = steps.iter().filter(|step| step["title"] == "Disable NetBIOS");
+        assert_eq!(Vec::from_iter(disabled.map(|step| &step["hosts"])), [&json!(["ns", "wins"])]);
         assert_contains(&retired.checklist, &["cannot use port 445", why]);
     }
 }
@@ -540,14 +540,14 @@ fn every_dhcp_server_of_a_subnet_is_changed_and_a_router_is_no_client() {
         netsh(11, "10.1.0.150 10.1.0.199"),
         temp_file("router.txt", router),
     ];
-    let (_folder, file) = imported(&files.each_ref().map(|it| arg(&it.1)));
+    let (_folder, file) = imported(&files.each_ref().map(|file| arg(&file.1)));
     let options = ["--plan", "netbios-llmnr-off", "--runs", "1"];
     let retired = retire(5, &[&read_file(file)], &options);
     let titles = retired.titles();
-    assert_eq!(titles.iter().filter(|it| it.ends_with("44) from DHCP for main")).count(), 2);
+    assert_eq!(titles.iter().filter(|title| title.ends_with("44) from DHCP for main")).count(), 2);
     let steps = retired.json["fix"]["steps"].as_array().unwrap().iter();
-    let mut on_router = steps.filter(|it| it["hosts"].to_string().contains("rtr"));
-    assert!(on_router.all(|it| it["shell"] == "cli"), "{}", retired.checklist);
+    let mut on_router = steps.filter(|step| step["hosts"].to_string().contains("rtr"));
+    assert!(on_router.all(|step| step["shell"] == "cli"), "{}", retired.checklist);
     assert_contains(
         &retired.checklist,
         &["group HOME\nno wins 10.1.0.10", "netbios-node-type h-node"],

@@ -53,8 +53,8 @@ fn placeholders_are_not_named_in_steps() {
     assert_contains(&steps, &["each server that registers with WINS", "each computer that"]);
     let (_, steps) = steps.split_once("\n## ").unwrap();
     assert!(!steps.contains("made-up") && !steps.contains("client-"), "{steps}");
-    let manual = steps.split("\n## ").filter(|it| it.contains("Remove the manually"));
-    assert!(manual.into_iter().all(|it| !it.contains("dhcp-1")), "{steps}");
+    let manual = steps.split("\n## ").filter(|step| step.contains("Remove the manually"));
+    assert!(manual.into_iter().all(|step| !step.contains("dhcp-1")), "{steps}");
 }
 
 #[test]

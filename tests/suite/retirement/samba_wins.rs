@@ -92,15 +92,17 @@ impl ServerProbe<'_> {
 
     fn record(&self, server: &str, name: &str) -> Option<NameRecord> {
         let names = &self.host(server).wins()?.core().names;
-        names.get(&name.parse().expect("a name"), &ScopeId::none()).map(|it| it.into_owned())
+        names
+            .get(&name.parse().expect("a name"), &ScopeId::none())
+            .map(|record| record.into_owned())
     }
 
     fn state(&self, server: &str, name: &str) -> Option<RecordState> {
-        self.record(server, name).map(|it| it.state)
+        self.record(server, name).map(|record| record.state)
     }
 
     fn version(&self, server: &str, name: &str) -> u64 {
-        self.record(server, name).map_or(0, |it| it.version.0)
+        self.record(server, name).map_or(0, |record| record.version.0)
     }
 }
 
@@ -112,7 +114,7 @@ fn probe_at<T>(plan: &Arc<Plan>, at: SimTime, read: impl Fn(&ServerProbe<'_>) ->
 }
 
 fn answer_at(text: &str, at: &str, server: &str, name: &str) -> Vec<String> {
-    probe_at(&lab::plan(text), time_at(at), |it| it.answer(server, name))
+    probe_at(&lab::plan(text), time_at(at), |probe| probe.answer(server, name))
 }
 
 #[test]
@@ -197,12 +199,13 @@ fn the_servers_differ_in_the_ttl_that_they_confirm() {
         let plan = lab::plan(&lone(&format!("software = '{software}'")));
         let (name, scope) = (&"NEW#20".parse().expect("a name"), &ScopeId::none());
         let (nb_flags, address) = (NbFlags::new(false, NodeType::H), [10, 0, 1, 50].into());
-        let confirm = |it: &ServerProbe<'_>, ttl| {
+        let confirm = |probe: &ServerProbe<'_>, ttl| {
             let claim = Claim { id: 1, name, scope, nb_flags, address, ttl, broadcast: false };
-            it.ask("a", |out| compose::registration(&claim, out)).0
+            probe.ask("a", |out| compose::registration(&claim, out)).0
         };
         let requested = [60, 300_000, 900_000];
-        let ttls = probe_at(&plan, time_at("5min"), |it| requested.map(|ttl| confirm(it, ttl)));
+        let ttls =
+            probe_at(&plan, time_at("5min"), |probe| requested.map(|ttl| confirm(probe, ttl)));
         assert_eq!(ttls, confirmed, "{software}");
     }
 }
@@ -259,7 +262,8 @@ fn a_static_record_that_stops_replication_is_reported_but_violates_no_invariant(
     ");
     let result = lab::run(&text);
     assert!(lab::holds(&result, "sound") && !lab::holds(&result, "found"));
-    let stops = result.notable.iter().filter(|it| it.what.contains("static record PRN<20> of a"));
+    let stops =
+        result.notable.iter().filter(|event| event.what.contains("static record PRN<20> of a"));
     assert_eq!(stops.count(), 1);
     let (_folder, file) = temp_file("case.toml", &text);
     let why = output_of(0, &["why", arg(&file), "--format", "json"]);
@@ -320,8 +324,8 @@ fn a_service_that_is_not_modeled_is_refused_or_marked() {
         (with("w2k3", dhcp) + linux, "Linux DHCP client modeled as NT 4.0"),
     ] {
         let plan = try_load(&text, &[]).unwrap_or_else(|errors| panic!("{errors}"));
-        let all = plan.plugins.iter().flat_map(|it| (it.reporting.assumptions)(&plan));
-        let mut all = all.filter(|it| !it.hosts.is_empty());
-        assert!(all.any(|it| it.reason == caveat), "{caveat}");
+        let all = plan.plugins.iter().flat_map(|plugin| (plugin.reporting.assumptions)(&plan));
+        let mut all = all.filter(|assumption| !assumption.hosts.is_empty());
+        assert!(all.any(|assumption| assumption.reason == caveat), "{caveat}");
     }
 }

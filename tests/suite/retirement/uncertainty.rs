@@ -65,8 +65,12 @@ fn words(result: &RunResult) -> String {
 /// Returns the uncertain pairs as `host NAME`, with their likely and their other outcome.
 fn uncertain(result: &RunResult) -> Vec<(String, ImpactKind, ImpactKind)> {
     let pairs = result.impact.as_ref().unwrap().pairs.iter();
-    let doubts = pairs.filter_map(|((host, name), it)| {
-        Some((format!("{host} {}", name.text()), it.final_state()?, it.uncertain.first()?.other))
+    let doubts = pairs.filter_map(|((host, name), pair)| {
+        Some((
+            format!("{host} {}", name.text()),
+            pair.final_state()?,
+            pair.uncertain.first()?.other,
+        ))
     });
     doubts.collect()
 }
@@ -87,7 +91,7 @@ fn switch_off(exports: &[Export]) -> RunResult {
 
 /// Returns a database of the server 10.9.0.1 in which each host has the suffixes 00 and 20.
 fn database(hosts: &[(&str, &str)]) -> Export {
-    let records = hosts.iter().flat_map(|it| [(it, 0), (it, 32)]).zip(1..);
+    let records = hosts.iter().flat_map(|host| [(host, 0), (host, 32)]).zip(1..);
     let line = |(((name, address), suffix), version): ((&(&str, &str), u8), u32)| {
         format!("10.9.0.1,\"{name:15}\",{suffix},17,0,0,0,{version},0,1800000000,1,{address}\n")
     };
@@ -115,7 +119,7 @@ fn an_alternative_is_also_available_as_overrides() {
     for (index, guess) in plan.impact_guesses.iter().enumerate() {
         let both =
             [plan.with_overrides(&guess.alternatives[0]), plan.with_alternatives(&[(index, 0)])];
-        let [slow, fast] = both.map(|it| run_default(&it.unwrap().into()).digest);
+        let [slow, fast] = both.map(|plan| run_default(&plan.unwrap().into()).digest);
         assert_eq!(slow, fast);
     }
 }
@@ -384,8 +388,8 @@ fn the_computers_of_a_large_site_do_not_boot_at_once() {
 fn all_clients_of_a_site_of_5000_are_cut_off() {
     let plan = try_load(&site(5000), &["vary.plan=switch-off"]).unwrap();
     let impact = run_default(&plan).impact.unwrap();
-    let losing = impact.pairs.iter().filter(|((host, name), it)| {
-        host.starts_with("pc-") && name.text() == "ERP" && it.harm == Some(NotFound)
+    let losing = impact.pairs.iter().filter(|((host, name), pair)| {
+        host.starts_with("pc-") && name.text() == "ERP" && pair.harm == Some(NotFound)
     });
     assert!(impact.health.is_good(), "{:?}", impact.health);
     assert_eq!(losing.count(), 5000);

@@ -377,7 +377,8 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
     }
     // A recording from another program version is reported as such; another format is rejected.
     let version =
-        recording.windows(11).position(|it| it == br#""program":""#).expect("a header") + 11;
+        recording.windows(11).position(|window| window == br#""program":""#).expect("a header")
+            + 11;
     for (at, expected) in
         [(version, "made this recording; this is"), (15, "the recording has format version 57")]
     {

@@ -39,7 +39,8 @@ impl Site {
         let options = [&["--backup", &copy], options].concat();
         let server = Server::start(address(self.host), &self.folder, &options);
         let client = Client::new(address(self.host + 1), &server);
-        let known = ('A'..='F').filter(|it| client.query(&it.to_string(), 0).is_some()).collect();
+        let known =
+            ('A'..='F').filter(|letter| client.query(&letter.to_string(), 0).is_some()).collect();
         assert_eq!(client.register(name, 0), Rcode::Ok);
         assert_eq!(server.stop(signal), (signal == "TERM").then_some(0));
         known

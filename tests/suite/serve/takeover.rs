@@ -22,7 +22,7 @@ fn pull(server: &Server, more: &[&str]) -> Value {
 
 fn record(server: &Server, base: &str) -> Value {
     let all = pull(server, &[])["records"].as_array().cloned().expect("a list");
-    all.into_iter().find(|it| it["name"] == format!("{base}<20>")).expect(base)
+    all.into_iter().find(|record| record["name"] == format!("{base}<20>")).expect(base)
 }
 
 fn register(server: &Server, base: &str) -> Value {
@@ -57,7 +57,7 @@ fn at_the_old_address_records_keep_owner_and_version_and_replication_continues()
     old.stop("KILL");
 
     let new = Server::start(address(181), &third, &options);
-    assert_eq!(["VAULT", "EARLY", "LATE"].map(|it| record(&new, it)), [vault, early, late]);
+    assert_eq!(["VAULT", "EARLY", "LATE"].map(|name| record(&new, name)), [vault, early, late]);
     let after = register(&new, "AFTER");
     learns(&partner, "AFTER");
     new.stop("KILL");
@@ -67,7 +67,7 @@ fn at_the_old_address_records_keep_owner_and_version_and_replication_continues()
 
     let store = StoreFile::open(&third.store()).and_then(WinsStore::open).expect("closed");
     let records = store.load().expect("whole").records;
-    let early = records.iter().find(|it| it.name.to_string() == "EARLY<20>").expect("kept");
+    let early = records.iter().find(|record| record.name.to_string() == "EARLY<20>").expect("kept");
     let hour = winstorm_base::SimDuration::from_secs(3600);
     assert!(early.stamp <= time_of_day() + hour, "it ages as a replica would");
 }
@@ -160,7 +160,7 @@ fn the_lag_grows_with_a_dead_partner_and_not_with_an_idle_one() {
     let seconds = |server: &Server| {
         std::thread::sleep(std::time::Duration::from_millis(200));
         let counters = server.counters();
-        ["uptime_s", "replication_lag_s"].map(|it| counters[it].as_u64().expect(it))
+        ["uptime_s", "replication_lag_s"].map(|key| counters[key].as_u64().expect(key))
     };
     assert!((0..300).any(|_| matches!(seconds(&healthy), [uptime, 0] if uptime > 2)));
     let [uptime, lag] = seconds(&alone);

@@ -16,7 +16,7 @@ host.client = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 /// Returns the seconds between the last two timer events of the client, which are refreshes.
 fn refresh_interval(text: &str) -> f64 {
     let events = lab::events(text, 1, &["timer"]);
-    let mut times = events.iter().rev().filter(|it| it.on == "client").map(|it| it.at);
+    let mut times = events.iter().rev().filter(|event| event.on == "client").map(|event| event.at);
     let last = times.next().expect("the client has timers");
     last - times.find(|at| last - at > 60.0).expect("the client refreshes twice")
 }
@@ -34,8 +34,8 @@ fn refreshes_follow_a_drift_but_not_a_jump() {
 fn a_fault_moves_the_timers_that_are_already_running() {
     let last_timer = |faults: &str| {
         let events = lab::events(&format!("{CLIENT}{faults}"), 1, &["timer"]);
-        let of_client = events.iter().filter(|it| it.on == "client");
-        of_client.map(|it| it.at).find(|&at| at > 6000.0).expect("the client refreshes")
+        let of_client = events.iter().filter(|event| event.on == "client");
+        of_client.map(|event| event.at).find(|&at| at > 6000.0).expect("the client refreshes")
     };
     let fault = "fault = [{ at = '90min', lasts = '500s', \
                  clock_drift = { on = 'client', by = '+100000ppm' } }]";
@@ -62,7 +62,8 @@ fn disk_writes_take_the_same_time_on_a_drifting_server() {
     let registration_times = |drift: &str| {
         let text = late.replace("\"00:00\",", &format!("'00:00', clock.drift = '{drift}',"));
         let mut metrics = lab::run(&text).metrics.into_iter();
-        let metric = metrics.find(|it| it.name == "client.register_time").expect("it is measured");
+        let metric =
+            metrics.find(|metric| metric.name == "client.register_time").expect("it is measured");
         (metric.min, metric.max)
     };
     let exact = registration_times("0ppm").1;

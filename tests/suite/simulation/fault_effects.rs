@@ -64,7 +64,7 @@ fn every_kind_of_fault_is_tested_here_or_needed_by_a_scenario() {
     let mut kinds: Vec<_> =
         winstorm::plugins().keywords(|p| p.keywords.faults).map(|word| word.key.name).collect();
     let is_here = |kind: &str| {
-        ["\\n", "\n", "\""].iter().any(|it| source.contains(&format!("{it}{kind} = ")))
+        ["\\n", "\n", "\""].iter().any(|prefix| source.contains(&format!("{prefix}{kind} = ")))
     };
     kinds.retain(|kind| !is_here(kind) && !needed.contains(*kind));
     assert!(kinds.is_empty(), "no test shows the effect of these faults: {kinds:?}");

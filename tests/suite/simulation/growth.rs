@@ -113,8 +113,8 @@ fn assert_linear(name: &str, n: usize, measure: &dyn Fn(usize) -> Work) {
     };
     // A few events more or less say nothing about their growth.
     let has_more_events = single.events > base.events + base.events / 2;
-    let events = if has_more_events { growth(|it| it.events).max(2.0) } else { 2.0 };
-    let cost = growth(|it| it.instructions);
+    let events = if has_more_events { growth(|cost| cost.events).max(2.0) } else { 2.0 };
+    let cost = growth(|cost| cost.instructions);
     println!("| {name} | {n} | {cost:.2} | {events:.2} | {} |", double.instructions / 1_000_000);
     assert!(
         cost <= RATIO_MAX * events / 2.0,

@@ -186,12 +186,12 @@ fn each_service_crashes_alone_and_restarts_when_the_fault_ends() {
             let (name, other) = (other.1, target(other));
             format!("{{ always = '{name}', service_runs = {other}, from = '10min' }},\n")
         });
-        let (others, it) = (String::from_iter(others), target(crashed));
+        let (others, crashed_target) = (String::from_iter(others), target(crashed));
         passes(&format!(
-            "{SERVICES}fault = [{{ at = '20min', lasts = '30s', service_crash = {it} }}]
+            "{SERVICES}fault = [{{ at = '20min', lasts = '30s', service_crash = {crashed_target} }}]
 expect = [{others}
-    {{ never = 'down', service_runs = {it}, from = '20min 1s', until = '20min 29s' }},
-    {{ always = 'back', service_runs = {it}, from = '20min 40s' }},
+    {{ never = 'down', service_runs = {crashed_target}, from = '20min 1s', until = '20min 29s' }},
+    {{ always = 'back', service_runs = {crashed_target}, from = '20min 40s' }},
 ]"
         ));
     }

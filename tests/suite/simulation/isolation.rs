@@ -55,6 +55,10 @@ fn the_text_of_a_plan_has_its_code_page_and_no_memory_address() {
         let plan = Plan { text: String::new(), ..crate::lab::file_plan(&path, &[]) };
         let text = format!("{plan:?}");
         let is_address = |rest: &&str| rest.bytes().take_while(u8::is_ascii_hexdigit).count() > 8;
-        assert_eq!(text.split("0x").skip(1).find(is_address).map(|it| &it[..12]), None, "{path:?}");
+        assert_eq!(
+            text.split("0x").skip(1).find(is_address).map(|rest| &rest[..12]),
+            None,
+            "{path:?}"
+        );
     }
 }

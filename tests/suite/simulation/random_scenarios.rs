@@ -19,17 +19,19 @@ const SUCCESS: &str = "lookup.success";
 /// Returns the generators for one test: `default` of them, unless the environment asks for more.
 #[allow(clippy::disallowed_methods, reason = "the environment selects the number of scenarios")]
 fn generators(default: u64) -> impl Iterator<Item = Generator> {
-    let count = std::env::var("WINSTORM_RANDOM_SCENARIOS").map(|it| it.parse().expect("a number"));
+    let count =
+        std::env::var("WINSTORM_RANDOM_SCENARIOS").map(|count| count.parse().expect("a number"));
     (1..=count.unwrap_or(default)).map(Generator::new)
 }
 
 fn find<'a>(result: &'a RunResult, name: &str) -> Option<&'a Metric> {
-    result.metrics.iter().find(|it| it.name == name)
+    result.metrics.iter().find(|metric| metric.name == name)
 }
 
 /// Returns the harm that a metric measures, which is 0 if the metric is absent.
 fn harm(result: &RunResult, name: &str) -> f64 {
-    find(result, name).map_or(0.0, |it| if name == SUCCESS { 100.0 - it.max } else { it.max })
+    find(result, name)
+        .map_or(0.0, |metric| if name == SUCCESS { 100.0 - metric.max } else { metric.max })
 }
 
 /// Counts how often a property was checked on a run in which it could have failed.
@@ -74,7 +76,7 @@ fn an_outage_that_never_ends_is_no_better_than_one_that_ends_in_the_last_minute(
         // Servers can converge during a network fault, and then it has no convergence time.
         let converges_anyway = (action.starts_with("partition") || action.contains("_down"))
             && find(&endless, "databases.total_divergence_time")
-                .is_some_and(|it| !it.is_lower_bound);
+                .is_some_and(|metric| !metric.is_lower_bound);
         // Lookups in the last minute can fail while the server starts, and differ in number.
         let few_lookups = 400.0 / harm(&ending, "lookup.count");
         for (name, slack) in
@@ -85,7 +87,7 @@ fn an_outage_that_never_ends_is_no_better_than_one_that_ends_in_the_last_minute(
             }
             let (bad, reference) = (harm(&endless, name), harm(&ending, name));
             assert!(bad >= reference - slack, "{name}: {bad} < {reference} in\n{}", text(None));
-            let is_open = find(&endless, name).is_some_and(|it| it.is_lower_bound);
+            let is_open = find(&endless, name).is_some_and(|metric| metric.is_lower_bound);
             assert!(
                 is_open || name != CONVERGENCE || bad == 0.0,
                 "{name} is exact in\n{}",
@@ -109,7 +111,7 @@ fn a_longer_outage_of_the_owner_of_a_name_does_not_improve_lookup_success() {
                 + &fault("out", at + 60, Some(400), &outage)
         };
         let results = [Some(20), Some(600), None].map(|lasts| run(&text(lasts)));
-        let harms = results.each_ref().map(|it| harm(it, SUCCESS));
+        let harms = results.each_ref().map(|result| harm(result, SUCCESS));
         // The runs differ in the timing of single lookups.
         let slack = 200.0 / harm(&results[0], "lookup.count");
         assert!(harms.is_sorted_by(|a, b| a - slack <= *b), "{harms:?} in\n{}", text(None));
@@ -134,11 +136,11 @@ fn a_longer_outage_of_clients_improves_neither_lookup_success_nor_downtime() {
         // The runs differ in the timing of single lookups and packets.
         let few_lookups = 200.0 / harm(&results[0], "lookup.count");
         for (name, slack) in [(SUCCESS, few_lookups), (DOWNTIME, 5.0)] {
-            let harms = results.each_ref().map(|it| harm(it, name));
+            let harms = results.each_ref().map(|result| harm(result, name));
             // Samba avoids a silent server for ten minutes. A client that was off meanwhile is
             // spared that, so it can really do better. Only its endless outage is always the worst.
             let is_sorted = match random.network.contains("'samba'") {
-                true => harms.iter().all(|it| it - slack <= harms[2]),
+                true => harms.iter().all(|harm| harm - slack <= harms[2]),
                 false => harms.is_sorted_by(|a, b| a - slack <= *b),
             };
             assert!(is_sorted, "{name}: {harms:?} in\n{}", text(None));
@@ -178,12 +180,18 @@ fn a_fault_without_effect_costs_nothing() {
             + &fault("harmless", at - 60, Some(400), &harmless)
             + &fault("out", at, Some(300), &outage);
         let result = run(&text);
-        let is_cost = |it: &&&Metric| it.max > 0.0 && !it.name.ends_with("packets_sent");
+        let is_cost =
+            |metric: &&&Metric| metric.max > 0.0 && !metric.name.ends_with("packets_sent");
         assert_eq!(result.fault_metrics()[0].iter().find(is_cost), None, "{text}");
         let harmless = &result.faults[0];
-        let mut charged =
-            result.interruptions.iter().map(|it| it.caused_by(harmless, &result.faults));
-        assert!(harmless.harmed_lookups == 0 && charged.all(|it| it.is_empty()), "{text}");
+        let mut charged = result
+            .interruptions
+            .iter()
+            .map(|interruptions| interruptions.caused_by(harmless, &result.faults));
+        assert!(
+            harmless.harmed_lookups == 0 && charged.all(|periods| periods.is_empty()),
+            "{text}"
+        );
         for name in [DOWNTIME, CONVERGENCE, "fault.out.failed_lookups"] {
             coverage.count(name, harm(&result, name) > 0.0);
         }
@@ -200,9 +208,11 @@ fn a_crash_of_a_server_that_is_already_off_costs_nothing() {
             + &fault("out", at, Some(600), "power_cut = 'wins-*'")
             + &fault("harmless", at + 60, Some(400), "crash = 'wins-*'");
         let result = run(&text);
-        let is_cost = |it: &&&Metric| it.max > 0.0 && !it.name.ends_with("packets_sent");
+        let is_cost =
+            |metric: &&&Metric| metric.max > 0.0 && !metric.name.ends_with("packets_sent");
         assert_eq!(result.fault_metrics()[1].iter().find(is_cost), None, "{text}");
-        let dropped = |index: usize| result.faults[index].packets.map_or(0, |it| it.count);
+        let dropped =
+            |index: usize| result.faults[index].packets.map_or(0, |packets| packets.count);
         assert_eq!(dropped(1), 0, "{text}");
         assert!(!result.faults[0].is_shared, "{text}");
         coverage.count("packets", dropped(0) > 0);
@@ -263,9 +273,10 @@ fn the_costs_of_separate_faults_add_up_to_no_more_than_the_total() {
             coverage.count("lookups", costs[1] + costs[2] > 0.0);
         }
         for all in &result.interruptions {
-            let charged = result.faults.iter().flat_map(|it| all.caused_by(it, &result.faults));
-            let charged: u64 = charged.map(|it| result.length_of(&it).0).sum();
-            let total: u64 = all.periods.iter().map(|it| result.length_of(&it.0).0).sum();
+            let charged =
+                result.faults.iter().flat_map(|fault| all.caused_by(fault, &result.faults));
+            let charged: u64 = charged.map(|period| result.length_of(&period).0).sum();
+            let total: u64 = all.periods.iter().map(|period| result.length_of(&period.0).0).sum();
             assert!(charged <= total, "{} in\n{text}", all.title);
             coverage.count("interruptions", charged > 0);
         }

@@ -42,7 +42,9 @@ fn schedules(keys: &str, rest: &str) -> usize {
     );
     let schedule = |seed| {
         let events = lab::events(&text, seed, &["timer"]);
-        Vec::from_iter(events.iter().filter(|it| it.at > 1800.0).map(|it| it.at.to_bits()))
+        Vec::from_iter(
+            events.iter().filter(|event| event.at > 1800.0).map(|event| event.at.to_bits()),
+        )
     };
     BTreeSet::from_iter((1..=SEEDS).map(schedule)).len()
 }
@@ -108,7 +110,8 @@ fn the_partners_of_one_server_are_pulled_together() {
     "#;
     for seed in 1..=SEEDS {
         let result = lab::run_seed(text, seed);
-        let lag = result.metrics.iter().find(|it| it.name == "replication.lag").expect("a lag");
+        let lag =
+            result.metrics.iter().find(|metric| metric.name == "replication.lag").expect("a lag");
         assert!(lag.max - lag.min < 10.0, "seed {seed}: {lag:?}");
     }
 }

@@ -52,7 +52,7 @@ fn messages(more: &str, by: &str, kind: &str) -> (RunResult, Vec<Sent>) {
     let plan =
         std::sync::Arc::into_inner(plan(&format!("{ONE_SERVER}{more}"))).expect("not shared");
     let (result, mut all) = traced(plan, None);
-    all.retain(|it| it.by == by && it.kind == kind);
+    all.retain(|packet| packet.by == by && packet.kind == kind);
     (result, all)
 }
 
@@ -83,7 +83,8 @@ fn a_fault_begins_after_the_nth_message_of_its_kind_sender_and_receiver() {
         cut("when = { message.kind = 'registration accepted', nth = 2, delay = '7ms' }");
     assert_eq!(start_of(&result, 0), calm[1].at + SimDuration::from_millis(7));
 
-    let later = calm.iter().find(|it| it.at >= SimTime::ZERO + SimDuration::from_mins(30)).unwrap();
+    let later =
+        calm.iter().find(|packet| packet.at >= SimTime::ZERO + SimDuration::from_mins(30)).unwrap();
     let (result, _) = cut("at = '30min'\nwhen.message = { kind = 'registration accepted' }");
     assert_eq!(start_of(&result, 0), later.at + SimDuration(1), "counting starts at `at`");
 
@@ -115,7 +116,7 @@ within = "5s"
     let step = result
         .notable
         .iter()
-        .find(|it| it.who == "operator")
+        .find(|event| event.who == "operator")
         .expect("the step ran")
         .at
         .as_secs_f64();
@@ -176,7 +177,7 @@ fn a_message_fault_affects_exactly_the_selected_message() {
         let keys = format!("kind = 'registration', from = 'client', nth = 2{more}");
         let (result, sent) =
             messages(&format!("[[fault]]\n{fault}{{ {keys} }}"), "client", "registration");
-        assert_eq!(result.faults[0].packets.map(|it| it.count), Some(1), "{fault}");
+        assert_eq!(result.faults[0].packets.map(|packets| packets.count), Some(1), "{fault}");
         assert_eq!(sent[0].taken.len(), 1, "{fault}");
         sent
     };
@@ -214,7 +215,10 @@ fn a_message_at_the_very_start_of_a_run_can_be_dropped() {
     let more = "host.early = { on = 'office', boot_takes = '0s', nbt.servers = ['wins'] }\n\
                 [[fault]]\ndrop_message = { from = 'early', nth = 1 }";
     let (result, sent) = messages(more, "early", "registration");
-    assert_eq!((sent[0].at, result.faults[0].packets.map(|it| it.count)), (SimTime::ZERO, Some(1)));
+    assert_eq!(
+        (sent[0].at, result.faults[0].packets.map(|packets| packets.count)),
+        (SimTime::ZERO, Some(1))
+    );
 }
 
 #[test]
@@ -300,11 +304,12 @@ fn every_message_of_the_shipped_scenarios_has_a_declared_kind() {
         let plan = plan.expect("a shipped scenario");
         if plan.hosts.len() <= 30 {
             let until = SimTime::ZERO + plan.duration.min(SimDuration::from_mins(40));
-            seen.extend(traced(plan, Some(until)).1.into_iter().map(|it| it.kind));
+            seen.extend(traced(plan, Some(until)).1.into_iter().map(|packet| packet.kind));
         }
     }
-    let declared =
-        SortedSet::from_iter(plugins.iter().flat_map(|it| it.reporting.packets.kinds).copied());
-    let undeclared = Vec::from_iter(seen.iter().filter(|it| !declared.contains(it.as_str())));
+    let declared = SortedSet::from_iter(
+        plugins.iter().flat_map(|plugin| plugin.reporting.packets.kinds).copied(),
+    );
+    let undeclared = Vec::from_iter(seen.iter().filter(|kind| !declared.contains(kind.as_str())));
     assert!(undeclared.is_empty() && seen.len() > 70, "{undeclared:?} of {}", seen.len());
 }

@@ -21,7 +21,8 @@ impl Finished {
     /// Waits for `child` to end.
     pub(crate) fn wait(child: Child) -> Finished {
         let Output { status, stdout, stderr } = child.wait_with_output().expect("the process ends");
-        let [stdout, stderr] = [stdout, stderr].map(|it| String::from_utf8(it).expect("UTF-8"));
+        let [stdout, stderr] =
+            [stdout, stderr].map(|bytes| String::from_utf8(bytes).expect("UTF-8"));
         Finished { code: status.code(), stdout, stderr }
     }
 

@@ -6,9 +6,9 @@ use winstorm_test_support::digests::on_two_threads;
 
 /// Returns each row as `effect who names recovered|unrecovered`.
 fn summary(rows: &Value) -> Vec<String> {
-    let row = |it: &Value| {
-        let end = if it["unrecovered"] == 0 { "recovered" } else { "unrecovered" };
-        format!("{} {} {} {end}", text(&it["effect"]), it["hosts"], text(&it["names"][0]))
+    let row = |row: &Value| {
+        let end = if row["unrecovered"] == 0 { "recovered" } else { "unrecovered" };
+        format!("{} {} {} {end}", text(&row["effect"]), row["hosts"], text(&row["names"][0]))
     };
     list(rows).iter().map(row).collect()
 }
@@ -70,14 +70,14 @@ fn a_manual_fault_occurs_with_every_seed_of_a_swarm_and_leaves_its_faults_alone(
         let before = with_text(&swarm, &text);
         let faults = |source| {
             let run = page.run(source);
-            let all = list(&run["picture"]["marks"]).iter().filter(|it| it["kind"] == "fault");
-            Vec::from_iter(all.map(|it| json!([it["at"], it["until"]])))
+            let all = list(&run["picture"]["marks"]).iter().filter(|mark| mark["kind"] == "fault");
+            Vec::from_iter(all.map(|mark| json!([mark["at"], mark["until"]])))
         };
         // The fault exceeds the budget of one server, and lasts beyond or begins after `heal_at`.
         let at = if seed % 2 == 0 { 20 } else { 60 };
         let after = page.fault(&before, "crash = 'wins-*'", at, None);
         let (added, others): (Vec<_>, Vec<_>) =
-            faults(&after).into_iter().partition(|it| *it == json!([at * MINUTE, 90 * MINUTE]));
+            faults(&after).into_iter().partition(|span| *span == json!([at * MINUTE, 90 * MINUTE]));
         assert_eq!((added.len(), others), (1, faults(&before)), "seed {seed}");
     }
 }
@@ -103,7 +103,7 @@ fn every_offered_action_is_valid_in_the_shipped_scenarios() {
         for node in nodes.iter().rev() {
             let mut target = node.clone();
             target["cluster"] =
-                json!(node["parent"].as_u64().map(|it| &nodes[it as usize]["name"]));
+                json!(node["parent"].as_u64().map(|parent| &nodes[parent as usize]["name"]));
             for action in list(&page.ask("actions", json!({ "source": source, "target": target })))
             {
                 let class = json!([node["kind"], text(&action["keys"]).split(' ').next()]);
@@ -112,7 +112,8 @@ fn every_offered_action_is_valid_in_the_shipped_scenarios() {
                     let entry = json!({ "kind": action["kind"], "keys": action["keys"], "at": picture["end"].as_u64().unwrap() / 7 * 6 });
                     let error =
                         page.try_ask("append", json!({ "source": source, "entry": entry })).err();
-                    problems.extend(error.map(|it| format!("{name}: {}: {it}", action["keys"])));
+                    problems
+                        .extend(error.map(|error| format!("{name}: {}: {error}", action["keys"])));
                 }
             }
         }
@@ -127,17 +128,18 @@ fn dropping_a_message_loses_exactly_that_one() {
     // Both have hosts that send several similar messages at one instant.
     for source in [source(SITES), page.example("cluster/offline-edit-lost.toml")] {
         let rows = page.rows(&source, 0, &filter).1;
-        let sent = rows.iter().enumerate().filter(|it| it.1.position.is_some() && !it.1.is_lost);
+        let sent =
+            rows.iter().enumerate().filter(|entry| entry.1.position.is_some() && !entry.1.is_lost);
         let mut dropped = 0;
         for (index, row) in sent.take(200).step_by(winstorm_test_support::sized(5, 29)) {
             let packet = page.ask("packet", json!({ "source": source, "host": row.host, "at": row.at, "position": row.position }));
             assert!(list(&packet["fields"]).len() > 8, "{packet}");
             if !packet["drop"].is_null() {
                 let mut after = page.rows(&page.append(&source, &packet["drop"]), 0, &filter).1;
-                after.retain(|it| it.position.is_some() && it.at <= row.at);
+                after.retain(|other| other.position.is_some() && other.at <= row.at);
                 let mut expected = rows.clone();
                 expected[index].is_lost = true;
-                expected.retain(|it| it.position.is_some() && it.at <= row.at);
+                expected.retain(|other| other.position.is_some() && other.at <= row.at);
                 assert!(after == expected, "{row:?} {}", packet["drop"]);
                 dropped += 1;
             }
@@ -155,7 +157,10 @@ fn a_variant_that_replaces_the_steps_keeps_a_manual_one() {
     let text =
         page.ask("variant", json!({ "source": source, "seed": "1", "picks": ["vary.plan=off"] }));
     let run = page.run(&with_text(&source, &text));
-    assert_eq!(list(&run["picture"]["marks"]).iter().filter(|it| it["kind"] == "step").count(), 2);
+    assert_eq!(
+        list(&run["picture"]["marks"]).iter().filter(|mark| mark["kind"] == "step").count(),
+        2
+    );
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn a_request_needs_the_secret_the_host_and_the_origin() {
         (403, "POST /SECRET/api", "HOST", None),
         (403, "POST /SECRET/api", "HOST", Some(&format!("http://{}", other.host))),
     ] {
-        let origin = origin.map_or(String::new(), |it| format!("Origin: {it}\r\n"));
+        let origin = origin.map_or(String::new(), |origin| format!("Origin: {origin}\r\n"));
         let request =
             format!("{request} HTTP/1.1\r\nHost: {host}\r\n{origin}Connection: close\r\n\r\n");
         let (mut stream, mut response) = (TcpStream::connect(&server.host).unwrap(), String::new());

@@ -12,7 +12,7 @@ fn the_examples_are_the_shipped_scenarios_and_have_their_digests() {
         list(&listed).len(),
         winstorm_test_support::files::files_in(&["scenarios"], &[".toml"])
             .iter()
-            .filter(|it| !it.starts_with(winstorm_test_support::lab::PROGRAMS))
+            .filter(|path| !path.starts_with(winstorm_test_support::lab::PROGRAMS))
             .count()
     );
     on_two_threads(&[quick_examples(), vec!["client/lmhosts.toml".into()]].concat(), |name| {
@@ -40,16 +40,16 @@ fn the_map_folds_similar_hosts_knows_the_state_of_each_and_ignores_faults() {
     let before = source(&(SITES.to_string() + &single));
     let after =
         page.fault(&page.fault(&before, "crash = 'pc-90'", 9, None), "link_down = 'wan'", 10, None);
-    let [before, after] = [before, after].map(|it| page.run(&it)["picture"].take());
+    let [before, after] = [before, after].map(|source| page.run(&source)["picture"].take());
     for picture in [&before, &after] {
-        let names = Vec::from_iter(list(&picture["nodes"]).iter().map(|it| text(&it["name"])));
+        let names = Vec::from_iter(list(&picture["nodes"]).iter().map(|node| text(&node["name"])));
         assert_eq!(names, ["north", "south", "wan", "wins", "files", "near", "pc", "far"]);
     }
     assert_eq!(
         [&after["nodes"][2]["faults"], &after["nodes"][2]["joins"]],
         [&json!([1]), &json!([0, 1])]
     );
-    let lane = list(&after["lanes"]).iter().find(|it| it["name"] == "pc-90").unwrap();
+    let lane = list(&after["lanes"]).iter().find(|lane| lane["name"] == "pc-90").unwrap();
     assert_eq!(list(&lane["times"]).last(), Some(&json!(9 * MINUTE)));
 }
 
@@ -67,7 +67,9 @@ fn tables_and_histories_follow_the_time() {
         tables.contains("FILES<20>")
     };
     let history = page.ask("history", json!({ "source": source, "name": "FILES<20>" }));
-    let on = |host: &str| list(&history["changes"]).iter().find(|it| it["host"] == host).unwrap();
+    let on = |host: &str| {
+        list(&history["changes"]).iter().find(|change| change["host"] == host).unwrap()
+    };
     let registered = on("wins")["at"].as_u64().unwrap();
     assert_eq!([0, registered - 1, registered].map(has_files), [false, false, true]);
     let paused = page.fault(&source, "pause = 'near'", 0, None);
@@ -83,7 +85,7 @@ fn excerpts_are_bounded_and_filtered_and_agree_where_they_overlap() {
     let (first, rows) = page.rows(&source, 400 * MINUTE, &json!({}));
     let until = first["until"].as_u64().unwrap();
     let (second, next) = page.rows(&source, until, &json!({}));
-    let overlap = |it: &&Row| (second["from"].as_u64().unwrap()..=until).contains(&it.at);
+    let overlap = |row: &&Row| (second["from"].as_u64().unwrap()..=until).contains(&row.at);
     assert!((1000..1020).contains(&rows.len()) && rows.iter().filter(overlap).count() >= 300);
     assert!(rows.iter().filter(overlap).eq(next.iter().filter(overlap)));
 
@@ -91,10 +93,12 @@ fn excerpts_are_bounded_and_filtered_and_agree_where_they_overlap() {
         let rows = page.rows(&source, 0, &filter).1;
         assert!(rows.len() > 1 && rows.iter().all(fits), "{filter}");
     };
-    all(json!({ "protocol": "nbt" }), &|it| it.protocol == "nbt");
-    all(json!({ "name": "near#20" }), &|it| it.text.contains("NEAR<20>"));
-    all(json!({ "name": "Near" }), &|it| it.text.contains("NEAR<"));
-    all(json!({ "hosts": [[2, 3]] }), &|it| it.host == 2 || it.host < 2 && it.position.is_some());
+    all(json!({ "protocol": "nbt" }), &|row| row.protocol == "nbt");
+    all(json!({ "name": "near#20" }), &|row| row.text.contains("NEAR<20>"));
+    all(json!({ "name": "Near" }), &|row| row.text.contains("NEAR<"));
+    all(json!({ "hosts": [[2, 3]] }), &|row| {
+        row.host == 2 || row.host < 2 && row.position.is_some()
+    });
 }
 
 #[test]
@@ -109,8 +113,8 @@ fn a_failed_expectation_and_a_failed_lookup_are_explained() {
         page.ask("why_lookup", lookup),
     ] {
         assert!(why["causes"].to_string().contains("wan"), "{why}");
-        let faults = list(&why["events"]).iter().filter(|it| it["who"] == "fault");
-        assert!(faults.clone().all(|it| it["at"] == 20 * MINUTE), "{why}");
+        let faults = list(&why["events"]).iter().filter(|event| event["who"] == "fault");
+        assert!(faults.clone().all(|event| event["at"] == 20 * MINUTE), "{why}");
     }
 }
 
@@ -140,8 +144,9 @@ fn a_fault_marks_the_parts_that_it_acts_on_while_it_does() {
         ("loss = { on = 'wan', odds = '5%' }", "wan"),
     ] {
         let run = page.run(&page.fault(&sites, keys, 9, None));
-        let marked = list(&run["picture"]["nodes"]).iter().filter(|it| it["faults"] == json!([0]));
-        assert_eq!(Vec::from_iter(marked.map(|it| text(&it["name"]))).join(" "), expected);
+        let marked =
+            list(&run["picture"]["nodes"]).iter().filter(|node| node["faults"] == json!([0]));
+        assert_eq!(Vec::from_iter(marked.map(|node| text(&node["name"]))).join(" "), expected);
     }
     for lasts in [None, Some(30)] {
         let paused = page.fault(&sites, "pause = 'near'", 9, lasts);

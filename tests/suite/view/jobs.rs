@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 
 fn items(messages: &[Value]) -> Vec<&Value> {
-    messages.iter().filter_map(|it| it.get("item")).collect()
+    messages.iter().filter_map(|message| message.get("item")).collect()
 }
 
 #[test]
@@ -14,7 +14,7 @@ fn a_sweep_reports_each_run_and_stops_when_it_is_canceled() {
     let source = source(&format!("{SITES}vary.'link.wan.loss' = ['0%', '90%']"));
     let all = page.messages("sweep", json!({ "source": source, "seeds": 2 }), usize::MAX);
     assert_eq!(
-        Vec::from_iter(items(&all).iter().map(|it| text(&it["verdict"]))),
+        Vec::from_iter(items(&all).iter().map(|item| text(&item["verdict"]))),
         ["pass", "pass", "fail", "fail"]
     );
     assert_eq!(all[all.len() - 2], json!({ "progress": [4, 4] }));
@@ -73,7 +73,7 @@ fn the_results_of_a_search_and_of_shrinking_open_as_runs() {
         page.messages("search", json!({ "source": sites, "only_single_points": true }), usize::MAX);
     let link = items(&found)
         .into_iter()
-        .find(|it| it["title"] == "Permanent failure of link wan")
+        .find(|item| item["title"] == "Permanent failure of link wan")
         .unwrap();
     let cut = with_text(&sites, &link["open"]["text"]);
     assert_eq!(page.run(&cut)["lookup_problems"][0]["hosts"], 6);

@@ -86,7 +86,7 @@ impl Page {
     /// Returns `source` with a fault from the minute `at` on, for `lasts` minutes or for good.
     #[track_caller]
     pub(crate) fn fault(&self, source: &Value, keys: &str, at: u64, lasts: Option<u64>) -> Value {
-        let lasts = lasts.map(|it| it * 60);
+        let lasts = lasts.map(|minutes| minutes * 60);
         self.append(
             source,
             &json!({ "kind": "fault", "keys": keys, "at": at * MINUTE, "lasts": lasts }),
@@ -152,8 +152,8 @@ pub(crate) fn list(value: &Value) -> &[Value] {
 /// Returns the names of the shipped scenarios that run quickly; only some of them in a debug build.
 pub(crate) fn quick_examples() -> Vec<String> {
     let all = winstorm_test_support::lab::running_scenarios().into_iter();
-    let all = all.map(|it| it.strip_prefix("scenarios").unwrap().display().to_string());
+    let all = all.map(|path| path.strip_prefix("scenarios").unwrap().display().to_string());
     let is_quick =
-        |it: &String| !["storms/", "-day.toml", "monday"].iter().any(|slow| it.contains(slow));
+        |path: &String| !["storms/", "-day.toml", "monday"].iter().any(|slow| path.contains(slow));
     all.filter(is_quick).step_by(winstorm_test_support::sized(1, 60)).collect()
 }

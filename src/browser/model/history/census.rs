@@ -480,8 +480,13 @@ mod tests {
     fn a_server_is_tracked_only_where_it_should_be_listed() {
         for (is_domain, count) in [(false, 1), (true, 3)] {
             let census = three_masters(is_domain);
-            assert!(census.servers.iter().all(|it| it.tracked_by.len() == count));
-            assert!(census.electorates.iter().all(|it| it.lists.missing() == count as u64));
+            assert!(census.servers.iter().all(|server| server.tracked_by.len() == count));
+            assert!(
+                census
+                    .electorates
+                    .iter()
+                    .all(|electorate| electorate.lists.missing() == count as u64)
+            );
         }
     }
 

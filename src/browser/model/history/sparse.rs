@@ -49,7 +49,7 @@ mod tests {
         let mut array = SparseArray::default();
         (*array.get_mut(5000), *array.get_mut(63)) = (1u8, 2);
         assert_eq!([63, 64, 5000, 9000].map(|index| array.get(index)), [2, 0, 1, 0]);
-        assert!(array.iter().filter(|it| it.1 > 0).eq([(63, 2), (5000, 1)]));
+        assert!(array.iter().filter(|entry| entry.1 > 0).eq([(63, 2), (5000, 1)]));
         assert_eq!(array.iter().count(), 2 * PAGE_LEN);
     }
 }

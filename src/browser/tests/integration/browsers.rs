@@ -175,7 +175,8 @@ fn the_time_without_a_master_is_measured_drawn_and_reported() {
     assert!(timeline_has(&result, "files", election));
     assert!(timeline_has(&result, "files", "becomes master browser of CORP on north"));
     // The frame has 243 bytes on Ethernet; subtract the Ethernet, IP and UDP headers.
-    let [frames, bytes] = ["frames", "bytes"].map(|it| format!("browser.{it}.host-announcement"));
+    let [frames, bytes] =
+        ["frames", "bytes"].map(|unit| format!("browser.{unit}.host-announcement"));
     assert_eq!(figure(&result, &bytes) / figure(&result, &frames), 201.0);
 }
 
@@ -194,7 +195,7 @@ fn staleness_and_completeness_match_a_calculation_by_hand() {
     // Without WINS, the south subnet never finds the PDC and lists only one of three servers.
     let apart = run("", &[FAR, "host.files.nbt.role=pdc"]);
     let reports =
-        apart.notable.iter().filter(|it| it.what.contains("cannot find the domain master"));
+        apart.notable.iter().filter(|event| event.what.contains("cannot find the domain master"));
     assert_eq!(reports.count(), 1);
     near(&apart, "browser.subnet.south.list_completeness", 100.0 / 3.0);
     near(&run("", &[FAR]), "browser.subnet.south.list_completeness", 100.0);

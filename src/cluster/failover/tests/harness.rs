@@ -225,7 +225,7 @@ impl FailoverLab {
 
     /// Asks the node's service to stop gracefully.
     pub(crate) fn stop(&mut self, id: NodeId, shutting_down: bool) {
-        self.act(id, |it, _, cx| it.stop(shutting_down, cx));
+        self.act(id, |failover, _, cx| failover.stop(shutting_down, cx));
     }
 
     /// Halts the node's service immediately. The disk driver gives up the disks.
@@ -234,7 +234,7 @@ impl FailoverLab {
         self.node(id).real.retain(|r, _| {
             config.resources.get(usize::from(r.0)).is_some_and(|r| r.name != "disk")
         });
-        self.act(id, |it, _, cx| it.halt(cx));
+        self.act(id, |failover, _, cx| failover.halt(cx));
         assert!(self.nodes[&id].real.is_empty());
     }
 
@@ -258,7 +258,7 @@ impl FailoverLab {
     pub(crate) fn control(&mut self, at: NodeId, control: Control) -> u32 {
         self.requests += 1;
         let request = self.requests;
-        self.act(at, |it, _, cx| it.control(request, &control, cx));
+        self.act(at, |failover, _, cx| failover.control(request, &control, cx));
         request
     }
 
@@ -282,7 +282,7 @@ impl FailoverLab {
     }
 
     pub(crate) fn event(&mut self, at: NodeId, id: ResourceId, event: ResourceEvent) {
-        self.act(at, |it, _, cx| it.resource(id, event, cx));
+        self.act(at, |failover, _, cx| failover.resource(id, event, cx));
     }
 
     pub(crate) fn propose(&mut self, at: NodeId, update: Update) {
@@ -328,36 +328,38 @@ impl FailoverLab {
             return;
         }
         match what {
-            Event::Deadline => self.act(id, |it, _, cx| it.on_deadline(cx)),
+            Event::Deadline => self.act(id, |failover, _, cx| failover.on_deadline(cx)),
             Event::Commit { asker, update } => self.commit(id, asker, update),
             Event::Deliver { at } => self.deliver(id, at),
             Event::Proposed { asker, result } => {
                 if let Proposer::Failover(number) = asker {
-                    self.act(id, |it, _, cx| it.proposed(number, result, cx));
+                    self.act(id, |failover, _, cx| failover.proposed(number, result, cx));
                 }
             }
             Event::MembersChanged { left } => {
                 let quorum = self.quorum_owner;
                 // Nodes that have joined in the meantime are added by their own update.
                 let members = self.nodes[&id].failover.members.intersection(self.members);
-                self.act(id, |it, _, cx| it.members_changed(members, left, quorum, cx));
+                self.act(id, |failover, _, cx| failover.members_changed(members, left, quorum, cx));
             }
             Event::Join => self.join(id),
             Event::Rpc { from, body } => {
                 if self.is_member(from) && self.is_member(id) {
-                    self.act(id, |it, _, cx| it.rpc(from, &body, cx));
+                    self.act(id, |failover, _, cx| failover.rpc(from, &body, cx));
                 }
             }
             Event::Resource { id: resource, event } => self.resource(id, resource, event),
-            Event::Restored(resource) => self.act(id, |it, _, cx| it.restored(resource, cx)),
-            Event::Saved(resource) => self.act(id, |it, _, cx| it.saved(resource, cx)),
+            Event::Restored(resource) => {
+                self.act(id, |failover, _, cx| failover.restored(resource, cx))
+            }
+            Event::Saved(resource) => self.act(id, |failover, _, cx| failover.saved(resource, cx)),
             Event::DiskOnline(disk) => self.disk_online(id, disk),
             Event::DiskOffline(disk) => {
                 if self.disks.get(&disk) == Some(&id) {
                     self.disks.remove(&disk);
                 }
                 self.set_disk(id, disk, None);
-                self.act(id, |it, _, cx| it.disk_offline(disk, cx));
+                self.act(id, |failover, _, cx| failover.disk_offline(disk, cx));
             }
             Event::Detected { .. } => {}
         }
@@ -374,7 +376,7 @@ impl FailoverLab {
             // The resource was terminated in the meantime.
             _ => return,
         };
-        self.act(id, |it, _, cx| it.resource(resource, event, cx));
+        self.act(id, |failover, _, cx| failover.resource(resource, event, cx));
     }
 
     fn disk_online(&mut self, id: NodeId, disk: DiskId) {
@@ -385,7 +387,7 @@ impl FailoverLab {
             self.disks.insert(disk, id);
         }
         self.set_disk(id, disk, ok.then_some(ActualState::Running));
-        self.act(id, |it, _, cx| it.disk_online(disk, ok, cx));
+        self.act(id, |failover, _, cx| failover.disk_online(disk, ok, cx));
     }
 
     fn disk_resource(&self, id: NodeId, disk: DiskId) -> Option<ResourceId> {
@@ -445,11 +447,11 @@ impl FailoverLab {
                 // is not a member.
                 Update::NodeUp { node, .. } if *node != id && self.is_member(*node) => {
                     let node = *node;
-                    self.act(id, |it, _, cx| it.node_up(node, cx));
+                    self.act(id, |failover, _, cx| failover.node_up(node, cx));
                 }
                 _ => {}
             }
-            self.act(id, |it, _, cx| it.apply(&update, cx));
+            self.act(id, |failover, _, cx| failover.apply(&update, cx));
             self.notify_proposers();
         }
     }

@@ -102,8 +102,8 @@ fn when_the_first_candidate_cannot_claim_the_second_does() {
     lab.crash(A);
     // B is not notified, so it claims nothing.
     let members: NodeSet = [B, C].into_iter().collect();
-    lab.act(C, |it, _, cx| {
-        it.members_changed(members, NodeSet::only(A), Some(C), cx);
+    lab.act(C, |failover, _, cx| {
+        failover.members_changed(members, NodeSet::only(A), Some(C), cx);
     });
     lab.run(millis(4900));
     assert_eq!(lab.owner(G), None);
@@ -157,10 +157,10 @@ fn a_damaged_snapshot_or_message_causes_no_panic() {
     let snapshot = lab.nodes[&A].failover.snapshot();
     for cut in 0..snapshot.len() {
         let mut other = cluster(1);
-        other.act(A, |it, _, cx| it.joined(&snapshot[..cut], cx));
+        other.act(A, |failover, _, cx| failover.joined(&snapshot[..cut], cx));
     }
     for body in [&[][..], &[9], &[1, 1], &[1, 1, 0, 0, 0, 77, 0, 0, 0], &[2, 0, 0], &[3, 3]] {
-        lab.act(A, |it, _, cx| it.rpc(B, body, cx));
+        lab.act(A, |failover, _, cx| failover.rpc(B, body, cx));
     }
     assert!(lab.all_online() && lab.state(DISK) == ResourceState::Online);
 }

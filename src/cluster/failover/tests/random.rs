@@ -161,7 +161,7 @@ impl RandomRun {
 
     fn fail(&mut self, node: NodeId, id: ResourceId) -> &'static str {
         if let Some(disk) = self.lab.nodes[&node].failover.resources[&id].disk() {
-            self.lab.act(node, |it, _, cx| it.disk_lost(disk, cx));
+            self.lab.act(node, |failover, _, cx| failover.disk_lost(disk, cx));
             return "disk lost";
         }
         let (event, name) = match self.chance.below(3) {

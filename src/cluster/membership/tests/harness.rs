@@ -232,7 +232,9 @@ impl MembershipLab {
     }
 
     pub(crate) fn send(&mut self, from: u8, to: u8, body: Vec<u8>) {
-        self.act(NodeId(from), |it, cx| it.send(NodeId(to), RpcKind::Failover, body, cx));
+        self.act(NodeId(from), |membership, cx| {
+            membership.send(NodeId(to), RpcKind::Failover, body, cx)
+        });
     }
 
     fn happen(&mut self, event: Event) {
@@ -394,12 +396,16 @@ impl MembershipLab {
             Notice::Propose { update: Update::NodeUp { node, .. }, .. } => {
                 if let Some((times, error)) = self.failing.filter(|(times, _)| *times > 0) {
                     self.failing = Some((times - 1, error));
-                    return self.act(me, |it, cx| it.join_failed(node, ClusterError(error), cx));
+                    return self.act(me, |membership, cx| {
+                        membership.join_failed(node, ClusterError(error), cx)
+                    });
                 }
                 let told = self.members(me.0).except(me);
                 self.act(me, |membership, cx| membership.admit(node, cx));
                 for to in told.iter().chain([node]) {
-                    self.act(me, |it, cx| it.send(to, RpcKind::GlobalUpdate, vec![node.0], cx));
+                    self.act(me, |membership, cx| {
+                        membership.send(to, RpcKind::GlobalUpdate, vec![node.0], cx)
+                    });
                 }
             }
             Notice::RpcArrived { kind: RpcKind::GlobalUpdate, body, .. } => {

@@ -23,7 +23,9 @@ fn formed(config: ClusterConfig, rng: RngStream, joiners: usize) -> QuorumLab {
         (1..=joiners).for_each(|node| lab.boot(node, SWITCHES));
         let all: NodeSet = (0..=joiners).map(id).collect();
         for node in 0..=joiners {
-            lab.act(node, |it, cx| it.quorum.members_changed(all, 1, &it.database, cx));
+            lab.act(node, |machine, cx| {
+                machine.quorum.members_changed(all, 1, &machine.database, cx)
+            });
         }
     }
     lab

@@ -125,23 +125,27 @@ impl Harness for QuorumHarness {
                 Event::Scsi { life, .. } | Event::File { life, .. } | Event::Share { life, .. },
                 _,
             ) if life != current => {}
-            (Event::Scsi { ticket, result, .. }, _) => lab.act(node, |it, cx| match ticket.part {
-                Part::Disks => it.disks.scsi(ticket, result, cx),
-                _ => it.quorum.scsi(ticket, result, &mut it.disks, cx),
-            }),
+            (Event::Scsi { ticket, result, .. }, _) => {
+                lab.act(node, |machine, cx| match ticket.part {
+                    Part::Disks => machine.disks.scsi(ticket, result, cx),
+                    _ => machine.quorum.scsi(ticket, result, &mut machine.disks, cx),
+                })
+            }
             (Event::File { ticket, result, .. }, _) => {
-                lab.act(node, |it, cx| it.quorum.file(ticket, result, &it.database, cx));
+                lab.act(node, |machine, cx| {
+                    machine.quorum.file(ticket, result, &machine.database, cx)
+                });
             }
             (Event::Share { from, response, .. }, _) => {
                 lab.act(node, |own, cx| own.quorum.share(from, response, &own.database, cx))
             }
             (Event::Rpc { from, body }, _) => {
-                lab.act(node, |it, cx| it.quorum.rpc(from, &body, cx));
+                lab.act(node, |machine, cx| machine.quorum.rpc(from, &body, cx));
             }
-            (Event::Deadline, _) => lab.act(node, |it, cx| {
-                it.armed = None;
-                it.disks.on_deadline(cx);
-                it.quorum.on_deadline(&it.database, &mut it.disks, cx);
+            (Event::Deadline, _) => lab.act(node, |machine, cx| {
+                machine.armed = None;
+                machine.disks.on_deadline(cx);
+                machine.quorum.on_deadline(&machine.database, &mut machine.disks, cx);
             }),
         }
     }
@@ -164,26 +168,26 @@ impl QuorumLab {
 
     /// Starts the service on a node.
     pub(crate) fn boot(&mut self, node: usize, switches: StartSwitches) {
-        let it = &mut self.harness.nodes[node];
-        it.up = true;
-        it.generation += 1;
-        it.formed = false;
-        it.disks = DiskDriver::default();
-        it.quorum = Quorum::default();
-        it.quorum.start(switches);
-        it.notices.clear();
-        it.armed = None;
-        it.paused_until = None;
-        let loaded = it.clusdb.as_deref().map(Database::load);
-        it.database = loaded.and_then(Result::ok).unwrap_or_default();
+        let machine = &mut self.harness.nodes[node];
+        machine.up = true;
+        machine.generation += 1;
+        machine.formed = false;
+        machine.disks = DiskDriver::default();
+        machine.quorum = Quorum::default();
+        machine.quorum.start(switches);
+        machine.notices.clear();
+        machine.armed = None;
+        machine.paused_until = None;
+        let loaded = machine.clusdb.as_deref().map(Database::load);
+        machine.database = loaded.and_then(Result::ok).unwrap_or_default();
         self.log.retain(|(_, by, _)| usize::from(by.0) != node + 1);
     }
 
     /// Cuts the power to a node. Its reservations remain.
     pub(crate) fn crash(&mut self, node: usize) {
-        let it = &mut self.harness.nodes[node];
-        it.up = false;
-        it.generation += 1;
+        let machine = &mut self.harness.nodes[node];
+        machine.up = false;
+        machine.generation += 1;
         self.storage.node_gone(node);
     }
 
@@ -212,20 +216,20 @@ impl QuorumLab {
         }
         let (me, mut sent) = (id(node), Vec::new());
         let (out, _) = self.turn(me, |harness, cx| {
-            let it = &mut harness.nodes[node];
-            act(it, cx);
+            let machine = &mut harness.nodes[node];
+            act(machine, cx);
             while let Some(notice) = cx.notices.pop_front() {
                 if let Notice::Rpc { to, body, .. } = notice {
                     sent.push((usize::from(to.0) - 1, Event::Rpc { from: me, body }));
                     continue;
                 }
-                it.notices.push((cx.now.time, notice.clone()));
-                it.up &= !matches!(notice, Notice::Halt(_));
-                it.on_notice(notice, cx);
+                machine.notices.push((cx.now.time, notice.clone()));
+                machine.up &= !matches!(notice, Notice::Halt(_));
+                machine.on_notice(notice, cx);
             }
-            if !it.up {
-                it.disks.halt(cx);
-                it.generation += 1;
+            if !machine.up {
+                machine.disks.halt(cx);
+                machine.generation += 1;
                 harness.storage.mounted.retain(|_, owner| *owner != node);
             }
         });
@@ -263,13 +267,13 @@ impl QuorumLab {
     }
 
     fn arm(&mut self, node: usize) {
-        let it = &mut self.harness.nodes[node];
-        let next = [it.disks.next_deadline(), it.quorum.next_deadline()];
+        let machine = &mut self.harness.nodes[node];
+        let next = [machine.disks.next_deadline(), machine.quorum.next_deadline()];
         let next = next.into_iter().flatten().min();
         if let Some(at) = next
-            && it.armed.is_none_or(|armed| armed > at || armed < self.now)
+            && machine.armed.is_none_or(|armed| armed > at || armed < self.now)
         {
-            it.armed = Some(at);
+            machine.armed = Some(at);
             self.at(at.max(self.now), (node, Event::Deadline));
         }
     }
@@ -277,7 +281,7 @@ impl QuorumLab {
     /// Makes a node arbitrate as if it were alone in its partition.
     pub(crate) fn arbitrate(&mut self, node: usize) {
         let alone = NodeSet::only(id(node));
-        self.act(node, |it, cx| it.quorum.arbitrate(alone, 0, &mut it.disks, cx));
+        self.act(node, |machine, cx| machine.quorum.arbitrate(alone, 0, &mut machine.disks, cx));
     }
 
     /// Returns `true` if the node wins its arbitration within `limit`.
@@ -287,7 +291,7 @@ impl QuorumLab {
     }
 
     pub(crate) fn take(&mut self, node: usize, disk: DiskId) {
-        self.act(node, |it, cx| it.disks.take(disk, false, true, cx));
+        self.act(node, |machine, cx| machine.disks.take(disk, false, true, cx));
     }
 
     pub(crate) fn give(&mut self, node: usize, disk: DiskId) {
@@ -295,7 +299,9 @@ impl QuorumLab {
     }
 
     pub(crate) fn log_change(&mut self, node: usize, sequence: u64, changes: &[DbChange]) {
-        self.act(node, |it, cx| it.quorum.log(sequence, changes.into(), &it.database, cx));
+        self.act(node, |machine, cx| {
+            machine.quorum.log(sequence, changes.into(), &machine.database, cx)
+        });
     }
 
     /// Runs until a node raises a matching notice, and removes and returns that notice. Returns
@@ -308,9 +314,9 @@ impl QuorumLab {
     ) -> Option<Notice> {
         let until = self.now + span;
         loop {
-            let it = &mut self.harness.nodes[node];
-            if let Some(found) = it.notices.iter().position(|(_, n)| what(n)) {
-                return Some(it.notices.remove(found).1);
+            let machine = &mut self.harness.nodes[node];
+            if let Some(found) = machine.notices.iter().position(|(_, n)| what(n)) {
+                return Some(machine.notices.remove(found).1);
             }
             if !self.step(until) {
                 return None;
@@ -327,7 +333,9 @@ impl QuorumLab {
                 return Err(0);
             }
         }
-        self.act(node, |it, cx| it.quorum.form(&it.database, &mut it.disks, cx));
+        self.act(node, |machine, cx| {
+            machine.quorum.form(&machine.database, &mut machine.disks, cx)
+        });
         let ended =
             |n: &Notice| matches!(n, Notice::DatabaseReady { .. } | Notice::CannotForm { .. });
         match self.wait(node, secs(40), ended) {

@@ -101,9 +101,9 @@ fn a_new_coordinator_continues_with_the_replicas() {
     three.lab.crash(0);
     let left: NodeSet = [NodeId(2), NodeId(3)].into_iter().collect();
     for node in 1..3 {
-        three.lab.act(node, |it, cx| {
-            it.quorum.set_owner(Some(NodeId(2)), cx);
-            it.quorum.members_changed(left, 1, &it.database, cx);
+        three.lab.act(node, |machine, cx| {
+            machine.quorum.set_owner(Some(NodeId(2)), cx);
+            machine.quorum.members_changed(left, 1, &machine.database, cx);
         });
     }
     three.lab.run(secs(1));

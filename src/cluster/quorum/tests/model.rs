@@ -182,7 +182,7 @@ proptest! {
         cluster.lab.storage.files.insert(r"mscs\quolog.log".into(), written);
         cluster.lab.storage.files.insert(r"mscs\chk007.tmp".into(), checkpoint);
         let _ = cluster.form(0, SWITCHES);
-        cluster.lab.act(0, |it, cx| it.quorum.rpc(NodeId(2), &message, cx));
+        cluster.lab.act(0, |machine, cx| machine.quorum.rpc(NodeId(2), &message, cx));
     }
 }
 
@@ -195,7 +195,9 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
     let path = r"MSCS\{resource}\state.dat";
     let ask = |cluster: &mut Cluster, node: usize, number, operation| {
         let ticket = Ticket { part: Part::Checkpoints, number };
-        cluster.lab.act(node, |it, cx| it.quorum.file_request(ticket, path.into(), operation, cx));
+        cluster.lab.act(node, |machine, cx| {
+            machine.quorum.file_request(ticket, path.into(), operation, cx)
+        });
         ticket
     };
     let done = |cluster: &mut Cluster, node: usize, ticket: Ticket| {
@@ -227,8 +229,8 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Missing));
     // The quorum stays without an owner until the request times out.
     let all: NodeSet = [NodeId(2), NodeId(3)].into_iter().collect();
-    cluster.lab.act(1, |it, cx| it.quorum.members_changed(all, 1, &it.database, cx));
-    cluster.lab.act(1, |it, cx| it.quorum.set_owner(None, cx));
+    cluster.lab.act(1, |machine, cx| machine.quorum.members_changed(all, 1, &machine.database, cx));
+    cluster.lab.act(1, |machine, cx| machine.quorum.set_owner(None, cx));
     let ticket = ask(&mut cluster, 1, 6, QuorumFileOperation::Delete);
     cluster.lab.run(SimDuration::from_mins(11));
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Failed));

@@ -106,9 +106,9 @@ impl Cluster {
         let (owner, epoch) = (id(self.owner), self.epoch);
         for node in self.up() {
             self.lab.nodes[node].database.sequence = self.sequence;
-            self.lab.act(node, |it, cx| {
-                it.quorum.set_owner(Some(owner), cx);
-                it.quorum.members_changed(all, epoch, &it.database, cx);
+            self.lab.act(node, |machine, cx| {
+                machine.quorum.set_owner(Some(owner), cx);
+                machine.quorum.members_changed(all, epoch, &machine.database, cx);
             });
         }
         self.lab.run(millis(50));
@@ -143,7 +143,7 @@ impl Cluster {
     fn take_over(&mut self, left: NodeSet) -> bool {
         let Some(next) = left.lowest() else { return false };
         let next = usize::from(next.0) - 1;
-        self.lab.act(next, |it, cx| it.quorum.arbitrate(left, 0, &mut it.disks, cx));
+        self.lab.act(next, |machine, cx| machine.quorum.arbitrate(left, 0, &mut machine.disks, cx));
         if !self.lab.wins(next, secs(30)) {
             return false;
         }
@@ -163,7 +163,7 @@ impl Cluster {
         self.owner = node;
         let to = Some(id(node));
         for member in self.up() {
-            self.lab.act(member, |it, cx| it.quorum.set_owner(to, cx));
+            self.lab.act(member, |machine, cx| machine.quorum.set_owner(to, cx));
         }
         self.lab.take(node, QUORUM_DISK);
         self.lab.run(secs(1));
@@ -205,10 +205,10 @@ impl Cluster {
         }
         self.states.push(next.digest());
         for node in self.up() {
-            let it = &mut self.lab.nodes[node];
-            it.database.apply(changes).expect("it sets a value");
-            it.database.sequence = sequence;
-            it.clusdb = Some(it.database.save());
+            let machine = &mut self.lab.nodes[node];
+            machine.database.apply(changes).expect("it sets a value");
+            machine.database.sequence = sequence;
+            machine.clusdb = Some(machine.database.save());
         }
         if self.members.len() < self.lab.nodes.len() {
             self.must_survive = self.states.len() - 1;
@@ -564,7 +564,7 @@ fn a_checkpoint_at_shutdown_is_torn_where_the_article_says_so() {
         let mut cluster = ten_changes(profile);
         assert_eq!(cluster.form(0, SWITCHES), Ok(()));
         cluster.lab.nodes[0].quorum.set_registry_fails(true);
-        cluster.lab.act(0, |it, cx| it.quorum.close(&it.database, cx));
+        cluster.lab.act(0, |machine, cx| machine.quorum.close(&machine.database, cx));
         let closed = |n: &Notice| *n == Notice::QuorumClosed;
         assert!(cluster.lab.wait(0, secs(5), closed).is_some());
         cluster.lab.blackout();
@@ -639,13 +639,13 @@ fn a_change_that_is_applied_during_a_checkpoint_is_in_the_new_log() {
     let (sequence, changes) = (cluster.sequence + 1, change(1, 20));
     cluster.lab.log_change(0, sequence, &changes);
     // Stopping the service makes its final checkpoint the next job.
-    cluster.lab.act(0, |it, cx| it.quorum.close(&it.database, cx));
+    cluster.lab.act(0, |machine, cx| machine.quorum.close(&machine.database, cx));
     let logged = |n: &Notice| *n == Notice::Logged { sequence, result: Ok(()) };
     assert!(cluster.lab.wait(0, secs(1), logged).is_some());
     for node in cluster.up() {
-        let it = &mut cluster.lab.nodes[node];
-        it.database.apply(&changes).expect("it sets a value");
-        it.database.sequence = sequence;
+        let machine = &mut cluster.lab.nodes[node];
+        machine.database.apply(&changes).expect("it sets a value");
+        machine.database.sequence = sequence;
     }
     cluster.states.push(cluster.lab.nodes[0].database.digest());
     cluster.lab.run(secs(1));
@@ -767,8 +767,8 @@ fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
         let mut cluster = Cluster::formed(nodes, ClusterProfile::w2k(4), 3);
         assert!(alone || cluster.join(1));
         cluster.commit(20).expect("there is room");
-        cluster.lab.act(0, |it, cx| match stops {
-            true => it.quorum.close(&it.database, cx),
+        cluster.lab.act(0, |machine, cx| match stops {
+            true => machine.quorum.close(&machine.database, cx),
             false => cx.notice(Notice::GiveDisk { disk: QUORUM_DISK, orderly: true }),
         });
         assert_eq!(cluster.commit(20), result);

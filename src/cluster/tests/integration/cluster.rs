@@ -181,7 +181,7 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
         lab.run_for(10);
         assert_eq!((listed(&lab, 0), checkpoint_files(&lab).len()), (1, 1));
         let is_refusal =
-            |it: &_| matches!(*it, ClusterProtocolEvent::Answer { error: Some(5019), .. });
+            |event: &_| matches!(*event, ClusterProtocolEvent::Answer { error: Some(5019), .. });
         let refused = lab.events(from).any(is_refusal);
         assert!(refused && lab.state(APP) == ResourceState::Online, "asked of node {}", asked + 1);
         lab.ask(asked, Control::OfflineResource(APP));

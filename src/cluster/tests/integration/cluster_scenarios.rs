@@ -85,7 +85,7 @@ fn eight_nodes_and_in_a_study_twelve_form_and_survive_the_loss_of_one() {
         }
         let all: f64 = nodes.parse().expect("a number");
         let [formed, joined] =
-            ["cluster.formed", "cluster.joined"].map(|it| lab::figure(&result, it));
+            ["cluster.formed", "cluster.joined"].map(|metric| lab::figure(&result, metric));
         assert_eq!(formed, 1.0, "one of {nodes} nodes forms");
         assert_eq!(joined, all, "the others join, and so does the node that lost power");
     }

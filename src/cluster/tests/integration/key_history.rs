@@ -22,7 +22,10 @@ fn history(text: &str, key: &str, minutes: u64) -> String {
         let state = if kind == NameChangeKind::Set { entry.state } else { format!("{kind:?}") };
         format!("{at} {host}, {}: {} {state}\n", entry.place, entry.name)
     });
-    let rows = tables.iter().filter(|it| it.head.0 == "checkpoint files").flat_map(|it| &it.rows);
+    let rows = tables
+        .iter()
+        .filter(|table| table.head.0 == "checkpoint files")
+        .flat_map(|table| &table.rows);
     changes.chain(rows.map(|row| row.join(" | ") + "\n")).collect()
 }
 

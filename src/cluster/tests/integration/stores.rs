@@ -123,8 +123,9 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
         for _ in 0..6 {
             for _ in 0..=rng.below(3) {
                 change(&mut both, now, rng);
-                now = both.each_mut().map(|it| it.commit(now)).into_iter().max().expect("two");
-                both.iter_mut().for_each(|it| it.store.durable());
+                now =
+                    both.each_mut().map(|bench| bench.commit(now)).into_iter().max().expect("two");
+                both.iter_mut().for_each(|bench| bench.store.durable());
             }
             // Make changes that become durable, then some that may be in flight, then some that are
             // never committed.
@@ -132,7 +133,7 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
             let mut cut_at = [now; 2];
             if rng.below(2) == 0 {
                 change(&mut both, now, rng);
-                let done = both.each_mut().map(|it| it.commit(now));
+                let done = both.each_mut().map(|bench| bench.commit(now));
                 let thousandths = rng.below(1200);
                 cut_at = done.map(|done| now + done.since(now) * thousandths / 1000);
                 possible.truncate(usize::from(thousandths < 1000));
@@ -155,8 +156,8 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
                 both[n].end(how, cut_at[n], rng);
                 both[n].start(now)
             });
-            let places =
-                [&table, &file].map(|back| possible.iter().position(|it| *it == back.records));
+            let places = [&table, &file]
+                .map(|back| possible.iter().position(|records| *records == back.records));
             assert!(places.iter().all(Option::is_some), "seed {seed}, {how:?}: {places:?}");
             if let [before, after] = &possible[..] {
                 interrupted += 1;
@@ -186,7 +187,7 @@ fn commits_and_starts_take_about_as_long_in_both() {
     };
     while machines < 3000 {
         both.iter_mut().for_each(|bench| _ = bench.start(now));
-        wait(both.each_mut().map(|it| it.commit(now)), &mut now);
+        wait(both.each_mut().map(|bench| bench.commit(now)), &mut now);
         for more in [1, 3, 1 + machines / 30, 1 + machines / 3] {
             for _ in 0..more {
                 let (name, at) = (rng.below(1_000_000), now);
@@ -194,11 +195,11 @@ fn commits_and_starts_take_about_as_long_in_both() {
                     let action =
                         OperatorAction::PutRecord(put(&format!("PC{name}#{suffix}"), name, 1));
                     both.iter_mut()
-                        .for_each(|it| it.deliver(WinsInput::Operator(action.clone()), at));
+                        .for_each(|bench| bench.deliver(WinsInput::Operator(action.clone()), at));
                 }
             }
             machines += more;
-            wait(both.each_mut().map(|it| it.commit(now)), &mut now);
+            wait(both.each_mut().map(|bench| bench.commit(now)), &mut now);
         }
         both.iter_mut().for_each(|bench| bench.end(Some(DiskLoss::PowerCut), now, rng));
     }
@@ -224,7 +225,11 @@ host."pc-{{1..{clients}}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["win
 {more}
 "#
         ));
-        result.metrics.iter().find(|it| it.name == metric).map_or(0.0, |it| it.max)
+        result
+            .metrics
+            .iter()
+            .find(|candidate| candidate.name == metric)
+            .map_or(0.0, |metric| metric.max)
     })
 }
 

@@ -20,8 +20,8 @@ fn every_offered_action_loads() {
         [("offline-edit-lost", 13), ("damaged-checkpoint", 26), ("majority-node-set", 10)]
     {
         let text = shipped(name);
-        let parts = clusters(&text).into_iter().flat_map(|it| it.parts);
-        let actions = Vec::from_iter(parts.flat_map(|it| it.actions));
+        let parts = clusters(&text).into_iter().flat_map(|cluster| cluster.parts);
+        let actions = Vec::from_iter(parts.flat_map(|part| part.actions));
         assert_eq!(actions.len(), count, "{name}");
         for action in actions {
             let head = match action.kind {

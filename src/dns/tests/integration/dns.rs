@@ -48,10 +48,10 @@ fn with_client(profile: &str, more: &str) -> String {
 
 /// Returns the last byte of the address that each lookup found, or `-` for a failed lookup.
 fn found(result: &RunResult) -> String {
-    let results = result.notable.iter().filter_map(|it| {
-        match it.what.split_once("client resolves the name to ") {
+    let results = result.notable.iter().filter_map(|event| {
+        match event.what.split_once("client resolves the name to ") {
             Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
-            None => it.what.contains("cannot resolve the name").then_some("-"),
+            None => event.what.contains("cannot resolve the name").then_some("-"),
         }
     });
     Vec::from_iter(results).join(" ")
@@ -133,12 +133,13 @@ fn each_version_has_its_own_timeout_for_a_silent_dns_server() {
         ("7", "w10 w11 w2016 w2019 w2022 w2025"),
     ];
     for (seconds, profiles) in times {
-        profiles
-            .split(' ')
-            .for_each(|it| assert_lookup(&format!("1 {seconds}"), it, &silent, "WONLY#00"));
+        profiles.split(' ').for_each(|profile| {
+            assert_lookup(&format!("1 {seconds}"), profile, &silent, "WONLY#00")
+        });
     }
-    let is_tried = |word| times.iter().any(|(_, all)| all.split(' ').any(|it| it == word));
-    assert!(LaterWindows::ALL.iter().all(|it| is_tried(it.keyword)));
+    let is_tried =
+        |word| times.iter().any(|(_, all)| all.split(' ').any(|profile| profile == word));
+    assert!(LaterWindows::ALL.iter().all(|version| is_tried(version.keyword)));
     assert_lookup("1 0", "xp", &silent, "WONLY#20");
 }
 

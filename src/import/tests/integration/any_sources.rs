@@ -44,7 +44,7 @@ fn word() -> impl Strategy<Value = String> {
 
 fn name() -> impl Strategy<Value = NetbiosName> {
     // Replication takes a name that begins with 0x1B for a swapped `<1B>` name, and changes it.
-    let odd = vec(any::<u8>(), 1..16).prop_filter("begins with 0x1B", |it| it[0] != 0x1B);
+    let odd = vec(any::<u8>(), 1..16).prop_filter("begins with 0x1B", |bytes| bytes[0] != 0x1B);
     let bytes = prop_oneof![6 => word().prop_map(String::into_bytes), 1 => odd];
     (bytes, select(&[0, 0, 0x20, 0x20, 3, 0x1B, 0x1C, 0x1D, 0x1E, 0x87][..])).prop_map(
         |(bytes, suffix)| {
@@ -58,7 +58,7 @@ fn scope() -> impl Strategy<Value = Option<ScopeId>> {
     option::weighted(
         0.1,
         select(&["NORTH", "a.b", "*"][..])
-            .prop_map(|it| ScopeId::new(it.as_bytes()).expect("a scope")),
+            .prop_map(|scope| ScopeId::new(scope.as_bytes()).expect("a scope")),
     )
 }
 
@@ -96,7 +96,7 @@ fn options() -> impl Strategy<Value = OptionFacts> {
 
 fn settled_options() -> impl Strategy<Value = OptionFacts> {
     let servers = || option::of(vec(prop_oneof![Just(SERVER), address()], 0..4));
-    let domain = option::of(word().prop_map(|it| it.to_lowercase()));
+    let domain = option::of(word().prop_map(|domain| domain.to_lowercase()));
     (
         servers(),
         servers(),
@@ -122,7 +122,7 @@ fn settled_options() -> impl Strategy<Value = OptionFacts> {
 
 fn subnet() -> impl Strategy<Value = Prefix> {
     (address(), select(&[24, 24, 24, 23, 25, 30][..]))
-        .prop_map(|(it, bits)| Prefix::new(it, bits).expect("a prefix"))
+        .prop_map(|(address, bits)| Prefix::new(address, bits).expect("a prefix"))
 }
 
 fn dhcp() -> impl Strategy<Value = DhcpServerFact> {
@@ -184,8 +184,8 @@ fn export() -> impl Strategy<Value = Export> {
     );
     (vec(record(), 0..16), vec(dhcp(), 0..3), vec(client(), 0..4), vec(lookup, 0..4)).prop_map(
         |(mut records, dhcp, clients, lookups)| {
-            records.sort_by_key(|it| (it.name, it.scope.clone()));
-            records.dedup_by_key(|it| (it.name, it.scope.clone()));
+            records.sort_by_key(|record| (record.name, record.scope.clone()));
+            records.dedup_by_key(|record| (record.name, record.scope.clone()));
             Export {
                 records,
                 dhcp,
@@ -199,8 +199,9 @@ fn export() -> impl Strategy<Value = Export> {
 
 fn holds_its_records(export: &Export) -> Result<(), String> {
     let text = scenario(std::slice::from_ref(export));
-    try_load(&text, &[]).map_err(|it| format!("{it}\n{text}"))?;
-    let marked = unwrap_comments(text.split_once("---- Records that differ").map_or("", |it| it.1));
+    try_load(&text, &[]).map_err(|error| format!("{error}\n{text}"))?;
+    let marked =
+        unwrap_comments(text.split_once("---- Records that differ").map_or("", |parts| parts.1));
     let is_marked = |name: &str| {
         let mut name = name.to_string();
         export.code_page.decode_escapes(&mut name);
@@ -221,7 +222,7 @@ fn holds_its_records(export: &Export) -> Result<(), String> {
         }
     }
     held.keys()
-        .find(|it| !is_marked(it))
+        .find(|name| !is_marked(name))
         .map_or(Ok(()), |name| Err(format!("{name} is one too many\n{text}")))
 }
 

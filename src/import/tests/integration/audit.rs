@@ -16,10 +16,14 @@ fn each(list: &Value) -> impl Iterator<Item = &Value> {
 fn verdicts(script: impl FnOnce(&mut SyntheticCapture) -> &mut SyntheticCapture) -> String {
     let audit = audit(&script(&mut SyntheticCapture::default()).pcap());
     let questions = each(&audit["clients"])
-        .filter(|it| it["address"] == "10.0.0.10")
-        .flat_map(|it| each(&it["questions"]));
-    Vec::from_iter(questions.filter_map(|it| it["noise_rule"].as_str().or(it["verdict"].as_str())))
-        .join(" ")
+        .filter(|client| client["address"] == "10.0.0.10")
+        .flat_map(|client| each(&client["questions"]));
+    Vec::from_iter(
+        questions.filter_map(|question| {
+            question["noise_rule"].as_str().or(question["verdict"].as_str())
+        }),
+    )
+    .join(" ")
 }
 
 #[test]

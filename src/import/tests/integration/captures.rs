@@ -13,17 +13,17 @@ use winstorm_wire::CodePage;
 #[test]
 fn tags_and_tunnels_do_not_change_the_audit() {
     let wrappers: [Wrapper; 11] = [
-        |it| in_ip(47, &[&[0, 0, 0x88, 0xBE], it]),
-        |it| in_ip(47, &[&[0x10, 0, 0x88, 0xBE], &[0; 4], &[0x10; 8], it]),
-        |it| in_ip(47, &[&[0x10, 0, 0x22, 0xEB], &[0; 4], &[0; 12], it]),
-        |it| in_ip(47, &[&[0, 0, 0x22, 0xEB], &[0; 11], &[1], &[0; 8], it]),
-        |it| in_ip(47, &[&[0xA0, 0, 8, 0], &[0; 8], &it[14..]]),
-        |it| in_ip(47, &[&[0x20, 0, 0x65, 0x58], &[0; 4], it]),
-        |it| in_ip(4, &[&it[14..]]),
-        |it| in_udp(4789, &[&[8, 0, 0, 0, 0, 0, 7, 0], it]),
-        |it| [&it[..12], &[0x88, 0xA8, 0, 5, 0x81, 0, 0, 7], &it[12..]].concat(),
-        |it| in_ip(47, &[&[0, 0, 0x88, 0xBE], &it[..12], &[0x81, 0, 0, 7], &it[12..]]),
-        |it| it[14..].to_vec(),
+        |frame| in_ip(47, &[&[0, 0, 0x88, 0xBE], frame]),
+        |frame| in_ip(47, &[&[0x10, 0, 0x88, 0xBE], &[0; 4], &[0x10; 8], frame]),
+        |frame| in_ip(47, &[&[0x10, 0, 0x22, 0xEB], &[0; 4], &[0; 12], frame]),
+        |frame| in_ip(47, &[&[0, 0, 0x22, 0xEB], &[0; 11], &[1], &[0; 8], frame]),
+        |frame| in_ip(47, &[&[0xA0, 0, 8, 0], &[0; 8], &frame[14..]]),
+        |frame| in_ip(47, &[&[0x20, 0, 0x65, 0x58], &[0; 4], frame]),
+        |frame| in_ip(4, &[&frame[14..]]),
+        |frame| in_udp(4789, &[&[8, 0, 0, 0, 0, 0, 7, 0], frame]),
+        |frame| [&frame[..12], &[0x88, 0xA8, 0, 5, 0x81, 0, 0, 7], &frame[12..]].concat(),
+        |frame| in_ip(47, &[&[0, 0, 0x88, 0xBE], &frame[..12], &[0x81, 0, 0, 7], &frame[12..]]),
+        |frame| frame[14..].to_vec(),
     ];
     for (n, wrap) in wrappers.into_iter().enumerate() {
         assert_eq!(audit(&wrapped(office(), wrap).pcap()), audit(&office().pcap()), "{n}");
@@ -58,8 +58,10 @@ fn a_dns_response_cut_by_pktmon_does_not_show_that_the_name_is_missing() {
     };
     assert_eq!(verdict(&net), "in-dns");
     // pktmon also records each packet once per component.
-    let copies =
-        net.frames.iter().flat_map(|(time, it)| vec![(*time, it[..it.len().min(128)].to_vec()); 3]);
+    let copies = net
+        .frames
+        .iter()
+        .flat_map(|(time, frame)| vec![(*time, frame[..frame.len().min(128)].to_vec()); 3]);
     net.frames = copies.collect();
     assert_eq!(verdict(&net), "dns-truncated");
     let seen = seen(&[&net.pcap()]);

@@ -25,7 +25,9 @@ fn read(text: &str) -> Export {
 
 /// Returns the WINS servers followed by those of each alternative, such as `10.9.0.1 or none`.
 fn wins(options: &OptionFacts) -> String {
-    let all = [options].into_iter().chain(options.alternatives.iter().map(|it| &it.options));
+    let all = [options]
+        .into_iter()
+        .chain(options.alternatives.iter().map(|alternative| &alternative.options));
     let one = |options: &OptionFacts| {
         let servers = Vec::from_iter(options.wins.iter().flatten().map(Ipv4Addr::to_string));
         if servers.is_empty() { "none".into() } else { servers.join(" ") }
@@ -34,19 +36,24 @@ fn wins(options: &OptionFacts) -> String {
 }
 
 fn wins_of_scopes(text: &str) -> Vec<String> {
-    read(text).dhcp[0].scopes.iter().filter(|it| it.active).map(|it| wins(&it.options)).collect()
+    read(text).dhcp[0]
+        .scopes
+        .iter()
+        .filter(|scope| scope.active)
+        .map(|scope| wins(&scope.options))
+        .collect()
 }
 
 /// Returns the scenario of the files with the given texts, after checking that it loads.
 fn scenario(texts: &[&str]) -> String {
-    let exports = Vec::from_iter(texts.iter().map(|it| read(it)));
+    let exports = Vec::from_iter(texts.iter().map(|text| read(text)));
     let text = ImportedScenario::from_exports(&exports, &[], CodePage::DEFAULT).toml;
     try_load(&text, &[]).unwrap_or_else(|errors| panic!("{errors}\n{text}"));
     text
 }
 
 fn warns(text: &str, part: &str) -> bool {
-    read(text).warnings.iter().any(|it| it.why.contains(part))
+    read(text).warnings.iter().any(|warning| warning.why.contains(part))
 }
 
 #[test]
@@ -245,7 +252,10 @@ fn the_last_lease_describes_a_client() {
         "lease 10.1.0.50 {\nbinding state active;\n}\nlease 10.1.0.50 {\nbinding state free;\n}
         lease 10.1.0.51 {\nbinding state active;\nclient-hostname \"press\";\n}",
     );
-    assert_eq!(Vec::from_iter(export.clients.iter().map(|it| it.name.as_deref())), [Some("PRESS")]);
+    assert_eq!(
+        Vec::from_iter(export.clients.iter().map(|client| client.name.as_deref())),
+        [Some("PRESS")]
+    );
 }
 
 #[test]
@@ -264,7 +274,7 @@ fn a_search_list_is_reported() {
 fn too_many_conditions_count_as_unread() {
     let option = |n| format!("dhcp-option=tag:t{n},44,10.9.0.{n}\n");
     let export = read(&(RANGE.to_string() + &String::from_iter((1..100).map(option))));
-    assert!(export.warnings.iter().any(|it| it.kind == ExportWarningKind::NotUnderstood));
+    assert!(export.warnings.iter().any(|warning| warning.kind == ExportWarningKind::NotUnderstood));
 }
 
 #[test]

@@ -200,7 +200,7 @@ fn a_client_of_a_public_resolver_does_not_get_the_server_of_its_lease() {
 
 /// Returns a zone as Windows exports it. The first of `servers` is the primary.
 fn windows_zone(name: &str, servers: &[&str], records: &str) -> String {
-    let listed = String::from_iter(servers.iter().map(|it| format!("@ NS {it}.\n")));
+    let listed = String::from_iter(servers.iter().map(|server| format!("@ NS {server}.\n")));
     format!(
         ";  Database file {name}.dns for {name} zone.\n@ IN SOA {}. h ( 1 2 3 4 5 )\n{listed}{records}",
         servers[0]

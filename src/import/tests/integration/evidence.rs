@@ -44,7 +44,11 @@ fn the_scenario_states_its_assumptions() {
 /// Returns the exports of the documentation's example factory, except the files named in `but`.
 fn factory(but: &str) -> Vec<Export> {
     let names = ["dhcp.txt", "ipconfig.txt", "records.txt", "wins.txt", "zone.txt"];
-    names.into_iter().filter(|it| !but.contains(it)).map(|it| file(it, &of_factory(it))).collect()
+    names
+        .into_iter()
+        .filter(|name| !but.contains(name))
+        .map(|name| file(name, &of_factory(name)))
+        .collect()
 }
 
 fn of_factory(name: &str) -> String {
@@ -85,7 +89,8 @@ fn a_host_seen_not_to_use_dns_is_not_helped_by_it() {
     assert_eq!(with(file("smb.conf", &nas.replace(" host", ""))), with(file("smb.conf", nas)) + 1);
     let press = of_factory("ipconfig.txt").replace("Windows NT", "Windows");
     let client = press.replace("press-1", "old-client").replace("3.21", "3.9");
-    let without = String::from_iter(client.split_inclusive('\n').filter(|it| !it.contains("DNS")));
+    let without =
+        String::from_iter(client.split_inclusive('\n').filter(|line| !line.contains("DNS")));
     assert_eq!(with(file("i.txt", &without)), with(file("i.txt", &client)) + 1);
 }
 

@@ -166,7 +166,7 @@ fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
     std::fs::write(folder.path().join("in"), text_of("wins.ldif") + gone).unwrap();
     for (tool, argument) in [("ldbadd", "in"), ("ldbdel", "name=GONE,type=0x20")] {
         let output = Command::new(tool).args(["-H", "ldb", argument]).current_dir(&folder).output();
-        assert!(output.as_ref().is_ok_and(|it| it.status.success()), "{tool}: {output:?}");
+        assert!(output.as_ref().is_ok_and(|output| output.status.success()), "{tool}: {output:?}");
     }
     let bytes = std::fs::read(folder.path().join("ldb")).unwrap();
     let export = read("file", &bytes, CodePage::DEFAULT).unwrap();

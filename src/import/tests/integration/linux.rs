@@ -94,8 +94,9 @@ fn samba_fails_over_to_dns_although_it_was_never_seen_to_use_it() {
     // With the name cache, the wait for the dead server falls on ARCHIVE, which is never cached.
     let uncached = try_load(&text, &["vary.plan=switch-off", "host.bench.dns.smb_cache_life=0s"]);
     let needs = run_default(&uncached.unwrap()).impact.unwrap().needs;
-    let slowest = needs.iter().filter(|it| it.name == "FILES<20>").map(|it| it.after.took_ns);
-    assert_eq!(slowest.flatten().max().map(|it| it / 100_000_000), Some(20), "{needs:#?}");
+    let slowest =
+        needs.iter().filter(|need| need.name == "FILES<20>").map(|need| need.after.took_ns);
+    assert_eq!(slowest.flatten().max().map(|nanos| nanos / 100_000_000), Some(20), "{needs:#?}");
     assert_eq!(predicted(&impact(&text, "dns-first"), "bench", "ARCHIVE"), Fine);
 }
 
@@ -148,7 +149,7 @@ fn nsswitch_actions_end_the_order() {
         let export = read(&[("file", &format!("passwd: files\nhosts: {modules}\n"))]).remove(0);
         assert_eq!(export.host_file.unwrap().settings.order.unwrap().join(" "), wanted);
         let is_unread =
-            export.warnings.iter().any(|it| it.kind == ExportWarningKind::NotUnderstood);
+            export.warnings.iter().any(|warning| warning.kind == ExportWarningKind::NotUnderstood);
         assert_eq!(is_unread, !is_understood, "{modules}");
     }
 }
@@ -174,7 +175,7 @@ fn a_resolv_conf_that_matches_the_lease_follows_the_lease() {
     let text = scenario(&read(&[("dhcpd.conf", dhcp), ("smb.conf", BENCH), resolv]));
     let bench = entry(&text, "bench");
     assert!(bench.contains("dhcp = true"), "{bench}");
-    assert!(["dns.servers", "dns.domain", "dns.search"].iter().all(|it| !bench.contains(it)));
+    assert!(["dns.servers", "dns.domain", "dns.search"].iter().all(|key| !bench.contains(key)));
 }
 
 #[test]
@@ -196,7 +197,7 @@ fn nss_wins_does_not_read_lmhosts() {
     let text = site(&[("bench.conf", BENCH), nsswitch, ("bench.lmhosts", "10.0.0.132 ARCHIVE#20")]);
     // Samba would have found the name in lmhosts, so the query to WINS came from nss_wins.
     let smb = text.replace("by = \"sockets\"", "by = \"smb\"");
-    assert_eq!([&smb, &text].map(|it| outcomes(it, "bench")[2]), [Fine, NotFound]);
+    assert_eq!([&smb, &text].map(|scenario| outcomes(scenario, "bench")[2]), [Fine, NotFound]);
 }
 
 #[test]
@@ -215,7 +216,7 @@ fn files_are_assigned_by_stem_or_folder_even_if_anonymized() {
         let mut exports = read(&files);
         for _ in 0..2 {
             let text = scenario(&exports);
-            let mut entries = text.split("\n\n").filter(|it| it.contains("dns.hosts_file"));
+            let mut entries = text.split("\n\n").filter(|entry| entry.contains("dns.hosts_file"));
             let owner = entries.next().unwrap();
             assert!(owner.contains("\"samba\"") && !owner.contains(".21\""), "{hosts}: {text}");
             assert!(!text.contains("identify a known computer"), "{hosts}: {text}");
@@ -237,7 +238,7 @@ fn a_file_of_an_unknown_host_is_a_guess_and_never_a_static_mapping() {
         let text = scenario(&read(&[("dhcpd.conf", dhcp), (name, content)]));
         assert_contains(&text, &[line, &format!("COMPUTER.{name}")]);
         assert!(!text.contains("statics"), "{text}");
-        assert!(impact(&text, "switch-off").needs.iter().all(|it| !it.name.contains("ERP")));
+        assert!(impact(&text, "switch-off").needs.iter().all(|need| !need.name.contains("ERP")));
     }
 }
 
@@ -253,17 +254,17 @@ fn tagged_servers_are_used_together_and_not_assumed_to_replicate() {
     let text = scenario(&read(&[("1", &bench), ("2", &left), ("3", &right)]));
     assert_contains(entry(&text, "bench"), &["nbt.tags = [[\"wins-1\"], [\"wins-2\"]]", "WWW#20"]);
     let pairs = impact(&text, "unchanged").pairs;
-    let found = pairs.iter().filter(|it| !it.1.before.is_empty());
+    let found = pairs.iter().filter(|pair| !pair.1.before.is_empty());
     let mut found =
         Vec::from_iter(found.map(|((host, name), _)| format!("{host} {}", name.text())));
-    found.retain(|it| !it.to_lowercase().contains("made-up"));
+    found.retain(|pair| !pair.to_lowercase().contains("made-up"));
     assert_eq!(found, ["bench LEFT", "bench RIGHT", "left BENCH", "right BENCH"], "{text}");
 }
 
 #[test]
 fn loopback_traffic_is_ignored() {
     let mut pcap = SyntheticCapture::default().query((1, 137), 77, "PLANT#1B").pcap();
-    let at = pcap.windows(4).position(|it| it == [10, 0, 0, 77]).unwrap();
+    let at = pcap.windows(4).position(|window| window == [10, 0, 0, 77]).unwrap();
     pcap[at..at + 4].copy_from_slice(&[127, 0, 0, 1]);
     let mut digest = TrafficDigest::default();
     digest.capture("c.pcap", &mut &pcap[..]).unwrap();

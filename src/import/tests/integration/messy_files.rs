@@ -38,8 +38,9 @@ fn host<'a>(scenario: &'a str, id: &str) -> &'a str {
 }
 
 fn unread_lines(export: &Export) -> Vec<u32> {
-    let unread = export.warnings.iter().filter(|it| matches!(it.kind, NotUnderstood | Warning));
-    unread.map(|it| it.at.line).collect()
+    let unread =
+        export.warnings.iter().filter(|warning| matches!(warning.kind, NotUnderstood | Warning));
+    unread.map(|warning| warning.at.line).collect()
 }
 
 fn wins(options: &OptionFacts) -> String {
@@ -48,15 +49,16 @@ fn wins(options: &OptionFacts) -> String {
 
 /// Describes each active scope by its line, its subnet and its WINS servers.
 fn scopes(export: &Export) -> Vec<String> {
-    let all = export.dhcp.iter().flat_map(|it| &it.scopes).filter(|it| it.active);
-    all.map(|it| format!("{} {} {}", it.at.line, it.subnet, wins(&it.options))).collect()
+    let all = export.dhcp.iter().flat_map(|server| &server.scopes).filter(|scope| scope.active);
+    all.map(|scope| format!("{} {} {}", scope.at.line, scope.subnet, wins(&scope.options)))
+        .collect()
 }
 
 #[test]
 fn terminal_logs_read_like_the_files_that_they_show() {
     for text in [DHCPD, IOS] {
         let with_margin =
-            |margin| String::from_iter(text.lines().map(|it| format!("{margin}{it}\n")));
+            |margin| String::from_iter(text.lines().map(|line| format!("{margin}{line}\n")));
         let logs = [
             format!("root@gw:~# cat file\n{text}root@gw:~# \n"),
             format!("\x1B]0;gw\x07\x1B[01;32m[root@gw etc]\x1B[0m# cat file\n{text}"),
@@ -163,7 +165,7 @@ fn options_of_windows_classes_and_policies_are_alternatives() {
     let alternatives = |text: &str| {
         let options = &parse("file", text).dhcp[0].scopes[0].options;
         assert_eq!(options.wins, None);
-        Vec::from_iter(options.alternatives.iter().map(|it| wins(&it.options)))
+        Vec::from_iter(options.alternatives.iter().map(|alternative| wins(&alternative.options)))
     };
     for text in [dump, shown, xml] {
         assert_eq!(alternatives(text), ["[10.7.9.1, 10.7.9.2]"], "{text}");

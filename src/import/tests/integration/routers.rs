@@ -22,16 +22,17 @@ const ROUTERS: [&str; 7] = [
 ];
 
 fn scenario(texts: &[&str]) -> String {
-    let exports = Vec::from_iter(texts.iter().map(|it| parse(it)));
+    let exports = Vec::from_iter(texts.iter().map(|text| parse(text)));
     ImportedScenario::from_exports(&exports, &[], CodePage::DEFAULT).toml
 }
 
 /// Describes each pool by its kind, its first range and its WINS servers, without the `10.7.`.
 fn pools(text: &str) -> Vec<String> {
     let export = parse(text);
-    let described = export.dhcp[0].scopes.iter().filter(|it| it.active).map(|it| {
-        let (wins, (first, last)) = (it.options.wins.clone().unwrap_or_default(), it.ranges[0]);
-        format!("{:?} {first}-{last} {wins:?}", it.kind).replace("10.7.", "")
+    let described = export.dhcp[0].scopes.iter().filter(|scope| scope.active).map(|scope| {
+        let (wins, (first, last)) =
+            (scope.options.wins.clone().unwrap_or_default(), scope.ranges[0]);
+        format!("{:?} {first}-{last} {wins:?}", scope.kind).replace("10.7.", "")
     });
     described.collect()
 }
@@ -146,8 +147,8 @@ fn unsupported_wins_settings_and_truncation_are_not_understood() {
     for name in ["cisco-ios.txt", "cisco-asa.txt", "fortigate.conf", "pfsense.xml"] {
         let text = sample(name);
         let export = parse(&text[..text.len() * 2 / 3]);
-        assert!(export.warnings.iter().any(|it| it.why.contains("truncated")), "{name}");
-        assert!(export.dhcp[0].scopes.iter().any(|it| it.options.wins.is_some()), "{name}");
+        assert!(export.warnings.iter().any(|warning| warning.why.contains("truncated")), "{name}");
+        assert!(export.dhcp[0].scopes.iter().any(|scope| scope.options.wins.is_some()), "{name}");
     }
 }
 
@@ -179,7 +180,7 @@ fn foreign_files_are_not_taken_for_known_formats() {
         "hosts:\n  - name: a\n    note: |\n      10.7.3.9 is old\n  - name: b\n    port: 7\n",
         "{\n\"name\": \"a\",\n\"text\": \"list[20h] of\",\n\"b\": 1,\n\"c\": 2\n}\n",
     ] {
-        let format = read("file", text.as_bytes(), CodePage::DEFAULT).map(|it| it.format);
+        let format = read("file", text.as_bytes(), CodePage::DEFAULT).map(|export| export.format);
         assert_eq!(format, Err(FormatError::Unknown), "{text}");
     }
 }
@@ -189,10 +190,11 @@ fn an_unknown_file_gives_line_numbers_and_addresses() {
     let text = "twins 10.7.0.1\nWINSPrimary is 10.7.9.1.\noption 44 10.7.9.2\nnbns\nport 44\n\
                 netbios-name-server 10.7.9.3, 10.7.9.4\n";
     let export = read_or_describe("file", text.as_bytes(), CodePage::DEFAULT);
-    let listed = Vec::from_iter(export.warnings.iter().map(|it| (it.at.line, &*it.text)));
+    let listed =
+        Vec::from_iter(export.warnings.iter().map(|warning| (warning.at.line, &*warning.text)));
     let wanted = [(0, ""), (2, "10.7.9.1"), (3, "10.7.9.2"), (4, ""), (6, "10.7.9.3, 10.7.9.4")];
     assert_eq!((export.format, &listed[..]), (Export::UNKNOWN, &wanted[..]));
-    assert!(export.warnings.iter().all(|it| it.kind == NotUnderstood));
+    assert!(export.warnings.iter().all(|warning| warning.kind == NotUnderstood));
 }
 
 #[test]

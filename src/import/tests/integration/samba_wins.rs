@@ -60,8 +60,11 @@ fn the_timers_of_a_domain_controller_are_imported_without_windows_limits() {
 #[test]
 fn a_server_that_is_also_a_client_and_the_default_dns_proxy_are_reported() {
     let export = file("[global]\nwins support = yes\nwins server = 10.9.0.1\n");
-    let warnings = export.warnings.iter().filter(|it| it.kind == ExportWarningKind::Warning);
-    let warnings = String::from_iter(warnings.map(|it| format!("{}: {}\n", it.at.line, it.why)));
+    let warnings =
+        export.warnings.iter().filter(|warning| warning.kind == ExportWarningKind::Warning);
+    let warnings = String::from_iter(
+        warnings.map(|warning| format!("{}: {}\n", warning.at.line, warning.why)),
+    );
     assert_contains(&warnings, &["2: the server looks up unknown", "3: nmbd refuses to start"]);
     assert_contains(&lab::plan(&scenario(&[export])).impact_caveats.concat(), &["`dns proxy`"]);
 }

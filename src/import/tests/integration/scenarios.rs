@@ -37,7 +37,9 @@ fn both_servers_end_up_with_exactly_the_imported_records() {
     let exports = office();
     let records = exports[0].records.iter();
     let live: RecordsByName = records
-        .map(|it| (it.name.to_string(), (false, it.addresses.iter().copied().collect())))
+        .map(|record| {
+            (record.name.to_string(), (false, record.addresses.iter().copied().collect()))
+        })
         .collect();
     assert_eq!(Vec::from_iter(databases(&scenario(&exports)).into_values()), [live.clone(), live]);
 }
@@ -58,8 +60,8 @@ fn each_plan_has_its_own_outcome() {
     for (plan, cut_off) in plans {
         let impact = with_plan(&text, plan).impact.expect("an impact");
         assert_eq!(impact.cut_off, cut_off, "{plan}");
-        let clients = impact.needs.iter().find(|it| it.who.starts_with("pc"));
-        let waits_for_two = clients.is_some_and(|it| it.after.took_ns > Some(9_000_000_000));
+        let clients = impact.needs.iter().find(|need| need.who.starts_with("pc"));
+        let waits_for_two = clients.is_some_and(|need| need.after.took_ns > Some(9_000_000_000));
         assert_eq!(waits_for_two, plan == "switch-off", "{plan}");
     }
 }
@@ -91,7 +93,7 @@ fn timers_and_partners_are_imported_and_other_lines_are_listed() {
         "twiddle",
         "add partner server=10.1.0.77 type=1",
     ];
-    let script = lines.map(|it| format!("netsh wins server 10.1.0.2 {it}\n")).concat();
+    let script = lines.map(|line| format!("netsh wins server 10.1.0.2 {line}\n")).concat();
     let text = scenario(&[office(), vec![file("s.txt", &script)]].concat());
     assert_contains_all(
         &text,
@@ -137,7 +139,7 @@ fn a_full_subnet_leaves_room_for_its_router() {
 fn a_second_address_in_a_group_is_marked() {
     let mut export = dump("a.txt", "10.1.0.2 DC 32 10.1.0.5\n10.1.0.2 CORP 28 10.1.0.5");
     export.records[0].kind = winstorm_netbios::wins::NameKind::Multihomed;
-    export.records.iter_mut().for_each(|it| it.addresses.push(Ipv4Addr::new(10, 2, 0, 5)));
+    export.records.iter_mut().for_each(|record| record.addresses.push(Ipv4Addr::new(10, 2, 0, 5)));
     let text = scenario(&[export]);
     assert_contains_all(&text, &["Records that differ (1)", "in groups): CORP<1C>"]);
     assert_eq!(databases(&text)[&Ipv4Addr::new(10, 1, 0, 2)]["DC<20>"].1.len(), 2);

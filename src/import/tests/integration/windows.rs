@@ -97,8 +97,8 @@ fn scenario(files: &[&str]) -> (String, String) {
     let exports = Vec::from_iter(files.iter().map(parse));
     let text = ImportedScenario::from_exports(&exports, &[], CodePage::DEFAULT).toml;
     try_load(&text, &[]).unwrap_or_else(|errors| panic!("{errors}\n{text}"));
-    let keys = Vec::from_iter(text.lines().filter(|it| !it.starts_with('#')));
-    (keys.join("\n"), Vec::from_iter(text.split_whitespace().filter(|it| *it != "#")).join(" "))
+    let keys = Vec::from_iter(text.lines().filter(|line| !line.starts_with('#')));
+    (keys.join("\n"), Vec::from_iter(text.split_whitespace().filter(|word| *word != "#")).join(" "))
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn ipconfig_is_read_in_any_language_and_code_page() {
     let double = [(JAPANESE, 932), (CHINESE, 936), (KOREAN, 949), (TAIWANESE, 950)];
     for (language, page) in pages.into_iter().chain(double) {
         let text = translated(language, 1, true) + &translated(language, 2, false);
-        let bytes: Vec<u8> = match double.iter().position(|it| it.1 == page) {
+        let bytes: Vec<u8> = match double.iter().position(|entry| entry.1 == page) {
             Some(place) => [SHIFT_JIS, GBK, EUC_KR, BIG5][place].encode(&text).0.into(),
             None => {
                 text.chars().flat_map(|c| CodePage::try_from(page).unwrap().encode(c)).collect()
@@ -118,7 +118,7 @@ fn ipconfig_is_read_in_any_language_and_code_page() {
         for export in [parse(&text), parse(bytes), parse(wide)] {
             let wanted = ["PC1 10.1.1.20/22 [10.9.0.1]", "PC2 10.1.2.20/22 []"];
             assert_eq!(computers(&export), wanted, "{page}");
-            let [on, off] = [0, 1].map(|it| &export.clients[it].options);
+            let [on, off] = [0, 1].map(|index| &export.clients[index].options);
             assert_eq!((on.netbios, off.netbios), (Some(true), Some(false)), "{page}");
             assert_eq!((on.node_type, on.router), (Some(NodeType::H), Some([10, 1, 0, 1].into())));
             assert_eq!(reasons(&export, NotUnderstood), "");
@@ -135,8 +135,8 @@ fn an_unknown_word_keeps_the_default_and_leaves_an_alternative() {
     let ClientFact { options, by_dhcp, .. } = &export.clients[1];
     assert_eq!((options.netbios, options.node_type, *by_dhcp), (None, None, Some(false)));
     let has = |netbios, node_type| {
-        let mut all = options.alternatives.iter().map(|it| &it.options);
-        all.any(|it| (it.netbios, it.node_type) == (netbios, node_type))
+        let mut all = options.alternatives.iter().map(|alternative| &alternative.options);
+        all.any(|options| (options.netbios, options.node_type) == (netbios, node_type))
     };
     assert!(has(Some(false), None) && has(None, Some(NodeType::P)));
     assert_contains(&reasons(&export, Guessed), &["5: unknown word", "15: unknown word"]);
@@ -271,9 +271,12 @@ fn nbtstat_gives_names_lookups_and_preloaded_entries() {
         let export = parse(text);
         assert_eq!(computers(&export), ["KILN4 10.7.3.44 unknown"]);
         let client = &export.clients[0];
-        assert_eq!(Vec::from_iter(client.names.iter().map(|it| it.1)), [false, true, false]);
+        assert_eq!(Vec::from_iter(client.names.iter().map(|name| name.1)), [false, true, false]);
         assert_eq!((client.uses_wins, client.preloaded.len()), (Some(true), 1));
-        assert_eq!(Vec::from_iter(export.lookups.iter().map(|it| it.name.text())), ["LEDGER"]);
+        assert_eq!(
+            Vec::from_iter(export.lookups.iter().map(|lookup| lookup.name.text())),
+            ["LEDGER"]
+        );
     }
     let counters = parse(&english[english.find("C:\\>nbtstat -r").unwrap()..]);
     assert_contains(&reasons(&counters, NotUnderstood), &["the computer is unknown"]);
@@ -289,7 +292,7 @@ fn adapter_lists_are_read_in_every_dialect() {
         let export = parse(text);
         let wanted = ["KILN4 10.7.3.44/24 [10.7.9.1, 10.7.9.2]", "WHEEL8 10.7.3.111/24 []"];
         assert_eq!(computers(&export), wanted);
-        let profiles = Vec::from_iter(export.clients.iter().flat_map(|it| it.profile));
+        let profiles = Vec::from_iter(export.clients.iter().flat_map(|client| client.profile));
         assert_eq!(profiles, ["w7", "w10"]);
     }
     let wmic = "\r\r\nNode,Description,IPAddress,IPSubnet,WINSPrimaryServer\r\r\n\
@@ -315,7 +318,7 @@ fn dns_records_are_read_from_tables_and_csv_files() {
     }
     let cut = parse(text.replace("kiln4      ", "kiln4-of-t…"));
     assert_contains(&reasons(&cut, NotUnderstood), &["11: PowerShell shortened"]);
-    let narrow = parse(String::from_iter(text.lines().map(|it| format!("{it:.84}\n"))));
+    let narrow = parse(String::from_iter(text.lines().map(|line| format!("{line:.84}\n"))));
     assert_contains(&reasons(&narrow, NotUnderstood), &["7: this zone looks up", "10: the record"]);
     let csv = parse(
         "DistinguishedName;HostName;RecordData;RecordType\n\

@@ -13,7 +13,8 @@ fn load(texts: &[&str]) -> (Lmhosts, Vec<String>) {
         Ok(LmhostsFile { name, text: text.as_bytes().to_vec() })
     };
     let (table, errors) = Lmhosts::load(&open("0").expect("a file"), Default::default(), open);
-    let describe = |it: &LmhostsLineError| format!("{}:{}: {}", it.file, it.line, it.message);
+    let describe =
+        |error: &LmhostsLineError| format!("{}:{}: {}", error.file, error.line, error.message);
     (table, errors.iter().map(describe).collect())
 }
 
@@ -119,7 +120,7 @@ proptest! {
         rig.input(NbtInput::Resolve { request: 1, name: name("FILES") });
         rig.run(at(stops_at));
         rig.input(NbtInput::ShutDown);
-        let ends = rig.outputs.iter().filter(|it| matches!(it.1, NbtOutput::Resolved { .. }));
+        let ends = rig.outputs.iter().filter(|output| matches!(output.1, NbtOutput::Resolved { .. }));
         prop_assert_eq!((ends.count(), rig.client.next_deadline()), (1, None));
     }
 }

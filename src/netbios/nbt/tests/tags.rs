@@ -38,7 +38,7 @@ fn lookups_follow_the_measurements() {
         let (took, address, _) = rig.resolve(name("ONE"));
         assert_eq!((took, address.is_some()), (millis, is_found), "{behaviors:?}");
         assert_eq!(rig.resolve(name("TWO")).0, 0, "{behaviors:?}");
-        assert_eq!(["ONE", "TWO"].map(|it| requests(&rig, it, Opcode::Query)), [first, second]);
+        assert_eq!(["ONE", "TWO"].map(|name| requests(&rig, name, Opcode::Query)), [first, second]);
     }
 }
 

@@ -185,7 +185,11 @@ impl Lan {
     }
 
     fn record(&self, server: usize, name: NetbiosName) -> Option<NameRecord> {
-        self.servers[server].core().names.get(&name, &ScopeId::none()).map(|it| it.into_owned())
+        self.servers[server]
+            .core()
+            .names
+            .get(&name, &ScopeId::none())
+            .map(|record| record.into_owned())
     }
 
     /// Returns the sorted addresses of a name's active record.

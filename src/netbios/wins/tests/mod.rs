@@ -261,7 +261,9 @@ impl Bench {
 
     fn reply_since(&self, before: usize, to: Ipv4Addr) -> Reply {
         let first = self.sent[before..].iter().find(|sent| *sent.to.ip() == to);
-        let Some((_, flags)) = first.and_then(|it| peek(&it.bytes)) else { return Reply::Silence };
+        let Some((_, flags)) = first.and_then(|sent| peek(&sent.bytes)) else {
+            return Reply::Silence;
+        };
         match (flags.is_response(), flags.opcode(), flags.rcode()) {
             (false, _, _) => Reply::Silence,
             (true, Opcode::Wack, _) => Reply::Wack,

@@ -27,7 +27,11 @@ fn everything(owner: Ipv4Addr) -> OwnerRecord {
 /// Requests all of the server's own records as `A`, and returns the names in the response.
 fn pulled(bench: &mut Bench) -> Vec<String> {
     let conn = bench.associate(A, 5);
-    bench.request_records(conn, everything(OWN)).iter().map(|it| it.name.to_string()).collect()
+    bench
+        .request_records(conn, everything(OWN))
+        .iter()
+        .map(|record| record.name.to_string())
+        .collect()
 }
 
 /// Connects as `A` with the given minor version, and announces version 7 of `A`'s records.
@@ -75,7 +79,9 @@ fn handles_and_versions_of_an_association() {
         "another major version"
     );
     let [first, second] = [3, 1].map(|minor| match &send(Message::start_request(99, minor))[..] {
-        [Message { handle: 99, body: ReplicationBody::StartResponse(it), .. }] => it.sender_handle,
+        [Message { handle: 99, body: ReplicationBody::StartResponse(response), .. }] => {
+            response.sender_handle
+        }
         answers => panic!("{answers:?}"),
     });
     assert_eq!(second, first, "a second start brings the same handle");

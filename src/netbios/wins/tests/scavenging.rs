@@ -292,7 +292,7 @@ fn what_an_administrator_asks_for_during_a_pass_waits_for_its_end() {
 fn restart(old: &Bench, downtime: SimDuration) -> Bench {
     let mut bench = Bench::stopped(old.server.core().profile.clone());
     bench.now.wall = old.now.wall + downtime;
-    let records = old.names().iter().map(|it| it.into_owned()).collect();
+    let records = old.names().iter().map(|record| record.into_owned()).collect();
     bench.server.load(LoadedStore { records, ..LoadedStore::default() });
     bench.server.keep_schedule(old.stored.iter().rev().find_map(|op| match *op {
         StoreOp::Schedule(schedule) => Some(schedule),

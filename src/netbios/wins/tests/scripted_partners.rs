@@ -223,7 +223,8 @@ impl Bench {
                 ReplicationBody::RecordsRequest(wanted) => {
                     asked.push(wanted);
                     let versions = wanted.version_min..=wanted.version_max;
-                    let fitting = records.iter().filter(|it| versions.contains(&it.version));
+                    let fitting =
+                        records.iter().filter(|record| versions.contains(&record.version));
                     self.send_records(conn, fitting.cloned().collect());
                 }
                 ReplicationBody::Stop(StopReason::Normal) => break,
@@ -238,7 +239,8 @@ impl Bench {
         let top = records.iter().map(|record| record.version).max().unwrap_or(0);
         self.operate(OperatorAction::PullNow { partner: Some(peer) });
         let map = [up_to(owner, top)];
-        let request = self.streamed.iter().find(|(_, it)| it.body == ReplicationBody::MapRequest);
+        let request =
+            self.streamed.iter().find(|(_, message)| message.body == ReplicationBody::MapRequest);
         let open = request.map(|(stream, _)| *stream);
         match self.opened.iter().find(|conn| Some(conn.stream) == open).copied() {
             Some(conn) => self.pulled_on(conn, &map, records),

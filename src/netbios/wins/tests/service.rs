@@ -82,7 +82,7 @@ fn positive_answers_wait_for_the_disk_in_strict_mode_only() {
 fn versions_go_on_above_the_reserve_after_a_restart() {
     let mut bench = Bench::new(nt40());
     bench.register(1, "A", Unique);
-    let records: Vec<NameRecord> = bench.names().iter().map(|it| it.into_owned()).collect();
+    let records: Vec<NameRecord> = bench.names().iter().map(|record| record.into_owned()).collect();
     // A power cut loses the latest writes but not the version reservation.
     let mut bench = Bench::stopped(nt40());
     let reserve = VersionId(VERSION_RESERVE);

@@ -372,7 +372,9 @@ mod tests {
         let mut plain = Vec::new();
         record("PC#20").encode_any(&mut plain);
         assert!(plain.first_chunk().is_some_and(is_plain));
-        for (place, byte) in (0..plain.len()).flat_map(|at| (0..=u8::MAX).map(move |it| (at, it))) {
+        for (place, byte) in
+            (0..plain.len()).flat_map(|at| (0..=u8::MAX).map(move |byte| (at, byte)))
+        {
             let mut bytes = plain.clone();
             bytes[place] = byte;
             let decoded = ReplicaRecord::decode(&mut Reader::new(&bytes));

@@ -115,7 +115,7 @@ impl Model {
             let router = &self.routers[id.index()];
             let subnets = router.attached.iter().map(|(subnet, _)| subnet.index());
             all.extend(subnets.map(|subnet| (subnet, self.subnets[subnet].medium)));
-            for link in router.links.iter().filter(|it| !down.contains(&Carrier::Link(**it))) {
+            for link in router.links.iter().filter(|link| !down.contains(&Carrier::Link(**link))) {
                 let (medium, other) = self.links[link.index()].leaving(id);
                 all.extend(is_up(&other).then_some((count + other.index(), medium)));
             }
@@ -143,7 +143,7 @@ impl Model {
 
     fn hop(&self, node: usize, to: SubnetId, distances: &[Option<u64>]) -> Hop {
         let all = self.neighbors(node, &self.down).into_iter();
-        let ways = all.filter_map(|it| Some((distances[it.0]? + self.delay(it.1), it)));
+        let ways = all.filter_map(|hop| Some((distances[hop.0]? + self.delay(hop.1), hop)));
         let Some((_, (next, medium))) = ways.min_by_key(|way| way.0) else {
             return Hop::Unreachable;
         };

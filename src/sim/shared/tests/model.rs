@@ -267,7 +267,7 @@ proptest! {
             prop_assert_eq!(step(&mut bus, n, what, now), expected, "{} {:?}", n, what);
             let snapshot = bus.snapshot(now + SimDuration::from_secs(5));
             prop_assert_eq!(bus.holder(Q), model.holder.map(|n| Initiator(n as u8)));
-            let mounted = snapshot.disks[0].phases.iter().map(|&it| it != MountPhase::Offline);
+            let mounted = snapshot.disks[0].phases.iter().map(|&phase| phase != MountPhase::Offline);
             prop_assert_eq!(Vec::from_iter(mounted), model.mounted);
             for event in take_event_kinds(&mut bus) {
                 violations += usize::from(matches!(event, BusEventKind::Violated(_)));

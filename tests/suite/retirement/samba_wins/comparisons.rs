@@ -120,37 +120,37 @@ fn the_domain_controller_agrees_with_live_samba() {
 
     #[rustfmt::skip]
     let observations: &[Observation<'_>] = &[
-        (1, &plain, "0s", |it| it.knows("b", "N0#20"), At("00:30:05")),
-        (1, &plain, "0s", |it| it.knows("c", "N0#20"), At("01:01")),
-        (2, &many, "0s", |it| it.knows("b", "N0#20"), At("00:30:05")),
-        (3, &slow, "0s", |it| it.knows("b", "N0#20"), Never),
-        (4, &eager, "0s", |it| it.knows("b", "N0#20"), By("00:05:16")),
-        (5, &eager, "0s", |it| it.knows("c", "N0#20"), At("00:30:20")),
-        (6, &retried, "0s", |it| it.knows("b", "N0#20"), At("00:42:15")),
-        (7, &moved, "0s", |it| it.answer("b", "N0#20") == ["10.0.2.99"], At("00:32:11")),
-        (7, &moved, "0s", |it| it.answer("a", "N0#20") == ["10.0.2.99"], At("01:37")),
-        (8, &moved, "5min", |it| it.answer("a", "N0#20") != ["10.0.1.50"], At("01:02")),
-        (9, &clash, "5min", |it| it.answer("b", "PRN#20") != ["10.0.1.50"], Never),
-        (9, &clash, "5min", |it| it.answer("a", "PRN#20") != ["10.0.1.51"], Never),
-        (10, &after_static, "0s", |it| it.knows("b", "N0#20"), Never),
-        (11, &aging, "0s", |it| it.state("a", "N0#20") == Some(Tombstone), At("01:41")),
-        (11, &aging, "0s", |it| it.state("a", "GONE#20") == Some(Tombstone), At("02:21")),
-        (11, &aging, "0s", |it| it.state("b", "GONE#20") == Some(Tombstone), By("02:31")),
-        (12, &scavenged, "5min", |it| it.state("a", "N0#20") != Some(Released), At("00:20")),
-        (13, &revived, "15min", |it| it.version("a", "N0#20") > 1, At("00:21")),
-        (13, &revived, "16min", |it| it.knows("b", "N0#20"), By("00:31")),
-        (14, &long, "5min", |it| !it.knows("a", "GONE#20"), At("5002min")),
-        (14, &long, "3h", |it| it.state("a", "N0#20") != Some(Released), At("216h")),
-        (14, &long, "145h", |it| it.state("a", "GONE#20") != Some(Released), At("288h")),
-        (14, &long, "3h", |it| it.state("a", "GONE#20").is_none(), At("360h")),
-        (14, &long, "3h", |it| it.state("b", "N0#20").is_none(), Never),
-        (15, &three, "0s", |it| it.answer("a", "CORP#1C") == NEWEST_FIRST, By("00:03")),
-        (15, &six, "5min", |it| it.answer("a", "CORP#1C") == it.answer("b", "CORP#1C"), By("01:01")),
-        (16, &thirty, "5min", |it| it.answer("a", "CORP#1C") == it.answer("b", "CORP#1C"), Never),
-        (16, &thirty, "5min", |it| it.answer("a", "CORP#1C").len() == 25, By("00:31")),
-        (16, &thirty, "5min", |it| it.version("a", "CORP#1C") >= 15 + 9, By("04:31")),
-        (17, &member, "40min", |it| it.answer("a", "CORP#1C").len() == 1, At("01:02")),
-        (17, &member, "40min", |it| it.answer("b", "CORP#1C").len() == 1, Never),
+        (1, &plain, "0s", |probe| probe.knows("b", "N0#20"), At("00:30:05")),
+        (1, &plain, "0s", |probe| probe.knows("c", "N0#20"), At("01:01")),
+        (2, &many, "0s", |probe| probe.knows("b", "N0#20"), At("00:30:05")),
+        (3, &slow, "0s", |probe| probe.knows("b", "N0#20"), Never),
+        (4, &eager, "0s", |probe| probe.knows("b", "N0#20"), By("00:05:16")),
+        (5, &eager, "0s", |probe| probe.knows("c", "N0#20"), At("00:30:20")),
+        (6, &retried, "0s", |probe| probe.knows("b", "N0#20"), At("00:42:15")),
+        (7, &moved, "0s", |probe| probe.answer("b", "N0#20") == ["10.0.2.99"], At("00:32:11")),
+        (7, &moved, "0s", |probe| probe.answer("a", "N0#20") == ["10.0.2.99"], At("01:37")),
+        (8, &moved, "5min", |probe| probe.answer("a", "N0#20") != ["10.0.1.50"], At("01:02")),
+        (9, &clash, "5min", |probe| probe.answer("b", "PRN#20") != ["10.0.1.50"], Never),
+        (9, &clash, "5min", |probe| probe.answer("a", "PRN#20") != ["10.0.1.51"], Never),
+        (10, &after_static, "0s", |probe| probe.knows("b", "N0#20"), Never),
+        (11, &aging, "0s", |probe| probe.state("a", "N0#20") == Some(Tombstone), At("01:41")),
+        (11, &aging, "0s", |probe| probe.state("a", "GONE#20") == Some(Tombstone), At("02:21")),
+        (11, &aging, "0s", |probe| probe.state("b", "GONE#20") == Some(Tombstone), By("02:31")),
+        (12, &scavenged, "5min", |probe| probe.state("a", "N0#20") != Some(Released), At("00:20")),
+        (13, &revived, "15min", |probe| probe.version("a", "N0#20") > 1, At("00:21")),
+        (13, &revived, "16min", |probe| probe.knows("b", "N0#20"), By("00:31")),
+        (14, &long, "5min", |probe| !probe.knows("a", "GONE#20"), At("5002min")),
+        (14, &long, "3h", |probe| probe.state("a", "N0#20") != Some(Released), At("216h")),
+        (14, &long, "145h", |probe| probe.state("a", "GONE#20") != Some(Released), At("288h")),
+        (14, &long, "3h", |probe| probe.state("a", "GONE#20").is_none(), At("360h")),
+        (14, &long, "3h", |probe| probe.state("b", "N0#20").is_none(), Never),
+        (15, &three, "0s", |probe| probe.answer("a", "CORP#1C") == NEWEST_FIRST, By("00:03")),
+        (15, &six, "5min", |probe| probe.answer("a", "CORP#1C") == probe.answer("b", "CORP#1C"), By("01:01")),
+        (16, &thirty, "5min", |probe| probe.answer("a", "CORP#1C") == probe.answer("b", "CORP#1C"), Never),
+        (16, &thirty, "5min", |probe| probe.answer("a", "CORP#1C").len() == 25, By("00:31")),
+        (16, &thirty, "5min", |probe| probe.version("a", "CORP#1C") >= 15 + 9, By("04:31")),
+        (17, &member, "40min", |probe| probe.answer("a", "CORP#1C").len() == 1, At("01:02")),
+        (17, &member, "40min", |probe| probe.answer("b", "CORP#1C").len() == 1, Never),
     ];
     let mut problems = Vec::new();
     for &(number, text, from, holds, live) in observations {
@@ -184,7 +184,11 @@ fn each_silent_server_costs_a_samba_client_two_seconds_once() {
             servers.join(", "),
             names(1, 120, 0)
         ));
-        let time = result.metrics.iter().find(|it| it.name == "lookup.time").expect("lookup times");
+        let time = result
+            .metrics
+            .iter()
+            .find(|metric| metric.name == "lookup.time")
+            .expect("lookup times");
         println!("18: {silent} silent: {} s, then {} s", time.max, time.min);
         assert!((time.max - 2.0 * f64::from(silent)).abs() <= 0.3 && time.min <= 0.3, "{time:?}");
     }

@@ -32,7 +32,7 @@ impl Generator {
     /// Generates network `number`. It always has the subnet `s1`, the file server `files`, and the
     /// hosts `idle` and `spare`, which no other host needs. `spare` is never powered on.
     pub(super) fn new(number: u64) -> Generator {
-        let mut it = Generator {
+        let mut generator = Generator {
             rng: RngFactory::new(number).stream("scenario"),
             network: format!(
                 "title = 'random scenario {number}'\nseed = {number}\nduration = '{DURATION_S}s'\n"
@@ -47,21 +47,22 @@ impl Generator {
         };
         // Cycling through the protocols covers each of them in even the shortest series.
         let (has_dhcp, has_dns) = (number % 4 < 2, number % 5 < 2);
-        (it.has_browsers, it.has_cluster) = (number % 2 == 1, number.is_multiple_of(3));
-        it.add_topology(has_dhcp);
-        it.add_wins_servers();
+        (generator.has_browsers, generator.has_cluster) =
+            (number % 2 == 1, number.is_multiple_of(3));
+        generator.add_topology(has_dhcp);
+        generator.add_wins_servers();
         if has_dhcp {
-            it.add_dhcp_server();
+            generator.add_dhcp_server();
         }
         if has_dns {
-            it.add_dns_server();
+            generator.add_dns_server();
         }
-        it.add_clients(has_dhcp, has_dns);
-        if it.has_cluster {
-            it.add_cluster();
+        generator.add_clients(has_dhcp, has_dns);
+        if generator.has_cluster {
+            generator.add_cluster();
         }
-        it.add_lookups();
-        it
+        generator.add_lookups();
+        generator
     }
 
     /// Returns a number from `low` to `high`, inclusive.
@@ -102,7 +103,7 @@ impl Generator {
             ["crash", "power_cut", "pause"].map(|how| format!("{how} = '{host}'")).to_vec();
         let side = if self.wins_servers.contains(&host) { &host } else { "node-*" };
         let mut others = [self.hosts(), vec!["late-*".into(), "spare".into()]].concat();
-        others.retain(|it| it != side && !(side == "node-*" && it.starts_with("node-")));
+        others.retain(|other| other != side && !(side == "node-*" && other.starts_with("node-")));
         all.push(format!("partition = ['{side}', {others:?}]"));
         all.extend(self.backbone_fault.clone());
         self.pick(&all)
@@ -111,10 +112,12 @@ impl Generator {
     /// Returns the action of a fault that interrupts the cluster, the browsers or DHCP, if the
     /// network has any of them.
     pub(super) fn service_outage(&mut self) -> String {
-        let has_dhcp = self.other_servers.iter().any(|it| it == "dhcp");
+        let has_dhcp = self.other_servers.iter().any(|server| server == "dhcp");
         let all =
             [(self.has_cluster, "owner-of app"), (self.has_browsers, "files"), (has_dhcp, "dhcp")];
-        let hosts = Vec::from_iter(all.into_iter().filter(|it| it.0).map(|it| it.1));
+        let hosts = Vec::from_iter(
+            all.into_iter().filter(|candidate| candidate.0).map(|candidate| candidate.1),
+        );
         if hosts.is_empty() {
             return self.outage();
         }
@@ -233,8 +236,9 @@ impl Generator {
         let count = self.pick(&[1, 2, 2, 3]).parse().expect("a number");
         self.wins_servers = (1..=count).map(|n: u32| format!("wins-{n}")).collect();
         for n in 1..=count {
-            let neighbors = [n - 1, n + 1].into_iter().filter(|it| (1..=count).contains(it));
-            let partners = Vec::from_iter(neighbors.map(|it| format!("wins-{it}")));
+            let neighbors =
+                [n - 1, n + 1].into_iter().filter(|neighbor| (1..=count).contains(neighbor));
+            let partners = Vec::from_iter(neighbors.map(|neighbor| format!("wins-{neighbor}")));
             let (on, profile) = (self.subnet(), self.pick(&["nt40", "w2k", "w2k3"]));
             let wins = match count {
                 1 => "true".into(),

@@ -33,7 +33,9 @@ type Occurrences = Vec<(&'static str, String)>;
 pub(super) fn count(packets: &[SniffedPacket], habits: &mut Habits) {
     let mut by_sender: SortedMap<_, Vec<&SniffedPacket>> = SortedMap::new();
     let mut duplicates = DuplicateFilter::default();
-    for packet in packets.iter().filter(|it| it.tcp.is_none() && !duplicates.is_repeated(it)) {
+    for packet in
+        packets.iter().filter(|packet| packet.tcp.is_none() && !duplicates.is_repeated(packet))
+    {
         by_sender.entry(*packet.from.ip()).or_default().push(packet);
     }
     for sent in by_sender.values() {

@@ -41,8 +41,8 @@ impl Capture for Tap {
         let from = frame.header.source.ip().octets()[3] - FIRST_ADDRESS;
         let mut packets = self.0.borrow_mut();
         // A packet that crosses the router is captured on both sides.
-        let mut recent = packets.iter().rev().take_while(|it| time - it.time < 0.1);
-        if !recent.any(|it| it.from == from && it.payload == frame.payload) {
+        let mut recent = packets.iter().rev().take_while(|packet| time - packet.time < 0.1);
+        if !recent.any(|packet| packet.from == from && packet.payload == frame.payload) {
             packets.push(Packet { time, from, port, payload: frame.payload.to_vec() });
         }
     }
@@ -108,9 +108,10 @@ impl Recording {
         n: u8,
         kind: FrameKind,
     ) -> impl Iterator<Item = (f64, BrowseFrame<'_>)> {
-        let own = self.packets.iter().filter(move |it| n == 0 || it.from == n);
-        let datagrams = own.filter(|it| it.port == datagram::PORT);
-        let frames = datagrams.filter_map(|it| Some((it.time, peek_frame(&it.payload)?.1)));
+        let own = self.packets.iter().filter(move |packet| n == 0 || packet.from == n);
+        let datagrams = own.filter(|packet| packet.port == datagram::PORT);
+        let frames =
+            datagrams.filter_map(|packet| Some((packet.time, peek_frame(&packet.payload)?.1)));
         frames.filter(move |(_, frame)| frame.kind() == kind)
     }
 
@@ -126,8 +127,8 @@ impl Recording {
 
     /// Returns the times at which host `n` sent a payload matching `fits` to `port`.
     pub(super) fn sent(&self, n: u8, port: u16, fits: impl Fn(&[u8]) -> bool) -> Vec<f64> {
-        let sent = self.packets.iter().filter(|it| (it.from, it.port) == (n, port));
-        sent.filter(|it| fits(&it.payload)).map(|it| it.time).collect()
+        let sent = self.packets.iter().filter(|packet| (packet.from, packet.port) == (n, port));
+        sent.filter(|packet| fits(&packet.payload)).map(|packet| packet.time).collect()
     }
 
     /// Returns the times at which host `n` started fetching lists.
@@ -139,7 +140,8 @@ impl Recording {
     /// within `servers`. A host without a list has size 0.
     pub(super) fn lists(&self, n: u8, servers: impl std::ops::RangeBounds<u32>, from: f64) -> f64 {
         let chart = format!("probe-list {n}");
-        let series = self.series.iter().find(|it| it.chart == chart).expect("the host is watched");
+        let series =
+            self.series.iter().find(|series| series.chart == chart).expect("the host is watched");
         let mut points = series.points.iter().filter(|(time, _)| *time >= from);
         let found = points.find(|(_, size)| servers.contains(&(*size as u32)));
         found.map_or(f64::INFINITY, |(time, _)| *time)

@@ -75,13 +75,13 @@ impl ClusterInspector for Fake {
         self.listed.clone()
     }
     fn listed_for(&self, _: NodeId, resource: ResourceId) -> Vec<SeenCheckpoint> {
-        self.listed.iter().filter(|it| it.resource == resource).cloned().collect()
+        self.listed.iter().filter(|checkpoint| checkpoint.resource == resource).cloned().collect()
     }
     fn checkpoint(&self, node: NodeId, of: ResourceId, number: u32) -> Option<SeenCheckpoint> {
-        self.listed_for(node, of).into_iter().find(|it| it.number == number)
+        self.listed_for(node, of).into_iter().find(|checkpoint| checkpoint.number == number)
     }
     fn is_shared(&self, _: NodeId, key: u64) -> bool {
-        self.listed.iter().filter(|it| it.key == key).count() > 1
+        self.listed.iter().filter(|checkpoint| checkpoint.key == key).count() > 1
     }
     fn has_file(&self, _: NodeId, file: &str) -> Option<bool> {
         Some(self.files.iter().any(|name| name == file))

@@ -99,7 +99,7 @@ fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: RunState) -> Res
                 continue;
             }
             let copy = there.get(&record.name, &ScopeId::none());
-            let revision = |it: &NameRecord| (it.owner, it.version, it.state);
+            let revision = |record: &NameRecord| (record.owner, record.version, record.state);
             if copy.as_deref().map(revision) != Some(revision(&record)) {
                 return Err(format!("{} of {owner} is missed: {copy:?}", record.name));
             }

@@ -193,7 +193,7 @@ fn statics() {
     assert_eq!(case(&own, &fixed(dynamic("UA")), false), Decision::Replace);
     assert_eq!(case(&unique, &fixed(dynamic("UA")), true), Decision::KeepStatic);
     let user_group =
-        |it: NameRecord| NameRecord { name: it.name.with_suffix(Suffix::SERVER), ..it };
+        |record: NameRecord| NameRecord { name: record.name.with_suffix(Suffix::SERVER), ..record };
     let stored = user_group(fixed(record("SA", A, &[(1, A)])));
     assert_eq!(case(&stored, &user_group(dynamic("SA")), false), Decision::Merge);
     assert_eq!(case(&fixed(record("SA", A, &[])), &dynamic("SA"), false), Decision::KeepStatic);

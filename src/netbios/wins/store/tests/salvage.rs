@@ -108,7 +108,7 @@ fn check_recovery(
             let store = WinsStore::open_journaled(target, Memory::default(), &options()).unwrap();
             let salvaged: SortedSet<_> = records(&store).iter().map(bytes).collect();
             assert_eq!(found.recovered, salvaged.len() as u64, "{what}");
-            assert!(salvaged.iter().all(|it| used.stored.contains(it)), "{what}: made up");
+            assert!(salvaged.iter().all(|record| used.stored.contains(record)), "{what}: made up");
             for record in used.content.iter().map(bytes) {
                 assert!(salvaged.contains(&record) || lost.contains(&record), "{what}: {found:?}");
             }
