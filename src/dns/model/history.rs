@@ -32,6 +32,8 @@ pub(super) struct DnsHistory {
     pub responders: Vec<Option<Ipv4Addr>>,
     /// The latest response of each server for each name.
     pub answers: SortedMap<(HostId, DnsName), (SimTime, DnsStatus)>,
+    /// The time at which each server last got a response from each forwarder for each name.
+    pub heard: SortedMap<(HostId, Ipv4Addr, DnsName), SimTime>,
     /// The result of the latest WINS lookup of each server for each name.
     pub wins: SortedMap<(HostId, DnsName), (SimTime, DnsServerEvent)>,
     /// The names that each server has ever obtained from WINS.
@@ -176,6 +178,9 @@ impl DnsHistory {
         match event {
             DnsServerEvent::Answered(status) => {
                 self.answers.insert((server, name), (at, status));
+            }
+            DnsServerEvent::ForwarderAnswered(forwarder) => {
+                self.heard.insert((server, forwarder, name), at);
             }
             DnsServerEvent::WinsAnswered(_) | DnsServerEvent::WinsSilent => {
                 if let DnsServerEvent::WinsAnswered(Some(_)) = event {

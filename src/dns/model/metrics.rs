@@ -33,7 +33,7 @@ pub(super) fn counter_of(event: DnsServerEvent) -> Option<&'static MetricDefinit
         DnsServerEvent::Answered(DnsStatus::Done) => Some(&YES),
         DnsServerEvent::Answered(_) => Some(&NO),
         DnsServerEvent::WinsAnswered(Some(_)) => Some(&FROM_WINS),
-        DnsServerEvent::WinsAnswered(None) => None,
+        DnsServerEvent::WinsAnswered(None) | DnsServerEvent::ForwarderAnswered(_) => None,
         DnsServerEvent::WinsSilent => Some(&WINS_SILENT),
         DnsServerEvent::Updated => Some(&UPDATES),
         DnsServerEvent::UpdateRefused(_) => Some(&REFUSED),

@@ -22,11 +22,13 @@ pub(super) struct DnsProtocolEvent(pub DnsName, pub DnsServerEvent);
 impl ProtocolEvent for DnsProtocolEvent {}
 
 impl DnsProtocolEvent {
-    /// Describes the event for traces. A positive response is left out, because its packet shows it.
+    /// Describes the event for traces. An event that its packet shows in full is left out.
     pub(super) fn describe(&self) -> Option<Annotation> {
         let DnsProtocolEvent(name, event) = self;
         let (kind, description) = match event {
-            DnsServerEvent::Answered(DnsStatus::Done) => return None,
+            DnsServerEvent::Answered(DnsStatus::Done) | DnsServerEvent::ForwarderAnswered(_) => {
+                return None;
+            }
             DnsServerEvent::Answered(_) => (Decision, format!("has no address for {name}")),
             DnsServerEvent::WinsAnswered(Some(at)) => {
                 (Change, format!("learns from WINS that {name} is at {at}"))

@@ -50,6 +50,8 @@ pub enum DnsServerOutput {
 pub enum DnsServerEvent {
     /// The server answered a query.
     Answered(DnsStatus),
+    /// The response of the forwarder at this address reached the server in time.
+    ForwarderAnswered(Ipv4Addr),
     /// WINS answered the server's query with an address, or with a negative response (`None`).
     WinsAnswered(Option<Ipv4Addr>),
     /// No WINS server answered the server's query.
@@ -316,6 +318,7 @@ impl DnsServer {
             (UpstreamKind::Forward(DnsBody::Query), DnsBody::Answer(answer))
                 if request.name == name =>
             {
+                out.push(DnsServerOutput::Observe(name, DnsServerEvent::ForwarderAnswered(from)));
                 answer.is_final()
             }
             (UpstreamKind::Forward(DnsBody::Update(..)), DnsBody::Updated(status)) => {

@@ -633,6 +633,8 @@ impl Case<'_, '_> {
                 Some((_, DnsServerEvent::WinsAnswered(Some(_)))) if was_cached => {
                     self.cached_answer(lookup, name, &trail)
                 }
+                Some((_, DnsServerEvent::WinsAnswered(Some(_))))
+                    if self.lost_response(&trail, period) => {}
                 _ => self.failed_wins_lookup(trail.server, &trail.name),
             },
             End::Missing => self.missing_record(&trail),

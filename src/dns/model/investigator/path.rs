@@ -39,6 +39,8 @@ pub(super) struct Trail {
     pub cached: Option<CacheHit>,
     /// The first forwarder that was passed over in favor of a later one.
     skipped: Option<Forwarder>,
+    /// The last forwarder that has responded, but whose response was lost or late.
+    unheard: Option<Forwarder>,
     /// The hops that worked.
     pub hops: Vec<Hop>,
 }
@@ -106,6 +108,7 @@ impl Case<'_, '_> {
             alias: None,
             cached: None,
             skipped: None,
+            unheard: None,
             hops: Vec::new(),
         };
         let mut arrival = Arrival::FromClient;
@@ -149,6 +152,9 @@ impl Case<'_, '_> {
                     };
                     if self.host_at(first) != Some(next) {
                         trail.skipped.get_or_insert(Forwarder { from: server, to: first });
+                    } else if self.history.heard.get(&(server, first, name.clone())) < Some(&since)
+                    {
+                        trail.unheard = Some(Forwarder { from: server, to: first });
                     }
                     let description =
                         format!("{who} forwards {name} to {}", self.inquiry.name(next));
@@ -272,8 +278,15 @@ impl Case<'_, '_> {
             (End::Wins, _) if trail.cached.is_none() && !has_wins_answered => {
                 self.failed_wins_lookup(server, name);
             }
-            _ => return false,
+            _ => return self.lost_response(trail, period),
         }
+        true
+    }
+
+    /// Explains a trail on which a forwarder's response did not arrive, and returns whether it is one.
+    pub(super) fn lost_response(&mut self, trail: &Trail, period: (SimTime, SimTime)) -> bool {
+        let Some(Forwarder { from, to }) = trail.unheard else { return false };
+        self.silent_forwarder(from, to, &trail.name, period);
         true
     }
 
@@ -288,7 +301,7 @@ impl Case<'_, '_> {
             let who = self.inquiry.name(server);
             let whom = self.names_at(&[to]);
             let summary =
-                format!("{who} forwards {name} to {whom}, which did not respond in time.");
+                format!("{who} forwards {name} to {whom}, but got no valid response in time.");
             self.event(server, "dns.forwarder-silent", summary);
         }
     }
