@@ -112,9 +112,7 @@ pub mod plugin {
 
 /// The explanation of failures: the questions that a history answers, and its findings.
 pub mod diagnosis {
-    pub use winstorm_scenario::actions::{
-        FailedService, UnreplicatedValue, UnstartedService, VacantRole,
-    };
+    pub use winstorm_scenario::actions::{FailedService, UnreplicatedValue, UnstartedService};
     pub use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
     pub use winstorm_scenario::{
         CrashedService, FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry,

@@ -68,6 +68,7 @@ pub(super) fn by_role(
         description: format!("{description}{}", filter.describe(&builder.plan)),
         matches: Box::new(matches),
         is_settled: Box::new(move |world| all.iter().any(|&host| matches(host, world))),
+        vacancy: None,
     };
     Some(Ok(HostTarget { hosts, selection: Selection::Dynamic(Arc::new(target)) }))
 }

@@ -8,6 +8,12 @@ use winstorm_scenario::{Bounds, CountRange};
 /// The question why a condition on a cluster has the unwanted result.
 pub(super) struct ClusterCheck(pub ClusterRef, pub Subject);
 
+/// The question why no node has a group online.
+pub(super) struct OwnerlessGroup {
+    pub cluster: ClusterRef,
+    pub group: GroupId,
+}
+
 /// The subject of a condition on a cluster.
 pub(super) enum Subject {
     /// The groups are online, on the node if one is given.

@@ -4,7 +4,7 @@
 //! the plugin that moves them.
 
 use super::conditions::{RegistryCheck, ValueTest, runs};
-use super::questions::{MissingValue, UnreplicatedValue, VacantRole};
+use super::questions::{MissingValue, UnreplicatedValue};
 use crate::metrics::CauseKind::{Event, Setting, Timer};
 use crate::{
     Detail, Edits, History, HostOutage, HostTarget, HostUnavailable, Inquiry, Plan, Recording,
@@ -284,7 +284,7 @@ pub(crate) fn running_offender(
     if let Selection::Dynamic(role) = &target.selection
         && !(role.is_settled)(world)
     {
-        inquiry.ask(&VacantRole(role.description.clone()));
+        inquiry.ask(role.vacancy.as_deref()?);
         return None;
     }
     let passes = |host: &Host| host.is_up() && holds(host);

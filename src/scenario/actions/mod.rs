@@ -12,7 +12,7 @@ mod workloads;
 pub(crate) use conditions::{ValueTest, WantedData, runs};
 pub(crate) use investigator::running_offender;
 pub(crate) use questions::MissingValue;
-pub use questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
+pub use questions::{FailedService, UnreplicatedValue, UnstartedService};
 pub(crate) use shared_keys::TargetKeys;
 
 use crate::{Instrumentation, Keywords, PacketFormat, Plugin, Reporting};

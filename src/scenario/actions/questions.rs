@@ -38,10 +38,6 @@ pub struct FailedService {
     pub at_start: bool,
 }
 
-/// The question why no host has a role. The field is the description of a
-/// [`DynamicTarget`](crate::DynamicTarget).
-pub struct VacantRole(pub String);
-
 /// The question why a host lacks a registry value that one of its services needs.
 pub(crate) struct MissingValue {
     pub host: HostId,

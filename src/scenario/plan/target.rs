@@ -1,6 +1,7 @@
 //! The hosts that an action targets: a whole set, a random sample, or the current owner of
 //! something.
 
+use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::RngStream;
 use winstorm_sim::{Host, HostId, World};
@@ -29,6 +30,8 @@ pub struct DynamicTarget {
     /// Returns `true` if some host currently has the role. Returns `false` while the role is
     /// passing from one host to another. Conditions use this function when they are evaluated.
     pub is_settled: Box<dyn Fn(&World) -> bool + Send + Sync>,
+    /// The question that asks the investigators why no host has the role, if one can answer it.
+    pub vacancy: Option<Box<dyn Any + Send + Sync>>,
 }
 
 /// Two dynamic targets are equal if their descriptions are equal. The comparison assumes that both

@@ -16,14 +16,14 @@ mod owners;
 use super::current::{at_owner, name_of, resource};
 use super::history::{NodeEventKind, ObservedCluster, Outage};
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::questions::{ClusterCheck, Subject};
+use super::questions::{ClusterCheck, OwnerlessGroup, Subject};
 use super::resources::program_of;
 use super::{invariant, metrics};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use case::{Case, Reported};
 use std::any::Any;
 use winstorm_base::SimDuration;
-use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService, VacantRole};
+use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
     Bounds, ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, MissingName,
@@ -64,10 +64,8 @@ impl Case<'_, '_> {
             let group =
                 config.resources.iter().find(|resource| runs_service(&resource.kind))?.group;
             self.group_online(group, Some(self.node_of(*host)?))
-        } else if let Some(VacantRole(role)) = question.downcast_ref() {
-            let mut groups = (0..).map(GroupId).zip(&config.groups);
-            let (group, _) = groups.find(|(id, _)| role.ends_with(&self.group_name(*id)))?;
-            self.group_offline(group, None)
+        } else if let Some(&OwnerlessGroup { cluster, group }) = question.downcast_ref() {
+            if cluster == self.cluster { self.group_offline(group, None) } else { None }
         } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
             hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {

@@ -9,6 +9,7 @@ use crate::model::current::{is_owned, owner_now};
 use crate::model::explain::{describe_group, describe_quorum_of};
 use crate::model::lowering::node_of;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
+use crate::model::questions::OwnerlessGroup;
 use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::sync::Arc;
 use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
@@ -264,6 +265,7 @@ fn owner_target(
             (owner_now(site, group, world) == Some(host)) != others
         }),
         is_settled: Box::new(move |world| is_owned(site, group, world)),
+        vacancy: group.map(|group| Box::new(OwnerlessGroup { cluster, group }) as _),
     };
     among(builder, cluster, Selection::Dynamic(Arc::new(who)))
 }
