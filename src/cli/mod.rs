@@ -30,6 +30,7 @@ mod retire;
 mod server;
 mod signals;
 mod simulate;
+mod trials;
 mod wildcards;
 
 use clap::{Arg, ArgAction, CommandFactory, FromArgMatches, Parser, Subcommand};

@@ -1,17 +1,18 @@
 //! `winstorm retire`: shows what a retirement plan breaks, and writes the checklist that fixes it.
 
 use super::exit::{
-    Exit, output_failure, print, print_json, print_styled, print_warnings, progress_bar,
-    report_fatal, report_invalid_input, style,
+    Exit, output_failure, print, print_json, print_styled, print_warnings, report_fatal,
+    report_invalid_input, style,
 };
 use super::files::ensure_output_apart_from;
 use super::output::SummaryFormat;
 use super::signals::Signals;
 use super::simulate::memory::ensure_fits;
+use super::trials::{JobsOption, with_runner};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_explore::{Investigation, RunOptions, explain_impact, run, weigh_guesses_with};
+use winstorm_explore::{Investigation, RunOptions, TrialError, explain_impact, weigh_guesses_with};
 use winstorm_import::retire::{Alternative, Fix, scenario_text};
 use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
 use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
@@ -44,6 +45,8 @@ pub(super) struct RetireArguments {
     /// guesses [default: from 300 for a small network to 30 for a large one].
     #[arg(long, value_name = "N")]
     runs: Option<usize>,
+    #[command(flatten)]
+    jobs: JobsOption,
     /// Print a table of everything that breaks, instead of the most urgent findings.
     #[arg(long, short)]
     verbose: bool,
@@ -72,39 +75,29 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let folder = Folder::open_finished(&out).map_err(output_failure)?;
 
     let signals = Signals::listen();
-    let stopped = || signals.received().is_some();
     let runs = (HOST_RUNS / base.hosts.len().max(1)).clamp(*RUNS.start(), *RUNS.end());
     let runs = arguments.runs.unwrap_or(runs);
-    let bar = progress_bar(runs as u64, "{pos} runs, {elapsed}");
-    let simulate = |plan: &Arc<Plan>, investigation: Option<&mut Investigation>| {
-        let mut progress = |_| !stopped();
-        let options =
-            RunOptions { progress: Some(&mut progress), investigation, ..RunOptions::default() };
-        let result = run(&file.display().to_string(), plan, options);
-        bar.inc(1);
-        if stopped() { Err("interrupted".into()) } else { result.map_err(|why| why.to_string()) }
-    };
-    let fail = |error: String| signals.received().unwrap_or_else(|| report_fatal(error));
-    let (result, fix) = signals.interruptible(|| {
+    let name = file.display().to_string();
+    let (result, fix) = with_runner(&signals, &plan, arguments.jobs, |runner| {
         let mut investigation = Investigation::of_impact(&plan);
-        let mut result = simulate(&plan, investigation.as_mut()).map_err(fail)?;
-        explain_impact(&plan, &mut result, investigation, &stopped).map_err(report_fatal)?;
+        let options = RunOptions { investigation: investigation.as_mut(), ..RunOptions::default() };
+        let mut result = runner.run(&name, &plan, options)?;
+        explain_impact(&plan, &mut result, investigation, runner)?;
         let mut alternatives = Vec::new();
-        weigh_guesses_with(&plan, &mut result, &stopped, &mut |chosen, impact| {
+        weigh_guesses_with(&plan, &mut result, runner, &mut |chosen, impact| {
             alternatives.push(Alternative::new(&plan, &chosen, &impact));
-        })
-        .map_err(report_fatal)?;
+        })?;
         let impact = result.impact.as_ref().expect("the plan has `impact.since`");
         let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
-            Ok(simulate(&Arc::new(plan), None)?.impact.unwrap_or_default())
+            let trial = runner.run_once(&name, &Arc::new(plan), RunOptions::default());
+            Ok(trial.map_err(|error| error.to_string())?.impact.clone().unwrap_or_default())
         });
-        Ok::<_, Exit>((result, fix))
+        Ok::<_, TrialError>((result, fix))
     })?;
-    bar.finish_and_clear();
     if let Some(exit) = signals.received() {
         return Err(exit);
     }
-    let fix = fix.map_err(fail)?;
+    let fix = fix.map_err(report_fatal)?;
 
     let written = folder.replace(&output_files(plugins, file, &fix)?, Vec::new());
     match arguments.format {

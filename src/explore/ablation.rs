@@ -6,8 +6,8 @@
 //! expectation that reads back exactly what a step wrote, before anything else has happened (see
 //! [`is_echo`]).
 
-use super::pool::in_order;
-use super::run::{RunOptions, run};
+use super::run::RunOptions;
+use super::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{ExpectationResult, Verdict};
@@ -44,15 +44,15 @@ impl EntryDependents {
     }
 }
 
-/// Runs each scenario unchanged, and once without each of its entries, on `threads` threads.
+/// Runs each scenario unchanged, and once without each of its entries.
 ///
 /// `take` receives the index and result of each scenario in order, as soon as that scenario and all
-/// earlier ones are done. The result is an error message if the plan cannot be built or a run
-/// panics.
+/// earlier ones are done. The result is an error if the plan cannot be built or a run panics.
+/// Once `runner` is stopped, no further scenario is reported.
 pub fn without_each_entry(
     scenarios: &[(String, Arc<Plan>)],
-    threads: usize,
-    mut take: impl FnMut(usize, Result<AblationResult, String>),
+    runner: &TrialRunner<'_>,
+    mut take: impl FnMut(usize, Result<AblationResult, TrialError>),
 ) {
     let mut jobs = Vec::new();
     for (index, (_, plan)) in scenarios.iter().enumerate() {
@@ -62,13 +62,17 @@ pub fn without_each_entry(
     let work = |job: u64| {
         let (index, without) = jobs[job as usize];
         let (name, plan) = &scenarios[index];
-        let result = run(name, plan, RunOptions { without, ..RunOptions::default() });
+        let result = runner.run(name, plan, RunOptions { without, ..RunOptions::default() });
         // Drop the results that the protocols' built-in invariants append.
         Some(result.map(|run| run.expectations.into_iter().take(plan.expects.len()).collect()))
     };
     let mut outcomes = Vec::new();
-    in_order(threads, jobs.len() as u64, work, |job, outcome| {
-        outcomes.push(outcome.and_then(|outcome| outcome.map_err(|error| error.to_string())));
+    runner.in_order(jobs.len() as u64, work, |job, outcome| {
+        // After a stop, some runs of the scenario may be missing.
+        if runner.is_stopped() {
+            return;
+        }
+        outcomes.push(outcome.and_then(|outcome| outcome));
         let (index, _) = jobs[job as usize];
         if jobs.get(job as usize + 1).is_none_or(|(next, _)| *next != index) {
             let all: Result<_, _> = std::mem::take(&mut outcomes).into_iter().collect();

@@ -4,9 +4,9 @@
 //! Each alternative takes one run. One more run combines the first alternatives of all guesses, to
 //! find lookups that fail only if several guesses are wrong. Other combinations are not tried.
 
-use crate::execution::world_builder::RunError;
 use crate::results::impact::NAMED_MAX;
-use crate::run::{RunOptions, run};
+use crate::run::RunOptions;
+use crate::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::RunResult;
@@ -14,7 +14,7 @@ use winstorm_scenario::metrics::impact::ImpactKind::{Elsewhere, FailedBefore, Un
 use winstorm_scenario::metrics::impact::{
     CUT_OFF, Impact, ImpactKind, NameNeed, PairOutcome, Uncertainty, Unread,
 };
-use winstorm_scenario::{FaultPlan, FaultSchedule, Plan};
+use winstorm_scenario::{Diagnostics, FaultPlan, FaultSchedule, Plan};
 use winstorm_sim::HostId;
 
 /// The caveat of the number of hosts that lose a name, if guesses or unread input may change it.
@@ -27,21 +27,30 @@ struct UncertainHosts<'a> {
     uncertain: SortedSet<Uncertainty>,
 }
 
+/// The outcome of the trial of some alternatives.
+enum Simulated {
+    Impact(Box<Impact>),
+    /// The plan has no change that the alternatives could affect, so it was not run.
+    Unchanged,
+    /// The alternatives are invalid in this plan.
+    Invalid(Unread),
+}
+
 /// Simulates the alternatives of the guesses of `plan` with the seed of `result`, and marks the
 /// pairs and rows of the impact analysis whose outcome differs under an alternative.
 ///
-/// An alternative that is invalid in this plan is listed in [`Impact::unread`]. `stopped` is polled
-/// to decide whether to give up, in which case [`Impact::has_unweighed_guesses`] remains set.
+/// An alternative that is invalid in this plan is listed in [`Impact::unread`]. After an error,
+/// [`Impact::has_unweighed_guesses`] remains set.
 ///
 /// # Errors
 ///
-/// Fails under the same conditions as [`run`].
+/// Fails under the same conditions as [`TrialRunner::run`].
 pub fn weigh_guesses(
     plan: &Arc<Plan>,
     result: &mut RunResult,
-    stopped: &dyn Fn() -> bool,
-) -> Result<(), RunError> {
-    weigh_guesses_with(plan, result, stopped, &mut |_, _| {})
+    runner: &TrialRunner<'_>,
+) -> Result<(), TrialError> {
+    weigh_guesses_with(plan, result, runner, &mut |_, _| {})
 }
 
 /// Like [`weigh_guesses`], but also passes the impact of each run to `keep`, together with the run's
@@ -49,40 +58,41 @@ pub fn weigh_guesses(
 ///
 /// # Errors
 ///
-/// Fails under the same conditions as [`run`].
+/// Fails under the same conditions as [`TrialRunner::run`].
 pub fn weigh_guesses_with(
     plan: &Arc<Plan>,
     result: &mut RunResult,
-    stopped: &dyn Fn() -> bool,
+    runner: &TrialRunner<'_>,
     keep: &mut dyn FnMut(Vec<(usize, usize)>, Impact),
-) -> Result<(), RunError> {
+) -> Result<(), TrialError> {
     let Some(impact) = &mut result.impact else { return Ok(()) };
     let hosts = SortedMap::from_iter(plan.host_refs().map(|host| (plan.name_of(host), host)));
     // The pairs that one guess changes by itself, for which the combination adds nothing.
     let mut changed = SortedSet::new();
-    for chosen in trials(plan) {
-        let other = match plan.with_alternatives(&chosen) {
-            Ok(other) if !has_change(&other, impact.since_ns) => continue,
+    let trials = trials(plan);
+    let since_ns = impact.since_ns;
+    let simulate = |chosen: &[(usize, usize)]| {
+        let other = match plan.with_alternatives(chosen) {
+            Ok(other) if !has_change(&other, since_ns) => return Ok(Simulated::Unchanged),
             Ok(other) => Arc::new(other),
-            Err(errors) => {
-                let why =
-                    errors.sorted().first().map(|error| error.message.clone()).unwrap_or_default();
-                let (condition, source) = describe(plan, &chosen);
-                let what = format!("this plan cannot be simulated if {condition} ({why})");
-                impact.unread.push(Unread { what, remedy: format!("check {source}") });
-                continue;
-            }
+            Err(errors) => return Ok(Simulated::Invalid(unread(plan, chosen, &errors))),
         };
         let options = RunOptions {
             seed: Some(result.seed),
             until: Some(SimTime::ZERO + result.sim_time),
-            progress: Some(&mut |_| !stopped()),
             ..RunOptions::default()
         };
-        let others = run(&result.scenario, &other, options)?.impact.unwrap_or_default();
-        if stopped() {
-            return Ok(());
-        }
+        let impact = runner.run(&result.scenario, &other, options)?.impact;
+        Ok(Simulated::Impact(Box::new(impact.unwrap_or_default())))
+    };
+    let work = |job| simulate(&trials[job as usize]);
+    runner.try_each(trials.len() as u64, work, |job, simulated| {
+        let chosen = trials[job as usize].clone();
+        let others = match simulated {
+            Simulated::Impact(others) => *others,
+            Simulated::Unchanged => return,
+            Simulated::Invalid(unread) => return impact.unread.push(unread),
+        };
         for (pair, outcome) in &mut impact.pairs {
             let Some(alternative) = others.pairs.get(pair) else { continue };
             let Some(other) = difference(outcome, alternative) else { continue };
@@ -97,13 +107,21 @@ pub fn weigh_guesses_with(
             }
         }
         keep(chosen, others);
-    }
+    })?;
     impact.has_unweighed_guesses = false;
     mark_rows(plan, impact, &hosts);
     if impact.names_uncertain() > 0 || !impact.unread.is_empty() || !impact.health.is_good() {
         mark_metric(plan, result);
     }
     Ok(())
+}
+
+/// Describes the alternatives `chosen`, which cause `errors` in `plan`, as input that was not checked.
+fn unread(plan: &Plan, chosen: &[(usize, usize)], errors: &Diagnostics) -> Unread {
+    let why = errors.sorted().first().map(|error| error.message.clone()).unwrap_or_default();
+    let (condition, source) = describe(plan, chosen);
+    let what = format!("this plan cannot be simulated if {condition} ({why})");
+    Unread { what, remedy: format!("check {source}") }
 }
 
 /// Returns `false` if `plan` has no step, and no fault that begins or ends at or after `since_ns`.

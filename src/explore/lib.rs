@@ -14,13 +14,16 @@ mod diagnosis;
 mod execution;
 mod fingerprint;
 mod guesses;
+mod plan_digest;
 mod pool;
 mod recording;
 mod results;
 mod run;
+mod runner;
 mod search;
 mod shrink;
 mod sweep;
+mod trial_cache;
 mod verdicts;
 
 pub use ablation::{AblationResult, EntryDependents, without_each_entry};
@@ -40,6 +43,7 @@ pub use results::exports::exports;
 pub use results::investigation::Investigation;
 pub use results::state::state;
 pub use run::{RunOptions, first_difference, run, run_keeping_world};
+pub use runner::{TrialCounts, TrialError, TrialRunner};
 pub use search::{Search, SearchError, SearchOptions, is_documented};
 pub use shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,

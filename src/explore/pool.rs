@@ -1,4 +1,4 @@
-//! The thread pool of a sweep.
+//! The thread pool of a [`TrialRunner`](crate::TrialRunner).
 //!
 //! Each job runs on one thread, and jobs share only the counter that assigns them. Results are
 //! delivered in job order, whichever job finishes first, so a sweep's output does not depend on the

@@ -7,16 +7,16 @@
 
 use super::diagnosis::{Diagnosis, DiagnosisError, explain_impact};
 use super::guesses::weigh_guesses;
-use super::pool::{catch_panic, in_order};
-use super::run::{RunOptions, run};
+use super::plan_digest::plan_digest;
+use super::pool::catch_panic;
+use super::run::RunOptions;
+use super::runner::{TrialError, TrialRunner};
 use crate::execution::world_builder::RunError;
 use crate::results::investigation::Investigation;
-use std::fmt;
-use std::fmt::Write;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use winstorm_base::{Digest, SortedMap, SortedSet, unique_in_order};
+use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_scenario::metrics::studies::failures::role_of;
 use winstorm_scenario::metrics::studies::sweep::{
     Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
@@ -101,6 +101,7 @@ pub fn sweep(
     // Lowered once the sweep has enough runs. Workers may be past that seed by then.
     let last_seed = AtomicU64::new(u64::MAX);
     let plans = PlanCache { plan, keeps_all: options.enough.is_some(), kept: Mutex::default() };
+    let runner = TrialRunner::new(options.threads, options.stopped);
     let first_error = Mutex::new(None);
     // `None` stops the sweep.
     let work = |job: u64| {
@@ -111,7 +112,7 @@ pub fn sweep(
         if known.contains(&(combination as u32, seed)) {
             return Some(JobOutcome::Known);
         }
-        match run_one(&plans, options, combination, seed) {
+        match run_one(&runner, &plans, options, combination, seed) {
             Ok(finished) => finished.map(JobOutcome::Finished),
             Err(error) => {
                 first_error.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error);
@@ -120,12 +121,12 @@ pub fn sweep(
         }
     };
 
-    in_order(options.threads, count, work, |job, outcome| {
+    runner.in_order(count, work, |job, outcome| {
         let (combination, seed) = combination_and_seed(job, plan, options);
         let finished = match outcome {
             Ok(JobOutcome::Finished(finished)) => finished,
             Ok(JobOutcome::Known) => return,
-            Err(panic) => FinishedRun::Aborted(panic),
+            Err(panic) => FinishedRun::Aborted(panic.to_string()),
         };
         if seed > last_seed.load(Ordering::Relaxed) {
             return;
@@ -166,8 +167,9 @@ pub fn sweep_block(
     mut done: impl FnMut(&Sweep, &[FaultSpan]),
 ) -> Result<(), SweepError> {
     let plans = PlanCache { plan, keeps_all: false, kept: Mutex::default() };
+    let runner = TrialRunner::new(1, options.stopped);
     for seed in seeds {
-        let outcome = catch_panic(|| run_one(&plans, options, combination, seed));
+        let outcome = catch_panic(|| run_one(&runner, &plans, options, combination, seed));
         let finished = outcome.unwrap_or_else(|why| Ok(Some(FinishedRun::Aborted(why))))?;
         let Some(finished) = finished else { break };
         let faults = faults_of(&finished);
@@ -236,7 +238,7 @@ pub fn begin(
             values: values.map(|(&i, axis)| axis.values[i].name.clone()).collect(),
             overrides: [options.overrides, &plan.picks(index)].concat(),
             duration: combined.duration,
-            plan: Some(digest_of(combined)),
+            plan: plan_digest(&combined),
             faults: CommonFaults::Unknown,
         });
     }
@@ -268,38 +270,6 @@ fn command_line(options: &SweepOptions<'_>) -> Vec<String> {
     arguments
 }
 
-/// Returns a digest of the plan's `Debug` text, which includes all of its fields.
-fn digest_of(plan: Plan) -> u64 {
-    const BLOCK_BYTES: usize = 4096;
-    struct Folding {
-        digest: Digest,
-        block: Vec<u8>,
-    }
-    impl fmt::Write for Folding {
-        fn write_str(&mut self, text: &str) -> fmt::Result {
-            // Hash fixed-size blocks, because the formatter does not guarantee how it splits the
-            // text.
-            for &byte in text.as_bytes() {
-                self.block.push(byte);
-                if self.block.len() == BLOCK_BYTES {
-                    self.digest.fold_bytes(&self.block);
-                    self.block.clear();
-                }
-            }
-            Ok(())
-        }
-    }
-
-    let mut folding = Folding { digest: Digest::default(), block: Vec::with_capacity(BLOCK_BYTES) };
-    // Exclude notes, file paths and comments. They depend on the command line or layout, and do not
-    // affect a run.
-    let (notes, files, opening_comment, text, source) = Default::default();
-    let plan = Plan { notes, files, opening_comment, text, source, ..plan };
-    write!(folding, "{plan:?}").expect("writing to memory cannot fail");
-    folding.digest.fold_bytes(&folding.block);
-    folding.digest.value()
-}
-
 /// A cache of the plan built for each combination of a sweep's settings. If the runs are ordered by
 /// combination, only the most recent plan is kept.
 struct PlanCache<'a> {
@@ -325,60 +295,54 @@ impl PlanCache<'_> {
 
 /// Executes one run. Returns `None` if the sweep was stopped.
 fn run_one(
+    runner: &TrialRunner<'_>,
     plans: &PlanCache<'_>,
     options: &SweepOptions<'_>,
     combination: usize,
     seed: u64,
 ) -> Result<Option<FinishedRun>, SweepError> {
-    if (options.stopped)() {
-        return Ok(None);
-    }
     let plan = plans.get(combination)?;
-    let mut proceeds = true;
-    let mut progress = |_| {
-        proceeds = !(options.stopped)();
-        proceeds
-    };
+    match run_and_explain(runner, &plan, options, seed) {
+        Ok(finished) => Ok(Some(finished)),
+        Err(TrialError::Stopped) => Ok(None),
+        Err(error @ (TrialError::Panicked(_) | TrialError::Run(RunError::Stalled(_)))) => {
+            Ok(Some(FinishedRun::Aborted(error.to_string())))
+        }
+        Err(TrialError::Run(error)) => Err(SweepError::Build(error.to_string())),
+    }
+}
+
+/// Runs `plan` with `seed`, and investigates the impact and the failures of that run.
+fn run_and_explain(
+    runner: &TrialRunner<'_>,
+    plan: &Arc<Plan>,
+    options: &SweepOptions<'_>,
+    seed: u64,
+) -> Result<FinishedRun, TrialError> {
     let is_explained = seed - options.seeds.start() < IMPACT_SEEDS_EXPLAINED;
-    let mut investigation = if is_explained { Investigation::of_impact(&plan) } else { None };
+    let mut investigation = if is_explained { Investigation::of_impact(plan) } else { None };
     let keeps_series = seed - options.seeds.start() < LINES_SEEDS_MAX;
     let run_options = RunOptions {
         seed: Some(seed),
         coverage: options.coverage,
         // The faults of a swarm differ with each seed, so a median over time would show nothing.
         charts: keeps_series && plan.swarm.is_none(),
-        progress: Some(&mut progress),
         investigation: investigation.as_mut(),
         ..RunOptions::default()
     };
-    let mut result = match run(options.scenario, &plan, run_options) {
-        Err(RunError::Stalled(stall)) => {
-            return Ok(Some(FinishedRun::Aborted(stall.to_string())));
-        }
-        outcome => outcome.map_err(|error| SweepError::Build(error.to_string()))?,
-    };
-
-    if proceeds && is_explained {
-        explain_impact(&plan, &mut result, investigation, &options.stopped)
-            .map_err(|error| SweepError::Build(error.to_string()))?;
-        if seed == *options.seeds.start() {
-            weigh_guesses(&plan, &mut result, &options.stopped)
-                .map_err(|error| SweepError::Build(error.to_string()))?;
-        }
-        proceeds = result.impact.is_none() || !(options.stopped)();
+    let mut result = runner.run(options.scenario, plan, run_options)?;
+    explain_impact(plan, &mut result, investigation, runner)?;
+    if seed == *options.seeds.start() {
+        weigh_guesses(plan, &mut result, runner)?;
     }
-    if !proceeds {
-        return Ok(None);
-    }
-
-    result.causes = match causes_of(&plan, &result, options.stopped) {
-        Ok(causes) => causes,
-        Err(DiagnosisError::Stopped) => return Ok(None),
-        Err(error) => return Err(SweepError::Build(error.to_string())),
-    };
+    result.causes = causes_of(plan, &result, options.stopped).map_err(|error| match error {
+        DiagnosisError::Stopped => TrialError::Stopped,
+        DiagnosisError::Build(error) => TrialError::Run(error),
+        DiagnosisError::Panicked(message) => TrialError::Panicked(message),
+    })?;
     let lines = if keeps_series { result.sampled_series(plan.duration) } else { Vec::new() };
     drop_bulky_parts(&mut result);
-    Ok(Some(FinishedRun::Result(Box::new(result), lines)))
+    Ok(FinishedRun::Result(Box::new(result), lines))
 }
 
 /// Drops what a row does not need, because `result` may wait in a queue before it becomes one.

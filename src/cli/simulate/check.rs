@@ -13,7 +13,7 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
-use winstorm_explore::{AblationResult, without_each_entry};
+use winstorm_explore::{AblationResult, TrialRunner, without_each_entry};
 use winstorm_scenario::{Plan, Plugins, SMALL, closing_line, explain, load_file};
 
 #[derive(Args, Debug)]
@@ -149,7 +149,9 @@ fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
     let mut print_error = None;
     let largest = plans.iter().map(|(_, plan)| plan.memory()).max_by_key(|need| need.bytes);
     let Some(largest) = largest else { return Ok(exit) };
-    without_each_entry(plans, jobs(largest, None, u64::MAX)?, |index, outcome| {
+    // Each result is printed when it is known, so a signal may simply end the program.
+    let runner = TrialRunner::new(jobs(largest, None, u64::MAX)?, &|| false);
+    without_each_entry(plans, &runner, |index, outcome| {
         let (name, plan) = &plans[index];
         let shown = match outcome {
             Ok(outcome) => {

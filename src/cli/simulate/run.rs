@@ -9,14 +9,15 @@ use crate::cli::exit::{Exit, print_json, print_styled, progress_bar, report_fata
 use crate::cli::files::open_output;
 use crate::cli::output::{ReportFormat, ReportOptions};
 use crate::cli::signals::Signals;
+use crate::cli::trials::{JobsOption, with_runner};
 use clap::Args;
 use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, explain_impact, exports,
-    first_difference, read_tracked_value, run, run_keeping_world, weigh_guesses,
+    Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, TrialError, explain_impact,
+    exports, first_difference, read_tracked_value, run, run_keeping_world, weigh_guesses,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Verdict};
@@ -187,13 +188,17 @@ pub(crate) fn execute(
     let mut world = ManuallyDrop::new(keeps_world.then_some(world));
     let stopped = || signals.received().is_some();
     if result.impact.is_some() {
-        signals
-            .interruptible(|| {
-                *world = None;
-                explain_impact(&plan, &mut result, investigation, &stopped)?;
-                weigh_guesses(&plan, &mut result, &stopped)
-            })
-            .map_err(report_fatal)?;
+        let jobs =
+            if plan.impact_guesses.is_empty() { JobsOption::ONE } else { JobsOption::default() };
+        with_runner(signals, &plan, jobs, |runner| {
+            *world = None;
+            let explained = explain_impact(&plan, &mut result, investigation, runner);
+            match explained.and_then(|()| weigh_guesses(&plan, &mut result, runner)) {
+                // The result is still printed, and says that its guesses were not weighed.
+                Err(TrialError::Stopped) => Ok(()),
+                outcome => outcome,
+            }
+        })?;
     }
     if result.activity.tracked_value.is_some() && !stopped() {
         signals

@@ -1,10 +1,10 @@
 //! Finds the cause of each row of an impact table.
 
 use super::investigate::tidy;
-use crate::execution::world_builder::RunError;
 use crate::results::affected_lookups::{AffectedLookups, ROWS_MAX};
 use crate::results::investigation::Investigation;
-use crate::run::{RunOptions, run};
+use crate::run::RunOptions;
+use crate::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::impact::{Impact, ImpactCause};
@@ -17,18 +17,17 @@ use winstorm_wire::NetbiosName;
 /// Finds the cause of the last affected lookup for each row of the impact analysis of `result`.
 ///
 /// `investigation` comes from [`Investigation::of_impact`], and has observed the run of `result`.
-/// If it missed such a lookup, the run is replayed up to that lookup. `stopped` is polled to decide
-/// whether to give up.
+/// If it missed such a lookup, the run is replayed up to that lookup.
 ///
 /// # Errors
 ///
-/// Fails under the same conditions as [`run`].
+/// Fails under the same conditions as [`TrialRunner::run`].
 pub fn explain_impact(
     plan: &Arc<Plan>,
     result: &mut RunResult,
     investigation: Option<Investigation>,
-    stopped: &dyn Fn() -> bool,
-) -> Result<(), RunError> {
+    runner: &TrialRunner<'_>,
+) -> Result<(), TrialError> {
     let (Some(impact), Some(Investigation { affected: Some(affected), of_lookups, .. })) =
         (&mut result.impact, investigation)
     else {
@@ -51,12 +50,11 @@ pub fn explain_impact(
         let options = RunOptions {
             seed: Some(result.seed),
             until: Some((last_missed + SimDuration(1)).min(SimTime::ZERO + result.sim_time)),
-            progress: Some(&mut |_| !stopped()),
             investigation: Some(&mut replay),
             skips_evaluation: true,
             ..RunOptions::default()
         };
-        run(&result.scenario, plan, options)?;
+        runner.run(&result.scenario, plan, options)?;
         findings.extend(replay.of_lookups);
     }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use winstorm::diagnosis::{FailedLookup, Findings, Inquiry, Unreachable};
 use winstorm::plugin::{Detail, History, Instrumentation, Plugin, Port, Recording};
 use winstorm::sim::HostEvent;
-use winstorm_explore::{Diagnosis, Investigation, RunOptions, explain_impact};
+use winstorm_explore::{Diagnosis, Investigation, RunOptions, TrialRunner, explain_impact};
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{Plan, Plugins};
 
@@ -432,7 +432,7 @@ fn the_impact_table_states_the_cause_and_keeps_it_in_saved_results() {
     let mut investigation = Investigation::of_impact(&plan);
     let options = RunOptions { investigation: investigation.as_mut(), ..RunOptions::default() };
     let mut result = winstorm_explore::run("case.toml", &plan, options).unwrap();
-    explain_impact(&plan, &mut result, investigation, &|| false).unwrap();
+    explain_impact(&plan, &mut result, investigation, &TrialRunner::new(1, &|| false)).unwrap();
     let json: Value = serde_json::from_str(&winstorm_report::json(&result, None)).unwrap();
     assert_eq!(json["impact"][0]["root_cause"]["code"], "host.shut-down");
     assert!(json["impact"][0]["cause"].as_str().unwrap().contains("by the step `retire`"));

@@ -15,7 +15,7 @@ use crate::support::program::{CommandExt, winstorm};
 use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
-use winstorm_explore::{EntryDependents, RunOptions, threads, without_each_entry};
+use winstorm_explore::{EntryDependents, RunOptions, TrialRunner, threads, without_each_entry};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, SMALL};
 use winstorm_test_support::digests::events_of;
@@ -39,7 +39,7 @@ fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
         winstorm_test_support::sample(lab::running_scenarios()).iter().filter_map(quick).collect();
     assert!(sample.len() > sized(50, 4), "only {} scenarios are quick", sample.len());
     let mut wrong = Vec::new();
-    without_each_entry(&sample, threads(), |index, outcome| {
+    without_each_entry(&sample, &TrialRunner::new(threads(), &|| false), |index, outcome| {
         let (name, plan) = &sample[index];
         let outcome = outcome.expect("a valid plan runs");
         wrong.extend(outcome.unsound.iter().map(|e| format!("{name}: \"{}\" fails", e.name)));
@@ -143,11 +143,15 @@ fn a_whole_entry_can_be_added_under_a_new_label() {
 /// Returns, for each entry of a scenario, what fails without it.
 fn missed(plan: &Arc<Plan>) -> Vec<EntryDependents> {
     let mut entries = Vec::new();
-    without_each_entry(&[("story".to_string(), plan.clone())], 1, |_, outcome| {
-        let outcome = outcome.expect("a valid plan runs");
-        assert!(outcome.unsound.is_empty());
-        entries = outcome.entries;
-    });
+    without_each_entry(
+        &[("story".to_string(), plan.clone())],
+        &TrialRunner::new(1, &|| false),
+        |_, outcome| {
+            let outcome = outcome.expect("a valid plan runs");
+            assert!(outcome.unsound.is_empty());
+            entries = outcome.entries;
+        },
+    );
     entries
 }
 

@@ -5,7 +5,7 @@ use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::{CommandExt, output_of, winstorm};
 use crate::support::summary_of;
-use winstorm_explore::{weigh_guesses, weigh_guesses_with};
+use winstorm_explore::{TrialRunner, weigh_guesses, weigh_guesses_with};
 use winstorm_import::facts::{AlternativeOptions, Export, OptionFacts};
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
@@ -53,7 +53,7 @@ ns IN A 10.9.0.53
 fn predict(text: &str, overrides: &[&str]) -> RunResult {
     let plan = try_load(text, overrides).unwrap_or_else(|errors| panic!("{errors}\n{text}"));
     let mut result = run_default(&plan);
-    weigh_guesses(&plan, &mut result, &|| false).unwrap();
+    weigh_guesses(&plan, &mut result, &TrialRunner::new(1, &|| false)).unwrap();
     result
 }
 
@@ -295,7 +295,10 @@ fn a_plan_without_a_change_needs_no_alternatives() {
     let runs = |overrides: &[&str]| {
         let (plan, mut runs) = (try_load(&[OFFICE, OLD, SILENT].concat(), overrides).unwrap(), 0);
         let mut result = run_default(&plan);
-        weigh_guesses_with(&plan, &mut result, &|| false, &mut |_, _| runs += 1).unwrap();
+        weigh_guesses_with(&plan, &mut result, &TrialRunner::new(1, &|| false), &mut |_, _| {
+            runs += 1
+        })
+        .unwrap();
         runs
     };
     assert_eq!([runs(&[]), runs(&["step="])], [3, 0]);

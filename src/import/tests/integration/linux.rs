@@ -68,7 +68,12 @@ pub(super) fn recorded_scenario() -> String {
 fn the_recorded_rehearsal_is_predicted() {
     let plan = try_load(&recorded_scenario(), &["vary.plan=switch-off"]).unwrap();
     let mut result = run_default(&plan);
-    winstorm_explore::weigh_guesses(&plan, &mut result, &|| false).unwrap();
+    winstorm_explore::weigh_guesses(
+        &plan,
+        &mut result,
+        &winstorm_explore::TrialRunner::new(1, &|| false),
+    )
+    .unwrap();
     let impact = result.impact.unwrap();
     let (count, wrong) =
         compare_with_live(&impact, &read_file("tests/rehearsal/recorded/live.csv"));

@@ -1,0 +1,50 @@
+//! Provides the [`TrialRunner`] of a command that runs a scenario repeatedly.
+
+use super::exit::{Exit, progress_bar, report_fatal};
+use super::signals::Signals;
+use super::simulate::memory::jobs;
+use clap::{Args, value_parser};
+use std::fmt::Display;
+use winstorm_explore::{TrialCounts, TrialRunner};
+use winstorm_scenario::Plan;
+
+// The `--jobs` option. A doc comment would replace the description of the command.
+#[derive(Args, Copy, Clone, Default, Debug)]
+pub(crate) struct JobsOption {
+    /// The number of runs to execute in parallel [default: the number of processors, or fewer if
+    /// the memory is too small for that many runs].
+    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+}
+
+impl JobsOption {
+    /// One run at a time.
+    pub(crate) const ONE: JobsOption = JobsOption { jobs: Some(1) };
+
+    /// Returns the number of threads for runs of `plan`. Prints an error and fails if the runs
+    /// would not fit in memory.
+    pub(crate) fn threads(self, plan: &Plan) -> Result<usize, Exit> {
+        jobs(plan.memory(), self.jobs.map(usize::from), u64::MAX)
+    }
+}
+
+/// Calls `work` with a runner for trials of about the size of `plan`. The runner stops at a signal,
+/// and shows its progress on a terminal.
+///
+/// Fails if the runs do not fit in memory or if `work` fails. The reason is printed, unless it is
+/// a signal. Results must be written outside of `work`; see [`Signals::interruptible`].
+pub(crate) fn with_runner<T, E: Display>(
+    signals: &Signals,
+    plan: &Plan,
+    jobs: JobsOption,
+    work: impl FnOnce(&TrialRunner<'_>) -> Result<T, E>,
+) -> Result<T, Exit> {
+    let threads = jobs.threads(plan)?;
+    let stopped = || signals.received().is_some();
+    let bar = progress_bar(u64::MAX, "{spinner} {pos} runs, {elapsed}");
+    let progress = |counts: TrialCounts| bar.set_position(counts.runs);
+    let runner = TrialRunner::new(threads, &stopped).with_progress(&progress);
+    let outcome = signals.interruptible(|| work(&runner));
+    bar.finish_and_clear();
+    outcome.map_err(|error| signals.received().unwrap_or_else(|| report_fatal(error)))
+}
