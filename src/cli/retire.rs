@@ -12,9 +12,12 @@ use super::trials::{JobsOption, with_runner};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_explore::{Investigation, RunOptions, TrialError, explain_impact, weigh_guesses_with};
-use winstorm_import::retire::{Alternative, Fix, scenario_text};
+use winstorm_explore::{
+    Investigation, RunOptions, TrialError, TrialRunner, explain_impact, weigh_guesses_with,
+};
+use winstorm_import::retire::{Alternative, Fix, Simulator, scenario_text};
 use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
+use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
 
 /// The plans that are examined if `--plan` is not given, in order of preference.
@@ -88,10 +91,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
             alternatives.push(Alternative::new(&plan, &chosen, &impact));
         })?;
         let impact = result.impact.as_ref().expect("the plan has `impact.since`");
-        let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
-            let trial = runner.run_once(&name, &Arc::new(plan), RunOptions::default());
-            Ok(trial.map_err(|error| error.to_string())?.impact.clone().unwrap_or_default())
-        });
+        let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &Trials(runner));
         Ok::<_, TrialError>((result, fix))
     })?;
     if let Some(exit) = signals.received() {
@@ -126,6 +126,27 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
         (false, true) => Exit::Success,
         (false, false) => Exit::Inconclusive,
     })
+}
+
+/// Executes the trials of the search for a fix.
+struct Trials<'a>(&'a TrialRunner<'a>);
+
+impl Simulator for Trials<'_> {
+    fn impact(&self, plan: Plan) -> Result<Impact, String> {
+        let result = self.0.run_once("", &Arc::new(plan), RunOptions::default());
+        Ok(result.map_err(|error| error.to_string())?.impact.clone().unwrap_or_default())
+    }
+
+    fn threads(&self) -> usize {
+        self.0.threads()
+    }
+
+    fn prefetch(&self, count: usize, plan: &(dyn Fn(usize) -> Option<Plan> + Sync)) {
+        // The runner keeps the results. An error occurs again when the impact is wanted.
+        let work =
+            |job| self.0.run_once("", &Arc::new(plan(job as usize)?), RunOptions::default()).ok();
+        self.0.in_order(count as u64, work, |_, _| {});
+    }
 }
 
 /// Suggests this command after a run or sweep of a scenario that has one of the default plans.

@@ -23,4 +23,4 @@ mod site;
 pub use alternatives::Alternative;
 pub use report::Fix;
 pub use rollout::scenario_text;
-pub use search::Simulate;
+pub use search::Simulator;

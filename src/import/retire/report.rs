@@ -11,7 +11,7 @@ use super::changes::{Change, Changes, HostChange, touched};
 use super::checklist::{Note, Step, steps};
 use super::commands::{Script, Shell, join};
 use super::rollout::{complete, overrides, time_text};
-use super::search::{OMITTED, Outcome, Simulate, Unchecked, search};
+use super::search::{OMITTED, Outcome, Simulator, Unchecked, search};
 use super::site::{Goal, Host};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -170,10 +170,10 @@ impl Fix {
         impact: &Impact,
         alternatives: &[Alternative],
         runs_max: usize,
-        simulate: &mut Simulate<'_>,
+        simulator: &dyn Simulator,
     ) -> Result<Fix, String> {
         let mut goal = Goal::of(plan).ok_or("the plan switches nothing off")?;
-        let outcome = search(base, &mut goal, impact, alternatives, runs_max, simulate)?;
+        let outcome = search(base, &mut goal, impact, alternatives, runs_max, simulator)?;
         let site = &outcome.variant.site;
         let fix = &outcome.trial.changes;
         let completed = complete(site, &goal, fix);
@@ -183,7 +183,8 @@ impl Fix {
         settings.push(format!("impact.since={}", time_text(goal.since)));
         settings.extend(guesses_override(base, site, &outcome.sites, &completed));
         // The verdict must agree with a run of the fixed scenario, which is not one of the trials.
-        let fixed = simulate(base.with_overrides(&settings).map_err(|errors| errors.to_string())?)?;
+        let fixed = simulator
+            .impact(base.with_overrides(&settings).map_err(|errors| errors.to_string())?)?;
         let (pairs, remaining) = outcomes(&outcome, &impact.pairs, &fixed);
         let mut limits = limits(impact);
         let mut unchecked_guesses = Vec::new();

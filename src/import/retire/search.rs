@@ -24,8 +24,22 @@ use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{HostProfile, Plan};
 use winstorm_wire::{CodePage, Suffix};
 
-/// Runs a plan, and returns its impact or an error message.
-pub type Simulate<'a> = dyn FnMut(Plan) -> Result<Impact, String> + 'a;
+/// Runs the plans of a search.
+pub trait Simulator: Sync {
+    /// Runs `plan`, and returns its impact.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if the run fails or is interrupted.
+    fn impact(&self, plan: Plan) -> Result<Impact, String>;
+
+    /// Returns the number of plans that can run at once, which is at least 1.
+    fn threads(&self) -> usize;
+
+    /// Announces that the impacts of the plans `0..count` will probably be wanted, so that they can
+    /// run in parallel. The search itself is sequential, and does not depend on the threads.
+    fn prefetch(&self, count: usize, plan: &(dyn Fn(usize) -> Option<Plan> + Sync));
+}
 
 /// The maximum number of rounds of remedies. No pair has more than five remedies, but a remedy may
 /// cause another pair to fail.
@@ -90,6 +104,22 @@ struct Covered<'a> {
     trial: Trial,
 }
 
+impl Covered<'_> {
+    /// Returns whether the changes that `fix` has gained since the trial may affect its result.
+    fn is_outdated(&self, fix: &Changes) -> bool {
+        let clients = SortedSet::from_iter(self.variant.baseline.keys().map(|(client, _)| client));
+        let may_affect = |change: &Change| match change {
+            Change::Host(
+                id,
+                HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_),
+            ) => clients.contains(&id),
+            _ => true,
+        };
+        let mut added = fix.iter().filter(|change| !self.trial.changes.contains(*change));
+        added.any(may_affect)
+    }
+}
+
 /// Whether a repair ends when the search is short of runs.
 #[derive(Copy, Clone, PartialEq)]
 enum RunLimit {
@@ -97,9 +127,9 @@ enum RunLimit {
     Enforced,
 }
 
-struct Search<'a, 'b> {
+struct Search<'a> {
     goal: &'a Goal,
-    simulate: &'a mut Simulate<'b>,
+    simulator: &'a dyn Simulator,
     runs: usize,
     runs_max: usize,
     unproven: usize,
@@ -121,7 +151,7 @@ pub(super) fn search<'a>(
     original: &Impact,
     alternatives: &'a [Alternative],
     runs_max: usize,
-    simulate: &mut Simulate<'_>,
+    simulator: &dyn Simulator,
 ) -> Result<Outcome<'a>, String> {
     let site = Site::new(prepared(base, goal, &[])?);
     let mut variant = Variant { site, baseline: baseline(&original.pairs) };
@@ -129,7 +159,7 @@ pub(super) fn search<'a>(
         goal.keeps_netbios = netbios_keepers(base, goal, &variant, alternatives);
     }
     let goal = &*goal;
-    let mut search = Search { goal, simulate, runs: 0, runs_max, unproven: 0, late: Vec::new() };
+    let mut search = Search { goal, simulator, runs: 0, runs_max, unproven: 0, late: Vec::new() };
     let mut start = search.trial(&variant, Changes::new())?;
     // Some lookups, such as those of a monthly job, first occur after the change.
     if has_gaps(&variant.baseline, &start.pairs) {
@@ -235,7 +265,7 @@ fn peers_of_old_systems<'a>(site: &'a Site, baseline: &'a Baseline) -> SortedSet
     peers
 }
 
-impl Search<'_, '_> {
+impl Search<'_> {
     fn has_runs(&self, count: usize) -> bool {
         self.runs + count <= self.runs_max
     }
@@ -266,12 +296,31 @@ impl Search<'_, '_> {
 
     /// Simulates `site` with `changes` in place of the plan.
     fn pairs(&mut self, site: &Site, changes: &Changes) -> Result<Pairs, String> {
+        let plan = self.plan(site, changes)?;
+        self.runs += 1;
+        Ok(self.simulator.impact(plan)?.pairs)
+    }
+
+    fn plan(&self, site: &Site, changes: &Changes) -> Result<Plan, String> {
         let mut settings = overrides(site, self.goal, changes);
         // Only a lookup after the last step shows that a name is still found.
         settings.push(format!("impact.since={}", time_text(self.goal.since + SETTLED_AFTER)));
-        let plan = site.plan.with_overrides(&settings).map_err(|errors| errors.to_string())?;
-        self.runs += 1;
-        Ok((self.simulate)(plan)?.pairs)
+        site.plan.with_overrides(&settings).map_err(|errors| errors.to_string())
+    }
+
+    /// Announces the trials of `fix` under the next few of `alternatives`, if the one at `index`
+    /// begins a batch of one for each thread. Looking further ahead is wasted if the fix changes.
+    fn prefetch(&self, base: &Plan, alternatives: &[&Alternative], index: usize, fix: &Changes) {
+        let threads = self.simulator.threads();
+        let count =
+            threads.min(alternatives.len() - index).min(self.runs_max.saturating_sub(self.runs));
+        if count > 1 && index.is_multiple_of(threads) {
+            self.simulator.prefetch(count, &|ahead| {
+                let settings = &alternatives[index + ahead].overrides;
+                let site = Site::new(prepared(base, self.goal, settings).ok()?);
+                self.plan(&site, &complete(&site, self.goal, fix)).ok()
+            });
+        }
     }
 
     /// Adds remedies to the changes of `start` until no failing pair has another one. A pair that
@@ -389,12 +438,13 @@ impl Search<'_, '_> {
         alternatives: &'a [Alternative],
         outcome: &mut Outcome<'a>,
     ) {
-        let mut checked = Vec::new();
-        for alternative in alternatives {
+        let relevant = Vec::from_iter(alternatives.iter().filter(|alternative| {
             let is_concerned = |pair| alternative.concerns(base, &outcome.variant.site, pair);
-            if alternative.baseline.is_empty() && !self.late.iter().any(is_concerned) {
-                continue;
-            }
+            !alternative.baseline.is_empty() || self.late.iter().any(is_concerned)
+        }));
+        let mut checked = Vec::new();
+        for (index, &alternative) in relevant.iter().enumerate() {
+            self.prefetch(base, &relevant, index, &outcome.trial.changes);
             if !self.has_runs(1) {
                 outcome.unchecked.push(Unchecked { alternative, error: None });
                 continue;
@@ -404,10 +454,18 @@ impl Search<'_, '_> {
                 Err(error) => outcome.unchecked.push(Unchecked { alternative, error: Some(error) }),
             }
         }
-        for mut covered in checked {
-            if let Err(unchecked) = self.recheck(&mut covered, &outcome.trial.changes) {
+
+        let fix = &outcome.trial.changes;
+        let outdated =
+            Vec::from_iter(checked.iter_mut().filter(|covered| covered.is_outdated(fix)));
+        let upcoming = Vec::from_iter(outdated.iter().map(|covered| covered.alternative));
+        for (index, covered) in outdated.into_iter().enumerate() {
+            self.prefetch(base, &upcoming, index, fix);
+            if let Err(unchecked) = self.recheck(covered, fix) {
                 outcome.unchecked.push(unchecked);
             }
+        }
+        for covered in checked {
             for pair in covered.trial.failing {
                 if !outcome.trial.failing.contains(&pair) {
                     outcome.uncertain.entry(pair).or_insert(covered.alternative);
@@ -417,8 +475,7 @@ impl Search<'_, '_> {
         }
     }
 
-    /// Repeats the trial of `covered` with the final `fix`, if the changes for later alternatives
-    /// may affect the result.
+    /// Repeats the trial of `covered` with the final `fix`.
     fn recheck<'a>(
         &mut self,
         covered: &mut Covered<'a>,
@@ -426,18 +483,6 @@ impl Search<'_, '_> {
     ) -> Result<(), Unchecked<'a>> {
         let alternative = covered.alternative;
         let variant = &covered.variant;
-        let clients = SortedSet::from_iter(variant.baseline.keys().map(|(client, _)| client));
-        let may_affect = |change: &Change| match change {
-            Change::Host(
-                id,
-                HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_),
-            ) => clients.contains(&id),
-            _ => true,
-        };
-        let mut added = fix.iter().filter(|change| !covered.trial.changes.contains(*change));
-        if !added.any(may_affect) {
-            return Ok(());
-        }
         if !self.has_runs(1) {
             return Err(Unchecked { alternative, error: None });
         }

@@ -606,3 +606,14 @@ fn a_static_mapping_on_a_stopped_server_is_not_called_unknown() {
     let text = output_of(0, &["run", arg(&file), "--verbose"]);
     assert!(text.contains("LABEL_PRINTER") && !text.contains("No host registers"), "{text}");
 }
+
+#[test]
+fn the_fix_does_not_depend_on_the_number_of_threads() {
+    let guess = "[[impact.guess]]\nunknown = 'the clients'\nsettled_by = '`ver`'\n\
+                 alternatives.newer = { 'host.pc-{1..3}.profile' = 'w11' }\n\
+                 alternatives.moved = { 'host.pc-{1..3}.dns' = { search = ['other.example'] } }\n";
+    let parts = [SITE, &lookups("pc-*", "ARCHIVE#20"), guess];
+    let [one, three] = ["1", "3"].map(|jobs| retire(0, &parts, &["--jobs", jobs]));
+    assert_eq!((&one.json["fix"], &one.json["pairs"]), (&three.json["fix"], &three.json["pairs"]));
+    assert_eq!(one.fixed, three.fixed);
+}
