@@ -10,3 +10,4 @@ mod shrink;
 mod swarms;
 mod sweep;
 mod sweep_statistics;
+mod trial_runner;
