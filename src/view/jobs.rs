@@ -198,7 +198,7 @@ pub(crate) fn shrink(
         (client.elapsed().as_millis() * 100 / SHRINK_BUDGET.as_millis()).min(100) as u32
     };
     let log = &mut |_: &TriedChange| report_progress(client, percent_spent().into(), 100);
-    let options = ShrinkOptions { threads, spent: &percent_spent, log };
+    let options = ShrinkOptions { threads, spent: &percent_spent, log, improved: &mut drop };
     let shrunk = match winstorm_explore::shrink(plan, result, failure, options) {
         Err(ShrinkError::NoTime) => {
             Err("no smaller scenario was found in time; use `winstorm shrink --budget`")?

@@ -3,12 +3,13 @@
 use super::failure_selection::{CODES, FailureSelection};
 use crate::cli::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
 use crate::cli::files::{PathArgument, ensure_distinct, path_below};
-use crate::cli::simulate::memory::jobs;
 use crate::cli::simulate::stored::keep_modes;
-use clap::{Args, value_parser};
+use crate::cli::trials::JobsOption;
+use clap::Args;
 use std::fs::File;
+use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::{fs, io};
 use winstorm_base::SimDuration;
 use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
@@ -27,16 +28,30 @@ pub(crate) struct ShrinkArguments {
     /// The time limit. When it expires, the result is the smallest scenario found so far.
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
     budget: SimDuration,
-    /// The scenario file to write [default: standard output].
+    /// The scenario file to write. It is replaced whenever a smaller scenario is found
+    /// [default: standard output].
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Write every attempted change and its outcome to this file.
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
-    /// The number of runs to execute in parallel [default: the number of processors, or fewer if
-    /// the memory is too small for that many runs].
-    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
-    jobs: Option<u16>,
+    #[command(flatten)]
+    jobs: JobsOption,
+}
+
+/// The results of the search so far.
+#[derive(Default)]
+struct Progress {
+    /// The lines of the log.
+    lines: Vec<String>,
+    best: Option<ShrunkScenario>,
+}
+
+/// A shrunk scenario whose file names are relative to its new folder.
+struct Relocated {
+    text: String,
+    /// A note on each file that the scenario needs and that could not be copied to that folder.
+    notes: Vec<String>,
 }
 
 pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exit, Exit> {
@@ -50,8 +65,8 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         None => (began.elapsed().as_nanos() * 100 / u128::from(arguments.budget.0)).min(100) as u32,
     };
     let bar = progress_bar(100, "{wide_bar} {pos} % of the time limit");
-    let mut lines = Vec::new();
-    let has_result = AtomicBool::new(false);
+    let progress = Mutex::new(Progress::default());
+    let progress = || progress.lock().unwrap_or_else(PoisonError::into_inner);
     let mut log = |tried: &TriedChange| {
         let seconds = began.elapsed().as_secs_f64();
         let line = match &tried.outcome {
@@ -60,44 +75,100 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         };
         bar.set_position(spent().into());
         if tried.outcome.is_ok() {
-            has_result.store(true, Ordering::Relaxed);
             bar.suspend(|| note!("{line}"));
         }
-        lines.push(line);
+        progress().lines.push(line);
     };
 
-    let threads = jobs(failed.plan.memory(), arguments.jobs.map(usize::from), u64::MAX)?;
-    let options = ShrinkOptions { threads, spent: &spent, log: &mut log };
+    let original = &failed.plan.files[0];
+    let mut saved_to = arguments.out.as_deref();
+    let mut improved = |shrunk: ShrunkScenario| {
+        let mut progress = progress();
+        if let Some(file) = saved_to {
+            let is_saved = is_replaceable(file)
+                && relocate_scenario(&shrunk, original, Some(file))
+                    .is_ok_and(|relocated| replace_file(file, &relocated.text).is_ok());
+            if !is_saved {
+                // The final result is still written, and any error is reported then.
+                saved_to = None;
+            }
+        }
+        progress.best = Some(shrunk);
+    };
+    let report = || {
+        bar.finish_and_clear();
+        write_results(arguments, original, &progress(), began.elapsed().as_secs_f64())
+    };
+
+    let threads = arguments.jobs.threads(&failed.plan)?;
+    let options = ShrinkOptions { threads, spent: &spent, log: &mut log, improved: &mut improved };
     let search = || shrink(&failed.plan, &failed.result, &failed.failure, options);
-    let shrunk = failed.signals.interruptible_with(search, || {
-        let has_result = has_result.load(Ordering::Relaxed);
-        if has_result {
-            noteln!("interrupted; saving the best result so far (interrupt again to discard it)");
-        } else {
+    let outcome = failed.signals.interruptible_with(search, || {
+        if progress().best.is_none() {
             noteln!("interrupted before a smaller scenario was found");
         }
-        !has_result
+        let _already_reported = report();
+        true
     });
-    bar.finish_and_clear();
+    let exit = outcome.map(|shrunk| {
+        let exit = if shrunk.is_verified { Exit::Success } else { Exit::Failed };
+        progress().best = Some(shrunk);
+        exit
+    });
+    report()?;
+    failed.signals.received().map_or(Ok(()), Err)?;
+    exit.map_err(|error| shrink_failure(&error))
+}
+
+/// Writes the log, and the best scenario with its summary if there is one.
+fn write_results(
+    arguments: &ShrinkArguments,
+    original: &Path,
+    Progress { lines, best }: &Progress,
+    seconds: f64,
+) -> Result<(), Exit> {
     if let Some(file) = &arguments.log {
         fs::write(file, lines.concat()).map_err(cannot_write(file))?;
     }
-    let shrunk = shrunk
-        .map_err(|error| failed.signals.received().unwrap_or_else(|| shrink_failure(&error)))?;
-
-    let text = relocate_scenario(&shrunk, &failed.plan.files[0], arguments.out.as_deref())?;
-    let seconds = began.elapsed().as_secs_f64();
-    noteln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
-    print_summary(&shrunk, &text);
-    match &arguments.out {
-        None => print_data(&text)?,
-        Some(file) => {
-            fs::write(file, text).map_err(cannot_write(file))?;
-            noteln!("  rerun   {}", command_line("run", &[path_argument(file)]));
-        }
+    let Some(shrunk) = best else { return Ok(()) };
+    let Relocated { text, notes } = relocate_scenario(shrunk, original, arguments.out.as_deref())?;
+    for note in notes {
+        noteln!("note: {note}");
     }
-    let exit = if shrunk.is_verified { Exit::Success } else { Exit::Failed };
-    Ok(failed.signals.received().unwrap_or(exit))
+    noteln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
+    print_summary(shrunk, &text);
+    let Some(file) = &arguments.out else { return print_data(&text) };
+    let written = match is_replaceable(file).then(|| replace_file(file, &text)) {
+        // A file may be writable in a folder that is not.
+        Some(Err(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
+            fs::write(file, text)
+        }
+        Some(replaced) => replaced,
+        None => fs::write(file, text),
+    };
+    written.map_err(cannot_write(file))?;
+    noteln!("  rerun   {}", command_line("run", &[path_argument(file)]));
+    Ok(())
+}
+
+/// Returns `false` for a device, pipe, symbolic link or read-only file, which a rename would destroy.
+fn is_replaceable(file: &Path) -> bool {
+    let found = fs::symlink_metadata(file).ok();
+    found.is_none_or(|found| found.is_file() && !found.permissions().readonly())
+}
+
+/// Writes `file` so that it is complete whenever the process ends. The file keeps its permissions.
+fn replace_file(file: &Path, text: &str) -> io::Result<()> {
+    let part = file.with_file_name(format!(".winstorm-{}.part", std::process::id()));
+    let write = |mut new: File| {
+        if let Ok(old) = fs::metadata(file) {
+            new.set_permissions(old.permissions())?;
+        }
+        new.write_all(text.as_bytes())
+    };
+    write(File::create_new(&part)?)
+        .and_then(|()| fs::rename(&part, file))
+        .inspect_err(|_| _ = fs::remove_file(&part))
 }
 
 /// Describes the `shrunk` scenario, whose text is `text`, on standard error.
@@ -154,7 +225,7 @@ fn relocate_scenario(
     shrunk: &ShrunkScenario,
     original: &Path,
     out: Option<&Path>,
-) -> Result<String, Exit> {
+) -> Result<Relocated, Exit> {
     let folder = out.map_or(Path::new("."), folder_of);
     let mut included = shrunk.files.clone();
     let home = folder_of(original);
@@ -172,6 +243,7 @@ fn relocate_scenario(
     for file in included.iter().filter(|file| file.is_file()) {
         copies.push((file.clone(), file.strip_prefix(home).unwrap_or(file).to_path_buf()));
     }
+    let mut notes = Vec::new();
     for (file, name) in winstorm_base::unique_in_order(copies.into_iter()) {
         let copy = folder.join(&name);
         if out.is_some() && is_free(folder, &name) {
@@ -182,10 +254,10 @@ fn relocate_scenario(
             noteln!("written: {}", copy.display());
         } else if !is_copy(folder, &name, &file) {
             let (file, name) = (file.display(), name.display());
-            noteln!("note: the scenario needs a copy of {file} in its folder, as {name}");
+            notes.push(format!("the scenario needs a copy of {file} in its folder, as {name}"));
         }
     }
-    Ok(text)
+    Ok(Relocated { text, notes })
 }
 
 /// Returns a name in `folder` that is free or already holds a copy of `file`, preferring `name`.

@@ -4,8 +4,8 @@ use super::node::ScenarioNode;
 use crate::fingerprint::Fingerprint;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 use winstorm_scenario::{DrawnActions, Plan};
 
 /// The label prefix for `loss` faults that the shrinker creates. Each such fault replaces the
@@ -17,16 +17,21 @@ pub(super) const BACKGROUND_LOSS_LABEL: &str = "background loss on";
 pub(super) struct Counterexample {
     pub scenario: ScenarioNode,
     pub plan: Arc<Plan>,
+    /// The plan from which shrinking started.
+    pub original: Arc<Plan>,
     pub seed: u64,
     /// The result of the run and the index of the failure among its expectations; `None` before the
     /// first run.
-    pub run: Option<Arc<(RunResult, usize)>>,
+    pub run: Option<(Arc<RunResult>, usize)>,
     pub drawn: DrawnActions,
     /// The number of faults that were due in the run, including those that were skipped to stay
     /// within a fault budget.
     pub faults_due: usize,
     pub fingerprint: Fingerprint,
     pub violated_at: SimTime,
+    /// The time by which other seeds will probably have failed too, if the run goes on for much
+    /// longer. Only the original has one, because later scenarios end soon after their failure.
+    pub horizon: Option<SimTime>,
     /// A description of the state at the time of the violation.
     pub found: String,
     /// The outcome of the lookup that violated the expectation, if one did.
@@ -37,6 +42,14 @@ pub(super) struct Counterexample {
     /// The number of seeds, out of the shrinker's panel of test seeds, with which the scenario
     /// fails. The value is 0 if this has not been measured.
     pub failing_seeds: u64,
+}
+
+impl Counterexample {
+    /// Returns the result of the run, and the failure in it. Panics before the first run.
+    pub(super) fn failure(&self) -> (&Arc<RunResult>, &ExpectationResult) {
+        let (result, index) = self.run.as_ref().expect("the counterexample has been run");
+        (result, &result.expectations[*index])
+    }
 }
 
 /// The kind of property that a failing scenario violates.
@@ -59,6 +72,9 @@ pub(super) enum PropertyKind {
 pub(super) struct Candidate {
     /// The description for the log.
     pub description: String,
+    /// The part of the change that affects the configuration of no remaining host, even if it edits
+    /// the entry of one. It is applied first.
+    pub neutral_change: Box<dyn Fn(&mut ScenarioNode) + Sync>,
     pub change: Box<dyn Fn(&mut ScenarioNode) + Sync>,
 }
 
@@ -67,6 +83,18 @@ impl Candidate {
         description: impl Into<String>,
         change: impl Fn(&mut ScenarioNode) + Sync + 'static,
     ) -> Candidate {
-        Candidate { description: description.into(), change: Box::new(change) }
+        Candidate {
+            description: description.into(),
+            neutral_change: Box::new(|_| {}),
+            change: Box::new(change),
+        }
+    }
+
+    /// Creates a candidate that has only a [`Candidate::neutral_change`].
+    pub(super) fn neutral(
+        description: impl Into<String>,
+        change: impl Fn(&mut ScenarioNode) + Sync + 'static,
+    ) -> Candidate {
+        Candidate { neutral_change: Box::new(change), ..Candidate::new(description, |_| {}) }
     }
 }

@@ -1,6 +1,6 @@
 //! Decides whether a smaller scenario fails for the same cause as the original.
 
-use super::cuts::hosts_of;
+use super::hosts::hosts_of;
 use super::node::ScenarioNode;
 use winstorm_base::SortedSet;
 use winstorm_language::tables::{HostKeys, ScenarioKeys};

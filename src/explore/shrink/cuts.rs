@@ -4,13 +4,13 @@
 //! (Zeller and Hildebrandt 2002).
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
+use super::hosts::{can_name_hosts, hosts_of, remove_hosts, servers, without_hosts};
 use super::layout::inline;
 use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::action_paths;
-use winstorm_base::SortedSet;
-use winstorm_language::expand::expand;
-use winstorm_language::grammar::Kind;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::tables::{ExpectKeys, FaultKeys, HostKeys, ScenarioKeys};
+use winstorm_scenario::metrics::studies::failures::role_of;
 
 /// The maximum number of pieces into which the shrinker splits a list when it tries to remove one
 /// piece at a time. If a failure needs thousands of items, removing a single one is not worth the
@@ -19,6 +19,8 @@ const PIECES_MAX: usize = 128;
 /// The largest number of hosts that a scenario may have for the shrinker to try replacing one host
 /// with another.
 const MERGED_MAX: usize = 16;
+/// The number of hosts from which the shrinker starts with a sample of them.
+const SAMPLED_MIN: usize = 64;
 
 /// Returns the whole list, then its halves, its quarters, and so on.
 fn pieces<T: Clone>(all: &[T]) -> Vec<Vec<T>> {
@@ -64,13 +66,17 @@ fn entries_of(scenario: &ScenarioNode, key: &str) -> Vec<NodePath> {
 
 /// Returns candidates that remove probes, and expectations other than the one that failed.
 pub(super) fn fewer_observers(best: &Counterexample) -> Vec<Candidate> {
+    without_pieces(&best.scenario, &observer_paths(best))
+}
+
+fn observer_paths(best: &Counterexample) -> Vec<NodePath> {
     let mut paths = entries_of(&best.scenario, ScenarioKeys::EXPECT);
     paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.violated);
     paths.extend(entries_of(&best.scenario, ScenarioKeys::PROBE));
     // `lookups_min` would make a smaller scenario fail just for being small. Removing it only
     // weakens an expectation.
     paths.extend(best.scenario.paths(|node| node.key == ExpectKeys::LOOKUPS_MIN));
-    without_pieces(&best.scenario, &paths)
+    paths
 }
 
 pub(super) fn fewer_workloads(best: &Counterexample) -> Vec<Candidate> {
@@ -88,6 +94,49 @@ pub(super) fn far_fewer_actions(best: &Counterexample) -> Vec<Candidate> {
     fewer_actions(best).into_iter().take(WHOLE_HALVES_AND_QUARTERS).collect()
 }
 
+/// Returns candidates that keep only a sample of a large scenario's hosts, smallest sample first.
+///
+/// A sample has the servers, the hosts that the failure names, and the first few hosts of each
+/// role. Trying all samples costs about one run of the whole scenario, whereas accepting the first
+/// candidate of any other reduction costs a dozen.
+pub(super) fn sampled_hosts(best: &Counterexample) -> Vec<Candidate> {
+    let hosts = &best.plan.hosts[..best.plan.host_count()];
+    let mut candidates = Vec::new();
+    if hosts.len() < SAMPLED_MIN {
+        return candidates;
+    }
+    let mut needed = servers(&best.plan);
+    let (_, failure) = best.failure();
+    if let Some(violation) = &failure.violation {
+        needed.extend(violation.host_names.iter().map(String::as_str));
+    }
+
+    for per_role in (0..hosts.len().ilog2()).map(|power| 1 << power) {
+        let mut seen: SortedMap<&str, usize> = SortedMap::new();
+        let mut gone = SortedSet::new();
+        for host in hosts {
+            let rank = seen.entry(role_of(&host.name)).or_default();
+            *rank += 1;
+            if *rank > per_role && !needed.contains(&*host.name) {
+                gone.insert(host.name.clone());
+            }
+        }
+        if gone.len() < hosts.len() / 2 {
+            break;
+        }
+        let description = format!("keep a sample of {} hosts", hosts.len() - gone.len());
+        // No server is removed, so the removal has only its neutral part.
+        let removal = without_hosts(String::new(), &best.plan, gone).neutral_change;
+        // The other expectations would fail for lack of their hosts and lookups.
+        let observers = observer_paths(best);
+        candidates.push(Candidate::neutral(description, move |scenario| {
+            scenario.cut(&observers);
+            removal(scenario);
+        }));
+    }
+    candidates
+}
+
 /// Returns candidates that remove hosts. The last hosts are removed first, so that the remaining
 /// hosts keep their automatically assigned addresses.
 pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
@@ -95,8 +144,7 @@ pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
     let names = Vec::from_iter(entries.iter().flat_map(hosts_of).rev());
     let candidate = |piece: Vec<String>| {
         let description = without_some(&format!("host {}", piece[0]), piece.len());
-        let gone = SortedSet::from_iter(piece);
-        Candidate::new(description, move |scenario| remove_hosts(scenario, &gone))
+        without_hosts(description, &best.plan, SortedSet::from_iter(piece))
     };
     pieces(&names).into_iter().skip(1).map(candidate).collect()
 }
@@ -124,12 +172,13 @@ pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
         let Some((substitute, _)) = substitute else { continue };
 
         let gone = gone.clone();
+        let plan = best.plan.clone();
         let substitute = substitute.clone();
         all.push(Candidate::new(format!("replace {gone} with {substitute}"), move |scenario| {
             for path in references_to(scenario, &gone) {
                 scenario.at_mut(&path).form = NodeForm::Text(substitute.clone());
             }
-            remove_hosts(scenario, &SortedSet::from([gone.clone()]));
+            remove_hosts(scenario, &plan, &SortedSet::from([gone.clone()]));
         }));
     }
     all
@@ -142,85 +191,11 @@ fn references_to(scenario: &ScenarioNode, host: &str) -> Vec<NodePath> {
 
 /// Returns a candidate that simplifies name templates with a single host, such as `client-{7}` to
 /// `client-7`. A template is left unchanged if its entry refers to the host's number as `{n}`.
-pub(super) fn plainer_names(_: &Counterexample) -> Vec<Candidate> {
-    vec![Candidate::new("simplify host names", |scenario| {
-        remove_hosts(scenario, &SortedSet::new())
+pub(super) fn plainer_names(best: &Counterexample) -> Vec<Candidate> {
+    let plan = best.plan.clone();
+    vec![Candidate::neutral("simplify host names", move |scenario| {
+        remove_hosts(scenario, &plan, &SortedSet::new())
     })]
-}
-
-fn names_in(template: &str) -> Vec<String> {
-    expand(template).into_iter().flatten().map(|made| made.name).collect()
-}
-
-/// Returns the names of the hosts that an entry expands to.
-pub(super) fn hosts_of(entry: &ScenarioNode) -> Vec<String> {
-    let count = entry.get(HostKeys::COUNT).and_then(|count| inline(count).parse().ok());
-    names_in(&entry.key).into_iter().take(count.unwrap_or(usize::MAX)).collect()
-}
-
-fn can_name_hosts(node: &ScenarioNode) -> bool {
-    matches!(node.kind, Kind::Hosts | Kind::HostOrAddress | Kind::Ref(_) | Kind::Refs(_))
-}
-
-/// Removes the hosts named in `gone`, and the references to them.
-fn remove_hosts(scenario: &mut ScenarioNode, gone: &SortedSet<String>) {
-    // A selector may precede the name: `one of client-{1..9}`.
-    let stays = |text: &String| text.rsplit(' ').next().is_some_and(|name| !gone.contains(name));
-    let left = |names: Vec<String>| Vec::from_iter(names.into_iter().filter(stays));
-    if let Some(hosts) = scenario.get_mut(ScenarioKeys::HOST) {
-        hosts.children.retain_mut(|entry| {
-            let names = left(hosts_of(entry));
-            entry.key = template_of(&entry.key, &names, inline(entry).contains("{n}"));
-            entry.unset(&[HostKeys::COUNT]);
-            !names.is_empty()
-        });
-    }
-
-    let is_gone = |node: &ScenarioNode| {
-        can_name_hosts(node) && node.text().is_some_and(|text| left(names_in(text)).is_empty())
-    };
-    scenario.change_all(&mut |node| {
-        if can_name_hosts(node)
-            && let Some(text) = node.text()
-        {
-            node.form = NodeForm::Text(template_of(text, &left(names_in(text)), false));
-        } else if node.form == NodeForm::List && !node.children.iter().all(is_gone) {
-            node.children.retain(|item| !is_gone(item));
-        }
-    });
-
-    // Without its hosts, an expectation would apply to every host. Leave it for the loader to
-    // reject.
-    let mut dangling = scenario.paths(is_gone);
-    dangling.retain(|path| scenario.section(path) != ScenarioKeys::EXPECT);
-    scenario.cut(&dangling);
-}
-
-/// Returns a name template that expands to `names`, which must be a subset of the names that
-/// `template` expands to.
-///
-/// A single name is returned without braces, unless `uses_number` says that the entry refers to the
-/// host's number as `{n}`.
-fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
-    let Some((before, _)) = template.split_once('{') else { return template.to_string() };
-    let Some((_, after)) = template.rsplit_once('}') else { return template.to_string() };
-    let words =
-        Vec::from_iter(names.iter().map(|name| &name[before.len()..name.len() - after.len()]));
-    let with = |inner: String| format!("{before}{{{inner}}}{after}");
-    match words[..] {
-        [_] if !uses_number => names[0].clone(),
-        _ if names.is_empty() || names == names_in(template) => template.to_string(),
-        _ => {
-            let number = |word: &str| word.parse::<u64>().ok();
-            let is_next = |a: &&str, b: &&str| number(a).is_some_and(|a| number(b) == Some(a + 1));
-            let runs = words.chunk_by(is_next).map(|run| match run {
-                [first, .., last] => format!("{first}..{last}"),
-                _ => run.concat(),
-            });
-            let short = with(Vec::from_iter(runs).join(","));
-            if names == names_in(&short) { short } else { with(words.join(",")) }
-        }
-    }
 }
 
 /// Returns candidates that each remove a subnet and move its hosts to the first remaining one.
@@ -305,21 +280,4 @@ pub(super) fn shorter_texts(best: &Counterexample) -> Vec<Candidate> {
         }
     }
     all
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_template_expands_to_the_remaining_names() {
-        let of =
-            |template, names, uses_number| template_of(template, &names_in(names), uses_number);
-        assert_eq!(of("pc-{01..20}", "pc-{03,04,05}", false), "pc-{03..05}");
-        assert_eq!(of("pc-{1..20}", "pc-{3,7}", false), "pc-{3,7}");
-        assert_eq!(of("pc-{1..20}", "pc-{1,2,3,7,9,10}", false), "pc-{1..3,7,9..10}");
-        assert_eq!(of("pc-{1..20}", "pc-3", false), "pc-3");
-        assert_eq!(of("pc-{1..20}", "pc-3", true), "pc-{3}");
-        assert_eq!(of("{n,s}-{1..2}x", "{n,s}-2x", false), "{n-2,s-2}x");
-    }
 }

@@ -4,7 +4,7 @@
 //! probability that is drawn repeatedly is replaced by one value that preserves the failure.
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
-use super::cuts::hosts_of;
+use super::hosts::hosts_of;
 use super::layout::inline;
 use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};

@@ -118,6 +118,11 @@ impl ScenarioNode {
         self.get(key).map_or(&[], |node| &node.children)
     }
 
+    /// Returns the items of a list, or else this node alone.
+    pub(crate) fn values(&self) -> &[ScenarioNode] {
+        if self.form == NodeForm::List { &self.children } else { std::slice::from_ref(self) }
+    }
+
     /// Sets the form of `key` in this table, appending the key if it is absent.
     pub(crate) fn set(&mut self, key: &str, form: NodeForm) -> &mut ScenarioNode {
         let place = self.index_of(key).unwrap_or_else(|| {
@@ -173,6 +178,23 @@ impl ScenarioNode {
         for node in self.children.iter_mut().chain(&mut self.control_overrides) {
             node.change_all(change);
         }
+    }
+
+    /// Keeps only the items that `keep` accepts in all lists and tables below this node, and removes
+    /// those that lose their last item. `keep` also receives the kind of the item's container.
+    ///
+    /// Unlike [`ScenarioNode::cut`], this method changes `control_overrides` too.
+    pub(crate) fn retain_items(&mut self, keep: &mut impl FnMut(Kind, &mut ScenarioNode) -> bool) {
+        self.change_all(&mut |node| {
+            for containers in [&mut node.children, &mut node.control_overrides] {
+                containers.retain_mut(|container| {
+                    let was_empty = container.children.is_empty();
+                    container.children.retain_mut(|item| keep(container.kind, item));
+                    container.control_overrides.retain_mut(|item| keep(container.kind, item));
+                    was_empty || !container.children.is_empty()
+                });
+            }
+        });
     }
 
     /// Replaces each name of one of `files`, which is relative to the scenario file `origin`, by the

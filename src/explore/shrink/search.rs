@@ -8,7 +8,6 @@ use super::derandomize::{timer_phases_as_drawn, variant};
 use super::outcome::{ScenarioSize, TriedChange};
 use super::times::{ending_at, shift};
 use super::trial::{Rejection, Trial};
-use crate::pool::in_order;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{RngFactory, SortedSet};
@@ -24,8 +23,11 @@ pub(super) struct Shrinker<'a> {
     pub trial: Trial<'a>,
     /// The smallest counterexample so far.
     pub best: Counterexample,
-    pub threads: usize,
     pub log: &'a mut dyn FnMut(&TriedChange),
+    /// Called with each new `best`, unless the search is tentative.
+    pub improved: &'a mut dyn FnMut(&Trial<'_>, &Counterexample),
+    /// Whether the search may still return to an earlier `best`.
+    pub is_tentative: bool,
     /// The candidates already rejected since `best` last changed. Each is identified by its
     /// description, its index in the candidate list, and the number of tries it was given.
     pub rejected: SortedSet<(String, u64, u64)>,
@@ -72,7 +74,9 @@ impl Shrinker<'_> {
     pub(crate) fn reduce_speculatively(&mut self, reductions: &[Reduction], needed: u64) {
         let before = self.best.clone();
         self.best.failing_seeds = 0;
+        self.is_tentative = true;
         self.reduce(reductions, 1);
+        self.is_tentative = false;
         if self.best.scenario.has_same_content(&before.scenario) {
             self.best = before;
             return;
@@ -80,7 +84,18 @@ impl Shrinker<'_> {
         match run_panel(&self.trial, &self.best, needed) {
             Ok(failing) => self.best.failing_seeds = failing,
             Err(_) if needed == 0 => {}
-            Err(_) => _ = self.switch_to(before, "revert to a scenario that fails with more seeds"),
+            Err(_) => {
+                self.switch_to(before, "revert to a scenario that fails with more seeds");
+                return;
+            }
+        }
+        self.report_best();
+    }
+
+    /// Passes `best` to [`Shrinker::improved`], unless the search is tentative.
+    pub(super) fn report_best(&mut self) {
+        if !self.is_tentative {
+            (self.improved)(&self.trial, &self.best);
         }
     }
 
@@ -150,10 +165,9 @@ impl Shrinker<'_> {
             Some(outcome.inspect(|_| _ = found.fetch_min(job, Ordering::Relaxed)))
         };
         let mut kept = None;
-        in_order(self.threads, places.len() as u64, work, |job, outcome| {
-            let panicked = |text| Err(Rejection::Another(format!("panic: {text}")));
+        trial.runner.in_order(places.len() as u64, work, |job, outcome| {
             let place = places[job as usize];
-            let outcome = outcome.unwrap_or_else(panicked);
+            let outcome = outcome.unwrap_or_else(|error| Err(error.into()));
             if kept.is_some() || matches!(outcome, Err(Rejection::Unchanged | Rejection::Stopped)) {
                 return;
             }
@@ -166,6 +180,7 @@ impl Shrinker<'_> {
         let (place, counterexample) = kept?;
         self.best = counterexample;
         self.rejected.clear();
+        self.report_best();
         Some(place)
     }
 }
@@ -179,9 +194,15 @@ fn attempt(
     tries: impl Iterator<Item = u64>,
     needed: u64,
 ) -> Result<Counterexample, Rejection> {
-    let mut scenario = best.scenario.clone();
+    let mut equivalent = best.scenario.clone();
+    (candidate.neutral_change)(&mut equivalent);
+    let mut scenario = equivalent.clone();
     (candidate.change)(&mut scenario);
+    if scenario.has_same_content(&best.scenario) {
+        return Err(Rejection::Unchanged);
+    }
     let plan = Arc::new(trial.load(&mut scenario)?);
+    trial.check_configuration(&scenario, &equivalent)?;
     let one_try = |number: u64| {
         let mut stream = RngFactory::new(number)
             .stream(&format!("shrink/{}/{}", best.seed, candidate.description));
@@ -196,6 +217,7 @@ fn attempt(
                 shift(&mut shifted, best.property, &mut stream);
             }
             let plan = Arc::new(trial.load(&mut shifted)?);
+            trial.check_configuration(&shifted, &equivalent)?;
             trial.reproduce(&shifted, &plan, seed, best)?
         };
         trial.check_controls(&example, best)?;

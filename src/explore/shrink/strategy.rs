@@ -3,28 +3,29 @@
 //! First the scenario is minimized, using any seed that shows the failure. Then it is made to fail
 //! with every seed. Finally it is tidied, as far as it keeps failing.
 //!
-//! Each phase sets [`Trial::stop_at`] to the share of the whole budget by which it must end, so
+//! Each phase gives [`Budget::stop_at`] the share of the whole budget by which it must end, so
 //! time that one phase leaves unused goes to the next. The setting lasts until it is changed again.
 
 use super::candidate::{Counterexample, PropertyKind};
 use super::causes::{hidden_causes, is_same_reason};
 use super::cuts::{
     far_fewer_actions, fewer_actions, fewer_hosts, fewer_keys, fewer_observers, fewer_subnets,
-    fewer_tables, fewer_workloads, merged_hosts, plainer_names, shorter_texts,
+    fewer_tables, fewer_workloads, merged_hosts, plainer_names, sampled_hosts, shorter_texts,
 };
 use super::derandomize::{
     boots_as_drawn, faults_as_drawn, fixed_ranges, losses_as_faults, random_values,
     workloads_as_drawn,
 };
 use super::layout::COLUMNS_MAX;
+use super::leftovers::{fewer_empty_subnets, fewer_mappings};
 use super::node::{NodeForm, ScenarioNode};
 use super::original::{controls_of, original};
 use super::outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};
 use super::search::{PANEL, Reduction, Shrinker};
 use super::times::{earlier_ends, rounder_times, shorter_pauses};
-use super::trial::{ControlRun, OTHER_SEEDS, Trial};
+use super::trial::{Budget, ControlRun, OTHER_SEEDS, Trial};
 use crate::diagnosis::Diagnosis;
-use crate::pool::in_order;
+use crate::runner::TrialRunner;
 use std::cell::LazyCell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -59,8 +60,15 @@ const FRESH_SEEDS: std::ops::Range<u64> = 10_001..10_051;
 /// The reductions that shorten the run.
 const TIME: &[Reduction] = &[fewer_observers, earlier_ends, shorter_pauses];
 /// The reductions that remove workloads, hosts and parts of the network.
-const WORLD: &[Reduction] =
-    &[fewer_workloads, fewer_hosts, fewer_subnets, fewer_tables, merged_hosts];
+const WORLD: &[Reduction] = &[
+    fewer_workloads,
+    fewer_hosts,
+    fewer_mappings,
+    fewer_empty_subnets,
+    fewer_subnets,
+    fewer_tables,
+    merged_hosts,
+];
 /// The reductions that simplify single settings and names.
 const DETAILS: &[Reduction] = &[fewer_keys, shorter_texts, plainer_names];
 
@@ -72,6 +80,8 @@ pub struct ShrinkOptions<'a> {
     pub spent: &'a (dyn Fn() -> u32 + Sync),
     /// Called for every candidate tried.
     pub log: &'a mut dyn FnMut(&TriedChange),
+    /// Called with the best result so far whenever it changes, so that it survives the process.
+    pub improved: &'a mut dyn FnMut(ShrunkScenario),
 }
 
 /// Searches for a smaller scenario with the same failure. The overrides are taken
@@ -86,26 +96,28 @@ pub fn shrink(
     failure: &ExpectationResult,
     options: ShrinkOptions<'_>,
 ) -> Result<ShrunkScenario, ShrinkError> {
-    let ShrinkOptions { threads, spent, log } = options;
-    let stop_at = TIDY_UNTIL;
-    let (controls, findings, witnesses, runs) = Default::default();
-    let mut trial = Trial { original: plan, controls, findings, witnesses, spent, stop_at, runs };
+    let ShrinkOptions { threads, spent, log, improved } = options;
+    let budget = &Budget { spent, limit: TIDY_UNTIL.into() };
+    let is_over = || budget.is_over();
+    let runner = &TrialRunner::new(threads, &is_over);
+    let (controls, findings, witnesses, replays) = Default::default();
+    let mut trial =
+        Trial { original: plan, controls, findings, witnesses, budget, runner, replays };
     let mut first = original(&trial, plan, result, failure)?;
     trial.findings = trial.investigate(&first)?;
 
-    let is_over = || trial.is_over();
     let diagnosis = Diagnosis::new(plan, result, failure, &is_over);
     // `why` takes many runs, so it is asked only if its findings are needed.
     let explained = LazyCell::new(|| Some(diagnosis?.why().ok()?.findings));
     let fix = || explained.as_ref().map_or(Vec::new(), |findings| findings.fix.clone());
     let controls = controls_of(&trial, &mut first, &result.overrides, fix)?;
-    let hidden = match &trial.findings.causes[..] {
-        [] => Vec::new(),
-        visible => {
-            explained.as_ref().map_or(Vec::new(), |findings| hidden_causes(findings, visible))
-        }
-    };
-    trial.controls = controls;
+    trial.controls = controls.passing;
+    let mut hidden = Vec::new();
+    if may_hide_causes(&trial, result)
+        && let Some(explained) = &*explained
+    {
+        hidden = hidden_causes(explained, &trial.findings.causes);
+    }
     trial.choose_witnesses(&first)?;
     if !trial.can_verify() && first.property == PropertyKind::Liveness {
         return Err(ShrinkError::NothingHappens(failure.title()));
@@ -114,11 +126,18 @@ pub fn shrink(
     let mut search = Shrinker {
         trial,
         best: first.clone(),
-        threads,
         log,
+        improved: &mut |trial, best| {
+            let warnings = vec!["shrinking did not finish, so a smaller scenario may exist".into()];
+            improved(ShrunkScenario { warnings, ..untested_result(trial, &first, best, &hidden) });
+        },
+        is_tentative: false,
         rejected: Default::default(),
         is_cut_short: false,
     };
+    if search.reduce_once(sampled_hosts, 1) {
+        search.reduce(&[fewer_mappings, fewer_empty_subnets], 1);
+    }
     search.reduce(&[fewer_observers, earlier_ends], 1);
     let (world, details) = if search.trial.controls.contains(&ControlRun::OtherSeed) {
         make_world_small(&mut search);
@@ -133,12 +152,26 @@ pub fn shrink(
     make_tidy(&mut search, &[details, &coarse].concat());
 
     if !search.best.scenario.has_same_content(&first.scenario) {
-        Ok(finish(search, &first, hidden))
+        Ok(finish(search, &first, hidden.clone(), &controls.failing))
     } else if search.is_cut_short {
         Err(ShrinkError::NoTime)
     } else {
         Err(ShrinkError::Smallest(failure.title()))
     }
+}
+
+/// Returns whether `why` could find further causes behind those of the original run, `result`.
+///
+/// `why` looks behind a cause by changing a setting or by removing the blamed faults. That reveals
+/// nothing if no setting is suspected, all faults are blamed, and the run passes without them.
+fn may_hide_causes(trial: &Trial<'_>, result: &RunResult) -> bool {
+    let causes = &trial.findings.causes;
+    let suspects_setting =
+        causes.iter().any(|cause| !cause.candidates.is_empty() || !cause.settings.is_empty());
+    let is_blamed = |name: &String| causes.iter().any(|cause| cause.fault.as_ref() == Some(name));
+    let faults_suffice = trial.controls.contains(&ControlRun::NoFaults)
+        && result.faults.iter().all(|fault| is_blamed(&fault.name));
+    !causes.is_empty() && (suspects_setting || !faults_suffice)
 }
 
 /// Shrinks the network and hosts of a scenario that fails only with some seeds.
@@ -147,7 +180,7 @@ pub fn shrink(
 /// by confirming that it passes with another seed. After this call, only faults, steps and
 /// workloads may be shrunk.
 fn make_world_small(search: &mut Shrinker<'_>) {
-    search.trial.stop_at = SMALL_UNTIL;
+    search.trial.budget.stop_at(SMALL_UNTIL);
     for tries in [1, SOME_TRIES] {
         search
             .reduce(&[&[earlier_ends as Reduction, fewer_actions], WORLD, DETAILS].concat(), tries);
@@ -163,25 +196,29 @@ fn make_world_small(search: &mut Shrinker<'_>) {
 fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
     let drawn = search.best.clone();
     let faults = |example: &Counterexample| example.drawn.faults.len();
-    search.trial.stop_at = TIDY_UNTIL;
+    search.trial.budget.stop_at(TIDY_UNTIL);
     write_out(search, coarse, 1);
-    search.trial.stop_at = SMALL_UNTIL;
+    search.trial.budget.stop_at(SMALL_UNTIL);
     if faults(&search.best) <= 2 * FEW_FAULTS {
         write_out(search, coarse, SOME_TRIES);
     }
 
     if faults(&search.best) > FEW_FAULTS && !search.trial.is_over() {
+        search.is_tentative = true;
         let first = search.switch_to(drawn, "restart from the original with other seeds");
-        search.trial.stop_at = (search.trial.spent)().midpoint(SMALL_UNTIL);
+        search.trial.budget.stop_at((search.trial.budget.spent)().midpoint(SMALL_UNTIL));
         search.reduce(coarse, 1);
         search.reduce(TIME, MANY_TRIES);
-        search.trial.stop_at = SMALL_UNTIL;
+        search.trial.budget.stop_at(SMALL_UNTIL);
         write_out(search, coarse, 1);
+        search.is_tentative = false;
         if faults(&first) <= faults(&search.best) {
             search.switch_to(
                 first,
                 "revert to the first attempt, which has no more faults than the second",
             );
+        } else {
+            search.report_best();
         }
         write_out(search, coarse, SOME_TRIES);
     }
@@ -204,16 +241,16 @@ fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
 
 /// Tries to make the scenario fail with every seed. `first` is the original counterexample.
 fn make_reproducible(search: &mut Shrinker<'_>, first: &Counterexample, details: &[Reduction]) {
-    search.trial.stop_at = TIDY_UNTIL;
+    search.trial.budget.stop_at(TIDY_UNTIL);
     search.require_reproducibility();
     // Fewer keys mean fewer ranges to fix. A failure that already depends on the seed may become
     // somewhat rarer.
     let failing = search.best.failing_seeds;
     search.reduce_speculatively(details, if failing == PANEL { PANEL } else { failing / 3 });
-    search.trial.stop_at = REPRODUCIBLE_UNTIL;
+    search.trial.budget.stop_at(REPRODUCIBLE_UNTIL);
     search.reduce(&[losses_as_faults], 1);
     search.improve_reproducibility(VARIANTS);
-    search.trial.stop_at = TIDY_UNTIL;
+    search.trial.budget.stop_at(TIDY_UNTIL);
     search.make_longer(first.plan.duration.0);
 }
 
@@ -228,15 +265,20 @@ fn make_tidy(search: &mut Shrinker<'_>, reductions: &[Reduction]) {
 }
 
 /// Builds the final result and tests it with seeds that the search did not use.
-/// `hidden` lists the causes of the original that the search did not have to preserve.
-fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) -> ShrunkScenario {
-    let Shrinker { mut trial, best, threads, is_cut_short, .. } = search;
-    trial.stop_at = ALL;
+/// `hidden` lists the causes of the original that the search did not have to preserve, and
+/// `failing` the controls with which the original is known to fail.
+fn finish(
+    search: Shrinker<'_>,
+    first: &Counterexample,
+    mut hidden: Vec<Cause>,
+    failing: &[ControlRun],
+) -> ShrunkScenario {
+    let Shrinker { trial, best, is_cut_short, .. } = search;
+    trial.budget.stop_at(ALL);
     // The default seed is preferred, because the scenario then needs no `seed` key.
     let unseeded = trial.reproduce(&best.scenario, &best.plan, best.plan.seed, &best).ok();
     let best =
         unseeded.filter(|example| trial.check_controls(example, &best).is_ok()).unwrap_or(best);
-    let scenario = with_seed_and_title(&best);
 
     // The original's description is the fallback, in case the budget has run out.
     let mut causes = trial.investigate(&best).unwrap_or_else(|_| trial.findings.clone()).causes;
@@ -252,25 +294,40 @@ fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) 
     let mut failing_seeds = 0;
     let mut tested_seeds = 0;
     let fails = |job| trial.fails_with(&best, FRESH_SEEDS.start + job).ok();
-    in_order(threads, FRESH_SEEDS.end - FRESH_SEEDS.start, fails, |_, fails| {
+    trial.runner.in_order(FRESH_SEEDS.end - FRESH_SEEDS.start, fails, |_, fails| {
         failing_seeds += u64::from(fails == Ok(true));
         tested_seeds += 1;
     });
 
     ShrunkScenario {
-        warnings: warnings(&trial, first, &best, is_cut_short),
+        warnings: warnings(&trial, first, &best, is_cut_short, failing),
         causes,
-        dropped_causes: hidden,
+        seeds: (failing_seeds, tested_seeds),
+        ..untested_result(&trial, first, &best, &hidden)
+    }
+}
+
+/// Describes `best` without any further run, so its causes are in the words of the original.
+fn untested_result(
+    trial: &Trial<'_>,
+    first: &Counterexample,
+    best: &Counterexample,
+    hidden: &[Cause],
+) -> ShrunkScenario {
+    ShrunkScenario {
+        warnings: Vec::new(),
+        causes: trial.findings.causes.clone(),
+        dropped_causes: hidden.to_vec(),
         is_verified: trial.can_verify() || best.property == PropertyKind::Invariant,
         before: ScenarioSize::of(first),
-        after: ScenarioSize::of(&best),
+        after: ScenarioSize::of(best),
         passes: trial.controls.iter().map(ControlRun::describe).collect(),
-        runs: trial.runs.load(Ordering::Relaxed),
+        runs: trial.runner.counts().runs + trial.replays.load(Ordering::Relaxed),
         files: best.plan.files.iter().skip(1).cloned().collect(),
         origin: (trial.original.loader().path, first.seed),
-        fingerprint: best.fingerprint,
-        seeds: (failing_seeds, tested_seeds),
-        scenario,
+        fingerprint: best.fingerprint.clone(),
+        seeds: (0, 0),
+        scenario: with_seed_and_title(best),
     }
 }
 
@@ -294,6 +351,7 @@ fn warnings(
     first: &Counterexample,
     best: &Counterexample,
     is_cut_short: bool,
+    failing: &[ControlRun],
 ) -> Vec<String> {
     let mut warnings = Vec::new();
     if is_cut_short {
@@ -304,7 +362,9 @@ fn warnings(
         let why = "the fault phase differs because unnecessary faults were removed";
         warnings.push(format!("the original violates {original}; {why}"));
     }
-    if trial.passes(first, &ControlRun::OtherSeed) == Ok(false) {
+    if failing.contains(&ControlRun::OtherSeed)
+        || trial.passes(first, &ControlRun::OtherSeed) == Ok(false)
+    {
         warnings.push(format!(
             "the original fails with every seed from 1 to {OTHER_SEEDS}, so the failure does not \
              depend on the seed"

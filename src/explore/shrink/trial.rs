@@ -4,8 +4,8 @@
 //! therefore have the cause that `why` finds in the original. In addition, any change that made the
 //! original pass is kept as a control, and must make the smaller scenario pass too.
 //!
-//! A candidate must pass [`Trial::reproduce`] and then [`Trial::check_controls`], whose checks that
-//! need no run come first. [`Rejection::Stopped`] says nothing about a candidate, so it must be
+//! A candidate must pass [`Trial::check_configuration`], [`Trial::reproduce`] and then
+//! [`Trial::check_controls`]. [`Rejection::Stopped`] says nothing about a candidate, so it must be
 //! passed on and never be taken for a run that passes or fails.
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Counterexample, PropertyKind};
@@ -15,9 +15,10 @@ use super::repair::load_repaired;
 use super::times::{time_at, time_form};
 use crate::diagnosis::Diagnosis;
 use crate::fingerprint::Fingerprint;
-use crate::run::{RunOptions, run};
+use crate::run::RunOptions;
+use crate::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::{ExpectKeys, ScenarioKeys};
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, Findings, RunResult, Verdict};
@@ -28,6 +29,8 @@ pub(super) const OTHER_SEEDS: u64 = 8;
 
 /// The number of seeds with which a failure is tested to be permanent; see [`Trial::witnesses`].
 const WITNESS_SEEDS: u64 = 4;
+/// The number of those seeds with which a permanent failure may nevertheless differ.
+const WITNESS_MISSES_MAX: u64 = 1;
 
 /// The time that a host may need from power-on until it has registered all its names.
 const SETTLING_TIME: SimDuration = SimDuration::from_secs(90);
@@ -87,11 +90,39 @@ pub(super) struct Trial<'a> {
     /// Further seeds with which every smaller scenario must have the original's cause and pass its
     /// controls. They keep a permanent misconfiguration from turning into a race.
     pub witnesses: Vec<u64>,
+    pub budget: &'a Budget<'a>,
+    /// Stops when `budget` is over.
+    pub runner: &'a TrialRunner<'a>,
+    /// The number of replays for [`Trial::investigate`], which `runner` does not count.
+    pub replays: AtomicU64,
+}
+
+/// The time that shrinking may take.
+pub(super) struct Budget<'a> {
     /// Returns the share of the budget spent, in percent.
     pub spent: &'a (dyn Fn() -> u32 + Sync),
-    /// The percentage of the shrinking budget after which trial runs are aborted.
-    pub stop_at: u32,
-    pub runs: AtomicU64,
+    /// The percentage after which runs are aborted.
+    pub limit: AtomicU32,
+}
+
+impl Budget<'_> {
+    pub(super) fn stop_at(&self, percent: u32) {
+        self.limit.store(percent, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_over(&self) -> bool {
+        (self.spent)() >= self.limit.load(Ordering::Relaxed)
+    }
+}
+
+impl From<TrialError> for Rejection {
+    fn from(error: TrialError) -> Rejection {
+        match error {
+            TrialError::Stopped => Rejection::Stopped,
+            TrialError::Run(error) => Rejection::Invalid(error.to_string()),
+            TrialError::Panicked(message) => Rejection::Another(format!("panic: {message}")),
+        }
+    }
 }
 
 impl ControlRun {
@@ -109,7 +140,7 @@ impl ControlRun {
 
 impl Trial<'_> {
     pub(super) fn is_over(&self) -> bool {
-        (self.spent)() >= self.stop_at
+        self.runner.is_stopped()
     }
 
     /// Repairs and loads `scenario`.
@@ -122,22 +153,27 @@ impl Trial<'_> {
             .map_err(Rejection::Invalid)
     }
 
-    fn run(
+    /// Runs `example` with `seed`, at least until it is known whether its property is violated.
+    fn run_until_decided(
         &self,
-        plan: &Arc<Plan>,
+        example: &Counterexample,
         seed: u64,
-        drawn: Option<&mut DrawnActions>,
-    ) -> Result<RunResult, Rejection> {
-        if self.is_over() {
-            return Err(Rejection::Stopped);
+    ) -> Result<Arc<RunResult>, TrialError> {
+        let (own, _) = example.failure();
+        if seed == own.seed {
+            return Ok(own.clone());
         }
-        self.runs.fetch_add(1, Ordering::Relaxed);
-        let mut proceed = |_| !self.is_over();
-        let mut options = RunOptions { seed: Some(seed), drawn, ..RunOptions::default() };
-        options.progress = Some(&mut proceed);
-        let result =
-            run("", plan, options).map_err(|error| Rejection::Invalid(error.to_string()))?;
-        if result.ends_early { Err(Rejection::Stopped) } else { Ok(result) }
+        let options = |until| RunOptions { seed: Some(seed), until, ..RunOptions::default() };
+        if let Some(horizon) = example.horizon {
+            let result = self.runner.run_once("", &example.plan, options(Some(horizon)))?;
+            let outcomes = result.expectations.iter().filter(|outcome| is_about(outcome, example));
+            let failures = outcomes.filter(|outcome| outcome.verdict == Verdict::Fail);
+            // A violation at the very end may have another time and cause in the complete run.
+            if failures.flat_map(|failure| &failure.violation).any(|found| found.at < horizon) {
+                return Ok(result);
+            }
+        }
+        self.runner.run_once("", &example.plan, options(None))
     }
 
     /// Runs the scenario with `seed`, and returns it as a counterexample if it fails in the same
@@ -154,7 +190,19 @@ impl Trial<'_> {
         like: &Counterexample,
     ) -> Result<Counterexample, Rejection> {
         let mut drawn = DrawnActions::default();
-        let result = self.run(plan, seed, Some(&mut drawn))?;
+        let options =
+            RunOptions { seed: Some(seed), drawn: Some(&mut drawn), ..RunOptions::default() };
+        let result = self.runner.run_once("", plan, options)?;
+        Ok(Counterexample { drawn, ..Self::match_failure(scenario, plan, result, like)? })
+    }
+
+    /// Like [`Trial::reproduce`], for a finished run. The counterexample has no drawn actions.
+    fn match_failure(
+        scenario: &ScenarioNode,
+        plan: &Arc<Plan>,
+        result: Arc<RunResult>,
+        like: &Counterexample,
+    ) -> Result<Counterexample, Rejection> {
         let first = result.first_failure().ok_or(Rejection::Passes)?;
         let is_wanted = |outcome: &&ExpectationResult| {
             outcome.verdict == Verdict::Fail && is_about(outcome, like)
@@ -182,12 +230,15 @@ impl Trial<'_> {
             violation.map_or(SimTime::ZERO + result.sim_time, |violation| violation.at);
         let is_first = failure == first;
         let index = result.expectations.iter().position(|outcome| outcome == failure);
-        let run = Some(Arc::new((result, index.expect("the failure is one of the results"))));
+        let seed = result.seed;
+        let run = Some((result, index.expect("the failure is one of the results")));
         Ok(Counterexample {
             scenario: scenario.clone(),
             plan: plan.clone(),
+            original: like.original.clone(),
             seed,
-            drawn,
+            drawn: DrawnActions::default(),
+            horizon: None,
             faults_due,
             fingerprint,
             violated_at,
@@ -205,11 +256,10 @@ impl Trial<'_> {
     ///
     /// Returns `Rejection::Stopped` if the budget runs out.
     pub(super) fn investigate(&self, example: &Counterexample) -> Result<Findings, Rejection> {
-        let (result, failure) = &**example.run.as_ref().expect("the counterexample has been run");
+        let (result, failure) = example.failure();
         let is_over = || self.is_over();
-        let diagnosis =
-            Diagnosis::new(&example.plan, result, &result.expectations[*failure], &is_over);
-        self.runs.fetch_add(1, Ordering::Relaxed);
+        let diagnosis = Diagnosis::new(&example.plan, result, failure, &is_over);
+        self.replays.fetch_add(1, Ordering::Relaxed);
         let Some(diagnosis) = diagnosis else { return Ok(Findings::default()) };
         diagnosis.causes().map_err(|_| Rejection::Stopped)
     }
@@ -217,10 +267,9 @@ impl Trial<'_> {
     /// Returns what `why` finds for `example`, which takes many runs, or `None` if the budget runs
     /// out.
     pub(super) fn explain(&self, example: &Counterexample) -> Option<Findings> {
-        let (result, failure) = &**example.run.as_ref().expect("the counterexample has been run");
+        let (result, failure) = example.failure();
         let is_over = || self.is_over();
-        let diagnosis =
-            Diagnosis::new(&example.plan, result, &result.expectations[*failure], &is_over);
+        let diagnosis = Diagnosis::new(&example.plan, result, failure, &is_over);
         Some(diagnosis?.why().ok()?.findings)
     }
 
@@ -256,7 +305,11 @@ impl Trial<'_> {
             }
             Ok(found)
         };
-        match self.reproduce(&example.scenario, &example.plan, seed, example).and_then(checked) {
+        let result = self.run_until_decided(example, seed).map_err(Rejection::from);
+        let found = result.and_then(|result| {
+            Self::match_failure(&example.scenario, &example.plan, result, example)
+        });
+        match found.and_then(checked) {
             Err(Rejection::Stopped) => Err(Rejection::Stopped),
             Err(_) => Ok(false),
             Ok(found) => Ok(found.fingerprint == example.fingerprint),
@@ -288,7 +341,35 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// Compares the time, configuration and lookup of the two failures, which takes no run.
+    /// Checks that `scenario` configures its hosts as `before` does, if that is required.
+    ///
+    /// # Errors
+    ///
+    /// Returns `Rejection::Reconfigured` otherwise.
+    pub(super) fn check_configuration(
+        &self,
+        scenario: &ScenarioNode,
+        before: &ScenarioNode,
+    ) -> Result<(), Rejection> {
+        if self.keeps_configuration()
+            && !has_same_configuration(scenario, before, self.blames_setting())
+        {
+            return Err(Rejection::Reconfigured);
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if the failure occurs with any seed, so that it is probably a
+    /// misconfiguration, and no correction can show that a smaller scenario has the same one.
+    fn keeps_configuration(&self) -> bool {
+        !self.witnesses.is_empty() && self.correction().is_none()
+    }
+
+    fn blames_setting(&self) -> bool {
+        self.findings.causes.iter().any(|cause| cause.kind != CauseKind::Event)
+    }
+
+    /// Compares the time and lookup of the two failures, which takes no run.
     ///
     /// An expectation on lookups can fail in several ways, so the lookups must have the same
     /// outcome. If a known cause or a control run verifies the reason, any outcome will do, but the
@@ -298,20 +379,14 @@ impl Trial<'_> {
         example: &Counterexample,
         before: &Counterexample,
     ) -> Result<(), Rejection> {
-        let blames_setting =
-            self.findings.causes.iter().any(|cause| cause.kind != CauseKind::Event);
+        let blames_setting = self.blames_setting();
         if blames_setting && fails_while_settling(example) && !fails_while_settling(before) {
             return Err(Rejection::Unsettled);
         }
-        // A failure that occurs with any seed is probably a misconfiguration.
-        if !self.witnesses.is_empty() && self.correction().is_none() {
-            // At an earlier time, the network may also not have settled yet.
-            let is_earlier = blames_setting && example.violated_at < before.violated_at;
-            if is_earlier
-                || !has_same_configuration(&example.scenario, &before.scenario, blames_setting)
-            {
-                return Err(Rejection::Reconfigured);
-            }
+        // At an earlier time, the network may not have settled yet.
+        if self.keeps_configuration() && blames_setting && example.violated_at < before.violated_at
+        {
+            return Err(Rejection::Reconfigured);
         }
         let agree_on_having_lookup =
             example.lookup_result.is_some() == before.lookup_result.is_some();
@@ -337,11 +412,11 @@ impl Trial<'_> {
         for seed in 1..=WITNESS_SEEDS {
             if self.is_witness(example, seed)? {
                 seeds.push(seed);
+            } else if seed - seeds.len() as u64 > WITNESS_MISSES_MAX {
+                return Ok(());
             }
         }
-        if seeds.len() as u64 >= WITNESS_SEEDS - 1 {
-            self.witnesses = seeds;
-        }
+        self.witnesses = seeds;
         Ok(())
     }
 
@@ -351,7 +426,11 @@ impl Trial<'_> {
     }
 
     /// Returns whether, with `seed`, `example` fails in the same way and the same controls cure it.
+    /// The caller must have shown this for the example's own seed.
     fn is_witness(&self, example: &Counterexample, seed: u64) -> Result<bool, Rejection> {
+        if seed == example.seed {
+            return Ok(true);
+        }
         if !self.fails_with(example, seed)? {
             return Ok(false);
         }
@@ -385,9 +464,8 @@ impl Trial<'_> {
         let mut scenario = match control {
             ControlRun::Corrected(_) => example.scenario.control(),
             ControlRun::MoreTime(more) => with_more_time(example.scenario.clone(), *more),
-            ControlRun::NoFaults | ControlRun::NoSteps | ControlRun::OtherSeed => {
-                example.scenario.clone()
-            }
+            ControlRun::NoFaults | ControlRun::NoSteps => example.scenario.clone(),
+            ControlRun::OtherSeed => return self.passes_with_other_seed(example),
         };
         let Ok(mut plan) = self.load(&mut scenario) else { return Ok(false) };
         match control {
@@ -395,18 +473,19 @@ impl Trial<'_> {
             ControlRun::NoSteps => disable_steps(&mut plan),
             ControlRun::Corrected(_) | ControlRun::MoreTime(_) | ControlRun::OtherSeed => {}
         }
-        let seeds = if *control == ControlRun::OtherSeed {
-            1..=OTHER_SEEDS
-        } else {
-            example.seed..=example.seed
-        };
-        let plan = Arc::new(plan);
-        for seed in seeds {
-            if is_cured(&self.run(&plan, seed, None)?, example) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        let options = RunOptions { seed: Some(example.seed), ..RunOptions::default() };
+        let result = self.runner.run_once("", &Arc::new(plan), options)?;
+        Ok(is_cured(&result, example))
+    }
+
+    fn passes_with_other_seed(&self, example: &Counterexample) -> Result<bool, Rejection> {
+        // A scenario is of use only if it fails with the witnesses.
+        let seeds = Vec::from_iter((1..=OTHER_SEEDS).filter(|seed| !self.witnesses.contains(seed)));
+        let passing = self.runner.first(seeds.len() as u64, |job| {
+            let result = self.run_until_decided(example, seeds[job as usize])?;
+            Ok(is_cured(&result, example).then_some(result.seed))
+        })?;
+        Ok(passing.is_some())
     }
 }
 
@@ -426,6 +505,8 @@ fn disable_faults(plan: &mut Plan) {
     for fault in &mut plan.faults {
         if !fault.label.starts_with(BACKGROUND_LOSS_LABEL) {
             fault.what.begin = Box::new(|_, _| Undo::NOTHING);
+            // The runner tells actions apart by their descriptions.
+            fault.what.description += " (disabled)";
         }
     }
 }

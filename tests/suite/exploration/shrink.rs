@@ -6,6 +6,7 @@ use crate::repository::regressions::failure_of;
 use crate::support::assert_contains;
 use crate::support::files::{read_file, temp_file};
 use crate::support::program::{CommandExt, winstorm};
+use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -190,6 +191,7 @@ fn when_the_budget_runs_out_the_result_pins_its_seed() {
     let is_over = AtomicBool::new(false);
     let options = ShrinkOptions {
         threads: 1,
+        improved: &mut drop,
         spent: &|| 100 * u32::from(is_over.load(Ordering::Relaxed)),
         log: &mut |tried: &TriedChange| {
             _ = is_over.fetch_or(tried.outcome.is_ok(), Ordering::Relaxed)
@@ -298,4 +300,53 @@ fn another_finding_of_the_same_expectation_does_not_count() {
     let result = run_default(&fixture.plan("small.toml"));
     let found = &result.first_failure().expect("it fails").detail;
     assert!(found.contains("the value on"), "expected a wrong value, not a stopped node: {found}");
+}
+
+/// A site that refers to its desks in every way. No setting corrects its failure, so the remaining
+/// hosts must keep their configurations.
+const SITE: &str = r#"
+title = "a site"
+duration = "6min"
+subnet = { a = "10.1.0.0/24", annex = "10.2.0.0/24" }
+router.core = { on = ["a", "annex"] }
+host."desk-{1..70}" = { on = "a", dhcp = true, user = { desk-2 = "ann", desk-60 = "bob" } }
+host."printer-{1..3}" = { on = "a", address = ["10.1.0.20", "10.1.0.30..10.1.0.31"] }
+workload.w.lookups = { hosts = "desk-60", names = ["PRINTER-3#20", "DESK-4#20"], every = "20s", from = "4min", distribution = "fixed", in_turn = true }
+fault = [{ at = "3min", power_cut = "printer-3" }]
+expect = [{ always = "found", hosts_resolve = { hosts = "desk-60", name = "printer-3" } }]
+[host.server]
+on = "a"
+profile = "w2k3"
+nbt.lmhosts = ["10.1.0.102 DESK-3 #PRE", "10.1.0.31 PRINTER-3"]
+wins.statics = [{ name = "DESK-5", addresses = ["10.1.0.104"] }, { name = "PRINTER-1", addresses = ["printer-1"] }]
+dns_server.zones = [{ name = "site.example", records = { desk-7 = "10.1.0.106", server = "10.1.0.2" } }]
+dhcp_server.scopes = [{ subnet = "a", range = "10.1.0.100..10.1.0.200", reserve."desk-{1..70}" = ["10.1.0.100..10.1.0.169"] }]
+"#;
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+fn references_to_removed_hosts_are_no_configuration() {
+    let fixture = ShrinkFixture::with(SITE);
+    let output = fixture.run_command(0, "--budget 1h --out small.toml --log tried.txt");
+    assert_contains(&output, &["keep a sample of"]);
+    assert_contains(&fixture.read("tried.txt"), &["changes a configuration"]);
+    let text = fixture.read("small.toml");
+    assert_eq!(fixture.plan("small.toml").host_count(), 3, "{text}");
+    assert_contains(&text, &["desk-60 = [\"10.1.0.159\"]", "bob", "10.1.0.31 PRINTER-3"]);
+    for removed in ["\"ann\"", "DESK-3", "DESK-4", "DESK-5", "desk-7", "PRINTER-1", "annex"] {
+        assert!(!text.contains(removed), "{removed} in {text}");
+    }
+}
+
+#[test]
+fn a_killed_search_leaves_its_best_result() {
+    let fixture = ShrinkFixture::with(&format!("{OFFICE}{FAULTS}"));
+    let arguments = ["shrink", "big.toml", "--seed=3", "--budget=1h", "--out=small.toml"];
+    let mut child = winstorm(&arguments).current_dir(&fixture.0).start();
+    // A change is announced just before it is saved, so the second one follows a complete file.
+    let mut lines = BufReader::new(child.stderr.take().expect("a pipe")).lines();
+    lines.by_ref().map(Result::unwrap).filter(|line| line.contains(" kept ")).nth(1);
+    child.kill().expect("a child");
+    child.wait().expect("a child");
+    assert!(run_default(&fixture.plan("small.toml")).first_failure().is_some());
 }
