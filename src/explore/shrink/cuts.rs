@@ -4,7 +4,7 @@
 //! (Zeller and Hildebrandt 2002).
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
-use super::hosts::{can_name_hosts, hosts_of, remove_hosts, servers, without_hosts};
+use super::hosts::{bare_name, can_name_hosts, hosts_of, remove_hosts, servers, without_hosts};
 use super::layout::inline;
 use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::action_paths;
@@ -109,6 +109,9 @@ pub(super) fn sampled_hosts(best: &Counterexample) -> Vec<Candidate> {
     let (_, failure) = best.failure();
     if let Some(violation) = &failure.violation {
         needed.extend(violation.host_names.iter().map(String::as_str));
+        let objects = SortedSet::from_iter(violation.objects.iter().map(|name| bare_name(name)));
+        let owners = hosts.iter().filter(|host| objects.contains(&bare_name(&host.computer)));
+        needed.extend(owners.map(|host| &*host.name));
     }
 
     for per_role in (0..hosts.len().ilog2()).map(|power| 1 << power) {

@@ -118,7 +118,6 @@ pub fn shrink(
     {
         hidden = hidden_causes(explained, &trial.findings.causes);
     }
-    trial.choose_witnesses(&first)?;
     if !trial.can_verify() && first.property == PropertyKind::Liveness {
         return Err(ShrinkError::NothingHappens(failure.title()));
     }
@@ -135,7 +134,7 @@ pub fn shrink(
         rejected: Default::default(),
         is_cut_short: false,
     };
-    if search.reduce_once(sampled_hosts, 1) {
+    if choose_sample_and_witnesses(&mut search)? {
         search.reduce(&[fewer_mappings, fewer_empty_subnets], 1);
     }
     search.reduce(&[fewer_observers, earlier_ends], 1);
@@ -172,6 +171,21 @@ fn may_hide_causes(trial: &Trial<'_>, result: &RunResult) -> bool {
     let faults_suffice = trial.controls.contains(&ControlRun::NoFaults)
         && result.faults.iter().all(|fault| is_blamed(&fault.name));
     !causes.is_empty() && (suspects_setting || !faults_suffice)
+}
+
+/// Chooses [`Trial::witnesses`], and returns whether a sample of the hosts has replaced the original.
+///
+/// Testing the witnesses on a large original is slow. That is unnecessary if a sample satisfies all
+/// of them, because the original cannot demand more.
+fn choose_sample_and_witnesses(search: &mut Shrinker<'_>) -> Result<bool, ShrinkError> {
+    search.trial.require_all_witnesses();
+    if search.reduce_once(sampled_hosts, 1) {
+        return Ok(true);
+    }
+    let all = std::mem::take(&mut search.trial.witnesses);
+    search.trial.choose_witnesses(&search.best)?;
+    search.rejected.clear();
+    Ok(search.trial.witnesses != all && search.reduce_once(sampled_hosts, 1))
 }
 
 /// Shrinks the network and hosts of a scenario that fails only with some seeds.

@@ -398,6 +398,13 @@ impl Trial<'_> {
         Ok(())
     }
 
+    /// Requires every witness that [`Trial::choose_witnesses`] could choose, which takes no run.
+    pub(super) fn require_all_witnesses(&mut self) {
+        if !self.findings.causes.is_empty() {
+            self.witnesses = Vec::from_iter(1..=WITNESS_SEEDS);
+        }
+    }
+
     /// Chooses [`Trial::witnesses`] if the original counterexample `example` has a known cause that
     /// hardly depends on the seed.
     ///
@@ -479,10 +486,8 @@ impl Trial<'_> {
     }
 
     fn passes_with_other_seed(&self, example: &Counterexample) -> Result<bool, Rejection> {
-        // A scenario is of use only if it fails with the witnesses.
-        let seeds = Vec::from_iter((1..=OTHER_SEEDS).filter(|seed| !self.witnesses.contains(seed)));
-        let passing = self.runner.first(seeds.len() as u64, |job| {
-            let result = self.run_until_decided(example, seeds[job as usize])?;
+        let passing = self.runner.first(OTHER_SEEDS, |job| {
+            let result = self.run_until_decided(example, job + 1)?;
             Ok(is_cured(&result, example).then_some(result.seed))
         })?;
         Ok(passing.is_some())

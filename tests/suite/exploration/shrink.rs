@@ -328,7 +328,7 @@ dhcp_server.scopes = [{ subnet = "a", range = "10.1.0.100..10.1.0.200", reserve.
 fn references_to_removed_hosts_are_no_configuration() {
     let fixture = ShrinkFixture::with(SITE);
     let output = fixture.run_command(0, "--budget 1h --out small.toml --log tried.txt");
-    assert_contains(&output, &["keep a sample of"]);
+    assert_contains(&output, &["keep a sample of 5 hosts"]);
     assert_contains(&fixture.read("tried.txt"), &["changes a configuration"]);
     let text = fixture.read("small.toml");
     assert_eq!(fixture.plan("small.toml").host_count(), 3, "{text}");
