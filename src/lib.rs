@@ -63,9 +63,9 @@ pub mod sim {
         Transport,
     };
     pub use winstorm_sim::{
-        Adapter, Addressees, Host, HostContext, HostEvent, HostEventKind, HostId, HostNotice,
-        HostState, LogEntry, ObservedPacket, PacketStage, ProtocolEvent, Received, Service,
-        ServicePlacement, StopKind, Subscription, Topic, TopicReader, World,
+        Adapter, Addressees, Cloner, Handle, Host, HostContext, HostEvent, HostEventKind, HostId,
+        HostNotice, HostState, LogEntry, ObservedPacket, PacketStage, ProtocolEvent, Received,
+        Service, ServicePlacement, SharedValue, StopKind, Subscription, Topic, TopicReader, World,
     };
 }
 

@@ -29,7 +29,7 @@ pub trait MachineState: Copy {
 }
 
 /// The number of times that each cell has occurred in one run.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct CellCounts(Vec<(&'static StateMachine, Vec<u64>)>);
 
 /// A handle to the [`CellCounts`] of a run. Clones share the counts. The default records nothing.
@@ -70,6 +70,17 @@ impl CoverageRecorder {
     /// Creates a recorder that counts cells.
     pub fn enabled() -> CoverageRecorder {
         CoverageRecorder(Some(Arc::default()))
+    }
+
+    /// Returns a recorder that has the same counts so far, but does not share them.
+    #[must_use]
+    pub fn detached(&self) -> CoverageRecorder {
+        CoverageRecorder(self.0.as_deref().map(|counts| Arc::new(lock(counts).clone().into())))
+    }
+
+    /// Returns the number of recorders that share these counts, or 0 if nothing is recorded.
+    pub fn handle_count(&self) -> usize {
+        self.0.as_ref().map_or(0, Arc::strong_count)
     }
 
     /// Removes and returns the counts of each state machine that has had an input. The counts are

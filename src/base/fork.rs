@@ -64,10 +64,8 @@ impl Drop for ForkGuard {
 impl ForkSwitch {
     /// Creates the switch that turns on the alternative random numbers of `fork`. The switch is
     /// initially off.
-    ///
-    /// Returns `None` for the default fork, which never takes effect.
-    pub(super) fn new(fork: Fork) -> Option<Arc<ForkSwitch>> {
-        (fork != Fork::default()).then(|| Arc::new(ForkSwitch { fork, is_active: false.into() }))
+    pub(super) fn new(fork: Fork) -> Arc<ForkSwitch> {
+        Arc::new(ForkSwitch { fork, is_active: false.into() })
     }
 
     pub(super) fn activate(self: &Arc<Self>) -> ForkGuard {

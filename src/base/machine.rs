@@ -128,6 +128,13 @@ impl<T> Default for SpareOutbox<T> {
     }
 }
 
+/// A clone stores no outbox, because the outbox would record coverage for the original's run.
+impl<T> Clone for SpareOutbox<T> {
+    fn clone(&self) -> Self {
+        SpareOutbox(None)
+    }
+}
+
 impl<T> SpareOutbox<T> {
     /// Takes the stored outbox, or allocates a new one if none is stored.
     #[inline]

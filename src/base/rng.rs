@@ -68,7 +68,7 @@ impl SuspendedRngStream {
 ///
 /// The first streams are kept as full generators, because resuming a suspended stream costs as much
 /// as 30 draws. Any further streams are stored in compact, suspended form.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct RngStreamPool {
     factory: RngFactory,
     active: Vec<RngStream>,
@@ -92,18 +92,26 @@ impl RngStreamPool {
             Some(place) => self.factory.draw(&mut self.suspended[place], draw),
         }
     }
+
+    /// Applies [`RngStream::move_to`] to all streams.
+    pub fn move_to(&mut self, factory: &RngFactory) {
+        self.factory = factory.clone();
+        for stream in &mut self.active {
+            stream.move_to(factory);
+        }
+    }
 }
 
 impl RngFactory {
     /// Creates the factory for the run with this seed.
     pub fn new(seed: u64) -> RngFactory {
-        RngFactory::with_fork(seed, Fork::default())
+        RngFactory(Arc::new(RunRandomness { seed, switch: None }))
     }
 
     /// Creates the factory for a forked run. The run uses the ordinary random numbers of `seed`
     /// until the time of `fork`, and different ones afterwards.
     pub fn with_fork(seed: u64, fork: Fork) -> RngFactory {
-        RngFactory(Arc::new(RunRandomness { seed, switch: ForkSwitch::new(fork) }))
+        RngFactory(Arc::new(RunRandomness { seed, switch: Some(ForkSwitch::new(fork)) }))
     }
 
     /// Makes all streams of this factory yield the fork's random numbers until the returned guard
@@ -112,6 +120,12 @@ impl RngFactory {
     /// Returns `None` if the run has no fork or if `now` is before the fork.
     pub fn activate_fork(&self, now: SimTime) -> Option<ForkGuard> {
         self.0.switch.as_ref().filter(|switch| now >= switch.fork.at).map(ForkSwitch::activate)
+    }
+
+    /// Returns the number of values that refer to this factory. Its streams are among them only if
+    /// it was created by [`RngFactory::with_fork`].
+    pub fn handle_count(&self) -> usize {
+        Arc::strong_count(&self.0) + self.0.switch.as_ref().map_or(0, Arc::strong_count)
     }
 
     /// Returns the stream named `path`, positioned at its start.
@@ -275,6 +289,11 @@ impl RngStream {
     /// Returns the position of the next draw as (hash of the path, number of previous draws).
     pub fn position(&self) -> (u64, u64) {
         (self.path_hash, self.ordinal)
+    }
+
+    /// Makes the stream follow the fork of `factory`, which must have the same seed.
+    pub fn move_to(&mut self, factory: &RngFactory) {
+        self.switch.clone_from(&factory.0.switch);
     }
 }
 

@@ -34,7 +34,7 @@ type Out = Outbox<BrowserOutput>;
 const FIRST_ADAPTER: u8 = 0;
 
 /// The browser service of a host, for one run from startup to shutdown.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct BrowserHost {
     computer: Computer,
     endpoints: Vec<Endpoint>,
@@ -43,7 +43,7 @@ pub struct BrowserHost {
 
 /// The settings of a running [`BrowserHost`] that an administrator can change. They last until the
 /// host restarts, even if its address changes.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct RunningSettings {
     /// The configuration that was read when the browser last started.
     pub config: Arc<BrowserConfig>,
@@ -230,6 +230,11 @@ impl BrowserHost {
                 }
             }
         }
+    }
+
+    /// Returns the source of random numbers, which a copy for another run must replace.
+    pub fn rng_factory_mut(&mut self) -> &mut RngFactory {
+        &mut self.computer.rng.0
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::exit::{Exit, progress_bar, report_fatal};
 use super::signals::Signals;
-use super::simulate::memory::jobs;
+use super::simulate::memory::{available, jobs};
 use clap::{Args, value_parser};
 use std::fmt::Display;
 use winstorm_explore::{TrialCounts, TrialRunner};
@@ -43,7 +43,8 @@ pub(crate) fn with_runner<T, E: Display>(
     let stopped = || signals.received().is_some();
     let bar = progress_bar(u64::MAX, "{spinner} {pos} runs, {elapsed}");
     let progress = |counts: TrialCounts| bar.set_position(counts.runs);
-    let runner = TrialRunner::new(threads, &stopped).with_progress(&progress);
+    let runner =
+        TrialRunner::new(threads, &stopped).with_progress(&progress).with_memory(available()?);
     let outcome = signals.interruptible(|| work(&runner));
     bar.finish_and_clear();
     outcome.map_err(|error| signals.received().unwrap_or_else(|| report_fatal(error)))

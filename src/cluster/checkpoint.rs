@@ -51,7 +51,7 @@ pub(super) const RETRY: SimDuration = SimDuration::from_secs(60);
 const WATCH: u32 = 1 << 31;
 
 /// A write of a checkpoint file that nothing waits for any more, but that may still complete.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct AbandonedWrite {
     resource: ResourceId,
     number: u32,
@@ -68,7 +68,7 @@ struct PendingAdd {
 }
 
 /// The registry checkpoints of one node.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Checkpoints {
     slots: Slots,
     /// The resources that are starting or running on this node, whose keys are therefore watched.

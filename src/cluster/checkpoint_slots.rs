@@ -68,7 +68,7 @@ impl Slot {
 }
 
 /// The checkpoints of one node. A checkpoint keeps its index until it is removed.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Slots {
     slots: Vec<Option<Slot>>,
     /// The resource, checkpoint number and index of every slot.

@@ -33,7 +33,7 @@ pub(super) struct Context<'a> {
 }
 
 /// The buffers of messages that have been handled or acknowledged, kept for later messages.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Buffers(Vec<Vec<u8>>);
 
 impl Buffers {

@@ -27,7 +27,7 @@ const BREAKS_MAX: u8 = 3;
 const DISK_BITS: u32 = 16;
 
 /// The cluster disk driver of a node.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct DiskDriver {
     /// The disks that have been requested since the service started.
     disks: ManagedDisks,
@@ -43,7 +43,7 @@ pub(super) struct DiskDriver {
 }
 
 /// This node's state for the disks, indexed by disk ID.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct ManagedDisks(Vec<Option<ManagedDisk>>);
 
 impl ManagedDisks {
@@ -70,7 +70,7 @@ impl ManagedDisks {
 }
 
 /// This node's state for one disk.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct ManagedDisk {
     held: bool,
     mounted: bool,

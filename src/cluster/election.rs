@@ -27,13 +27,13 @@ const VOTE_LIFETIME: SimDuration = SimDuration::from_secs(10);
 const PLEDGE_LIFETIME: SimDuration = SimDuration::from_secs(15);
 
 /// One node's part in the election, as a candidate or as a voter.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Election {
     candidacy: Option<Candidacy>,
     pledge: Option<Pledge>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Candidacy {
     began: SimTime,
     next_request: SimTime,

@@ -67,7 +67,7 @@ pub enum StoredHive<'a> {
 }
 
 /// An input to the cluster service.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum ClusterInput<'a> {
     /// The service control manager starts the service.
     Start {

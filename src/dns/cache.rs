@@ -11,7 +11,7 @@ use winstorm_wire::name_calls::LookupOutcome;
 const ANSWERS_MAX: usize = 10_000;
 
 /// Answers by name, each with its expiry time.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct AnswerCache(SortedMap<DnsName, (SimTime, DnsAnswer)>);
 
 impl AnswerCache {
@@ -65,11 +65,11 @@ impl AnswerCache {
 }
 
 /// Samba's name cache: the results of file sharing's lookups, by the name that was asked for.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct SmbCache(pub SortedMap<NetbiosName, SmbCacheEntry>);
 
 /// A successful lookup in an [`SmbCache`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct SmbCacheEntry {
     pub addresses: Vec<Ipv4Addr>,
     #[cfg_attr(not(feature = "model"), expect(dead_code, reason = "only explanations read it"))]

@@ -22,14 +22,16 @@ mod run;
 mod runner;
 mod search;
 mod shrink;
+mod snapshots;
 mod sweep;
 mod trial_cache;
 mod verdicts;
 
 pub use ablation::{AblationResult, EntryDependents, without_each_entry};
 pub use diagnosis::{
-    Diagnosis, DiagnosisError, ExcerptRecorder, RowFilter, excerpt_around, explain_impact,
+    Diagnosis, ExcerptRecorder, OnsetOptions, RowFilter, excerpt_around, explain_impact,
 };
+pub use execution::early_end::EarlyEnd;
 pub use execution::stall::Stall;
 pub use execution::world_builder::RunError;
 pub use fingerprint::{FaultPhase, Fingerprint};
@@ -37,15 +39,16 @@ pub use guesses::{weigh_guesses, weigh_guesses_with};
 pub use pool::{catch_panic, in_order, on_threads, threads};
 pub use recording::formatting::{describe_packet, packet_fields};
 pub use recording::name_history::NameHistory;
-pub use recording::tracer::{TraceLine, Tracer};
+pub use recording::tracer::{Timetable, TraceLine, Tracer};
 pub use recording::tracked_value::read_tracked_value;
 pub use results::exports::exports;
 pub use results::investigation::Investigation;
 pub use results::state::state;
-pub use run::{RunOptions, first_difference, run, run_keeping_world};
+pub use run::{InternalOptions, RunOptions, first_difference, run, run_keeping_world};
 pub use runner::{TrialCounts, TrialError, TrialRunner};
 pub use search::{Search, SearchError, SearchOptions, is_documented};
 pub use shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,
 };
+pub use snapshots::Snapshots;
 pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep, sweep_block};

@@ -1,39 +1,30 @@
 //! Runs a plan with one seed and returns the result.
 //!
-//! The time at which a trigger fires is not known in advance. A plan with triggers is therefore
-//! first *rehearsed*, as often as it takes to learn all those times, and then executed with the
-//! times fixed. A rehearsal must get every option that changes the course of the run (`seed`,
-//! `without`, `skipped` and `fork`), or its times belong to another run.
-//!
-//! An execution builds the world, dispatches the events in slices of simulated time, and evaluates
-//! what the observers have recorded. Tracers and monitors must not change the course of the run,
-//! because a diagnosis replays a failure with them attached.
+//! A run builds the world or resumes from a snapshot, dispatches the events, and evaluates what the
+//! observers have recorded. Tracers and monitors must not change the course of the run, because a
+//! diagnosis replays a failure with them attached.
 
 use crate::execution::driver::Driver;
-use crate::execution::faults::{Moments, occurrences};
-use crate::execution::firing::{self, Firings};
-use crate::execution::rehearsal::Rehearsal;
-use crate::execution::stall::StallDetector;
-use crate::execution::world_builder::{BuiltWorld, RunError, build};
-use crate::recording::lanes::LaneRecorder;
+use crate::execution::early_end::EarlyEnd;
+use crate::execution::event_loop::{Ending, EventLoop, Inspectors};
+use crate::execution::schedule::{Course, WaitingEntry};
+use crate::execution::simulation::{RunState, Simulation};
+use crate::execution::world_builder::RunError;
 use crate::recording::name_history::NameHistory;
-use crate::recording::observers::{EventMonitor, RunObservers};
-use crate::recording::tracer::{TraceLine, Tracer};
+use crate::recording::observers::{EventMonitor, Recorded, RunObservers};
+use crate::recording::tracer::Tracer;
 use crate::results::investigation::Investigation;
+use crate::snapshots::Snapshots;
 use crate::verdicts::caveats::{assumptions, mark_assumed_metrics};
-use crate::verdicts::evaluator::Evaluator;
-use std::ops::ControlFlow;
 use std::sync::Arc;
-use winstorm_base::{
-    ActorId, CoverageRecorder, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime,
-};
+use winstorm_base::{ActorId, Event, Fork, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
 use winstorm_scenario::metrics::{Coverage, Readings, RunResult, faults};
-use winstorm_scenario::{Detail, DrawnActions, EntryRef, Occurrence, Plan, StepRef};
-use winstorm_sim::kernel::Kernel;
-use winstorm_sim::net::{Capture, PacketEvent};
+use winstorm_scenario::{Detail, DrawnActions, EntryRef, Plan};
+use winstorm_sim::disk::DiskWrite;
+use winstorm_sim::net::Capture;
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
-use winstorm_sim::{Halt, HostId, World, kernel, kind, trace};
+use winstorm_sim::{HostId, World, kind, trace};
 
 /// The options of a single run.
 #[derive(Default)]
@@ -78,90 +69,44 @@ pub struct RunOptions<'a> {
     /// Whether to leave the metrics, verdicts and timeline out of the result, because the run is
     /// repeated only for an investigation, a trace or its final state.
     pub skips_evaluation: bool,
+    /// The conditions under which the run ends before `until`.
+    pub early_end: EarlyEnd,
+    /// If set, the run takes the snapshots that this value asks for.
+    pub snapshots: Option<&'a mut Snapshots>,
+    /// The snapshots of a similar run. This run resumes from the latest one that it would pass
+    /// through itself, unless a capture, tracer, name history or investigation must see all events.
+    pub resumes_from: Option<&'a Snapshots>,
+    /// The options that only this crate can set.
+    pub internal: InternalOptions<'a>,
 }
 
-/// The complete state of a run, to which the kernel dispatches events.
-struct RunState {
-    world: World,
-    driver: Driver,
-    observers: RunObservers,
-    /// Whether the observers see the events. They need not if only the final world is wanted.
-    is_observed: bool,
-}
-
-impl kernel::Actors for RunState {
-    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        // Observers first catch up with the time that has passed, while the world is still as it
-        // was during that time.
-        if event.time > self.observers.histories.next_deadline() {
-            self.observers.meet_deadlines(event.time, &mut self.driver, &self.world);
+impl<'a> RunOptions<'a> {
+    /// Returns the same options with a shorter lifetime, so that local values can be added.
+    pub(crate) fn shortened<'b>(self) -> RunOptions<'b>
+    where
+        'a: 'b,
+    {
+        let monitor = self.internal.monitor.map(|monitor| monitor as _);
+        RunOptions {
+            tracers: self.tracers.into_iter().map(|tracer| tracer as _).collect(),
+            progress: self.progress.map(|progress| progress as _),
+            at_end: self.at_end.map(|at_end| at_end as _),
+            internal: InternalOptions { monitor, ..self.internal },
+            ..self
         }
-        if event.time > self.observers.probes.next {
-            self.observers.probes.sample(event.time, &self.world);
-        }
-        if event.time > self.observers.evaluator.next_observation() {
-            self.observers
-                .with_evaluator(&self.world, |evaluator, view| evaluator.observe(event.time, view));
-        }
-
-        // A queue can shrink only when a processor finishes some work.
-        let worked = (event.payload == kind::CPU).then_some(HostId(event.target.0));
-        let now = event.time;
-        let is_step = event.payload & !kind::INDEX == kind::STEP;
-        // The world hands back the events that are not its own.
-        if let Some(event) = self.world.on_event(event, kernel) {
-            if self.driver.suppresses(event) {
-                return;
-            }
-            if is_step {
-                let step = (event.payload & kind::INDEX) as usize;
-                self.observers.evaluator.before_step(step, now, &self.world);
-            }
-            self.driver.on_event(event, &mut self.world, kernel, &mut self.observers.timeline);
-            self.observers.lanes.refresh(now, event.target, &self.world);
-        }
-
-        let has_host_events = !self.world.events.is_empty();
-        if has_host_events || worked.is_some() {
-            self.deliver_events(now, worked, kernel);
-        }
-        if event.payload & !kind::INDEX == kind::END && self.is_observed {
-            self.observers.fault_ended(now, &mut self.driver, &self.world);
-        }
-        if has_host_events || is_step {
-            self.observers.evaluator.start_goal_clocks(now, &self.world);
-        }
-    }
-
-    #[inline(always)]
-    fn prefetch(&self, upcoming: &Event) {
-        self.world.prefetch(upcoming);
-        self.driver.prefetch(upcoming);
     }
 }
 
-impl RunState {
-    /// Passes on the host events that the world has emitted, and clears them. `worked` is the host
-    /// whose processor has finished some work, if any.
-    fn deliver_events(&mut self, now: SimTime, worked: Option<HostId>, kernel: &mut Kernel) {
-        for host in self.world.events.hosts_that_came_up() {
-            self.driver.host_came_up(host);
-        }
-        // A host that boots into a pause serves no client, so observers must never see it running.
-        if !self.driver.action_state.delayed_pauses.is_empty() {
-            self.driver.apply_delayed_pauses(&mut self.world, kernel);
-        }
-        if self.is_observed {
-            self.observers.dispatch_events(now, worked, &mut self.driver, &self.world);
-        }
-        self.world.events.clear();
-    }
+/// See [`RunOptions::internal`].
+#[derive(Default)]
+pub struct InternalOptions<'a> {
+    /// See [`Course::counted`].
+    pub(crate) counted: Vec<WaitingEntry>,
+    /// Whether the tracers have seen the events before the snapshot, so that the run may resume.
+    pub(crate) has_traced_past: bool,
+    /// Inspects the run after each event.
+    pub(crate) monitor: Option<&'a mut dyn EventMonitor>,
 }
-
-/// The number of slices in which a run is executed. Progress is reported after each.
-const SLICES: u64 = 200;
-/// The number of events after which progress is reported and checked within a slice.
-const BATCH: u64 = 16_384;
 
 /// Runs a plan once.
 ///
@@ -182,20 +127,75 @@ pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunR
 pub fn run_keeping_world(
     name: &str,
     plan: &Arc<Plan>,
-    options: RunOptions<'_>,
+    mut options: RunOptions<'_>,
 ) -> Result<(RunResult, World), RunError> {
-    rehearse_and_execute(name, plan, options, Firings::new(), None)
-}
+    let planned = SimTime::ZERO + plan.duration;
+    let end = options.until.unwrap_or(planned).min(planned);
+    let inspectors = Inspectors {
+        tracers: std::mem::take(&mut options.tracers),
+        name_history: options.name_history.take(),
+        monitor: options.internal.monitor.take(),
+    };
+    let mut simulation = start(plan, end, &inspectors, &mut options)?;
+    let inherited_events = simulation.kernel.events_dispatched();
+    simulation.state.world.net.set_capture(options.capture);
+    simulation.state.observers.investigation =
+        options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);
 
-/// Like [`run`], but does not rehearse the triggers whose outcome `fired` already has, and shows each
-/// event to `monitor`.
-pub(super) fn run_watched(
-    plan: &Arc<Plan>,
-    options: RunOptions<'_>,
-    fired: Firings,
-    monitor: Option<&mut dyn EventMonitor>,
-) -> Result<RunResult, RunError> {
-    rehearse_and_execute("", plan, options, fired, monitor).map(|(result, _)| result)
+    let RunOptions { progress, snapshots, early_end, .. } = options;
+    let ending =
+        EventLoop { inspectors, progress, snapshots, early_end, end }.run(&mut simulation)?;
+    let Simulation { kernel, state, actor_names, events_by_time, .. } = simulation;
+    let RunState { mut world, mut driver, mut observers, schedule, triggers } = state;
+    let at = kernel.now();
+
+    // End the run, and hand over what the caller has asked for.
+    observers.meet_deadlines(at + SimDuration(1), &mut driver, &world);
+    if let Some(at_end) = options.at_end {
+        at_end(&world);
+    }
+    observers.investigate(&world, |investigation, view| {
+        investigation.end(at, view, &driver.occurrences)
+    });
+    if let Some((wanted, done)) = options.investigation.zip(observers.investigation.take()) {
+        *wanted = *done;
+    }
+    // Dropping the capture signals that no more frames will follow.
+    drop(world.net.set_capture(None));
+    if let Some((wanted, drawn)) = options.drawn.zip(driver.action_state.drawn.take()) {
+        *wanted = drawn;
+    }
+
+    let seed = driver.course.seed;
+    let ends_early = end < planned || ending != Ending::Complete;
+    let evaluated = if options.skips_evaluation {
+        RunResult::default()
+    } else {
+        let may_still_fire = ends_early && !schedule.waiting.is_empty();
+        let unfired = (!may_still_fire).then(|| triggers.warnings(plan, seed, &schedule.waiting));
+        evaluate(plan, at, &world, driver, observers, unfired)
+    };
+    let actors = (0..).zip(Arc::unwrap_or_clone(actor_names));
+    let host_digests = actors
+        .filter(|(number, _)| !kernel.spare_actors().contains(number))
+        .map(|(number, name)| (name, kernel.actor_digest(ActorId(number))));
+    let mut result = RunResult {
+        scenario: name.to_string(),
+        seed,
+        digest: kernel.digest(),
+        events: kernel.events_dispatched(),
+        inherited_events,
+        events_by_time,
+        step_times: schedule.step_times.clone(),
+        missing: if ending == Ending::Interrupted { end.since(at) } else { SimDuration::ZERO },
+        ends_early,
+        coverage: world.shared().map(Coverage::take_from).unwrap_or_default(),
+        host_digests: host_digests.collect(),
+        ..evaluated
+    };
+    result.rank_headlines();
+    result.decode_names(plan.code_page);
+    Ok((result, world))
 }
 
 /// Runs a plan twice, recording every event, and describes where the runs first differ. Returns
@@ -210,11 +210,13 @@ pub fn first_difference(
     seed: Option<u64>,
     until: Option<SimTime>,
 ) -> Result<Option<String>, RunError> {
-    let options = || RunOptions { seed, until, ..RunOptions::default() };
+    let record = |trace: &mut RunTrace| {
+        let internal = InternalOptions { monitor: Some(trace), ..InternalOptions::default() };
+        run(name, plan, RunOptions { seed, until, internal, ..RunOptions::default() })
+    };
     let (mut first, mut second) = (RunTrace::default(), RunTrace::default());
-    let (result, _) =
-        rehearse_and_execute(name, plan, options(), Firings::new(), Some(&mut first))?;
-    rehearse_and_execute(name, plan, options(), Firings::new(), Some(&mut second))?;
+    let result = record(&mut first)?;
+    record(&mut second)?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
     Ok(first.difference(&second).map(|difference| describe_difference(&difference, &names)))
 }
@@ -233,227 +235,61 @@ fn describe_difference(difference: &trace::Difference, names: &[&str]) -> String
     format!("event {n} is the first that differs\n  first run   {first}\n  second run  {second}")
 }
 
-/// Rehearses the run until the outcome of every trigger is known, and then executes it.
-fn rehearse_and_execute(
-    name: &str,
+/// Returns the simulation of a run until `end`, at the latest snapshot that fits or at time zero.
+fn start(
     plan: &Arc<Plan>,
-    mut options: RunOptions<'_>,
-    mut fired: Firings,
-    monitor: Option<&mut dyn EventMonitor>,
-) -> Result<(RunResult, World), RunError> {
-    let RunOptions { seed, without, fork, .. } = options;
-    while let Some(waiting) = waiting_entries(plan, seed, fork, &fired) {
-        let mut rehearsal = Rehearsal::new(plan.clone(), &waiting);
-        let skipped = options.skipped.clone();
-        let progress = options.progress.as_mut().map(|progress| &mut **progress as _);
-        let same_course = RunOptions {
-            seed,
-            without,
-            skipped,
-            fork,
-            progress,
-            skips_evaluation: true,
-            ..RunOptions::default()
-        };
-        execute(name, plan, same_course, &fired, Some(&mut rehearsal))?;
-        fired.extend(rehearsal.finish());
-    }
-    execute(name, plan, options, &fired, monitor)
-}
-
-/// Returns the faults and steps whose trigger is not in `fired`, each with the time from which it
-/// waits, or `None` if there are none.
-fn waiting_entries(
-    plan: &Plan,
-    seed: Option<u64>,
-    fork: Fork,
-    fired: &Firings,
-) -> Option<Vec<(EntryRef, SimTime)>> {
-    if plan.triggers().count() == fired.len() {
-        return None;
-    }
-    let streams = &RngFactory::with_fork(seed.unwrap_or(plan.seed), fork);
-    let _fork_guard = streams.activate_fork(SimTime::ZERO);
-    let (_, mut waiting) = occurrences(plan, streams, fork, fired);
-    let steps = (0..).map(StepRef).map(EntryRef::Step).zip(&plan.steps);
-    for (entry, step) in steps {
-        if let Some((_, since)) = &step.trigger
-            && !fired.contains_key(&entry)
-        {
-            waiting.push((entry, *since));
-        }
-    }
-    if waiting.is_empty() { None } else { Some(waiting) }
-}
-
-/// Builds the world, runs it and evaluates it. A trigger fires only if `fired` has its time.
-fn execute(
-    name: &str,
-    plan: &Arc<Plan>,
-    mut options: RunOptions<'_>,
-    fired: &Firings,
-    mut monitor: Option<&mut dyn EventMonitor>,
-) -> Result<(RunResult, World), RunError> {
-    let seed = options.seed.unwrap_or(plan.seed);
-    let fork = options.fork;
-    let streams = &RngFactory::with_fork(seed, fork);
-    // While this guard exists, random numbers come from the fork. It is `None` before the fork.
-    let mut fork_guard = streams.activate_fork(SimTime::ZERO);
-    let BuiltWorld { mut kernel, mut world, actors, actor_names } = build(plan, streams)?;
-    let (occurrences, _) = occurrences(plan, streams, fork, fired);
-    let step_times = firing::step_times(plan, fired, streams);
-    world.net.set_capture(options.capture.take());
-    if options.coverage {
-        *world.shared_mut() = CoverageRecorder::enabled();
-    }
-
-    let evaluator = Evaluator::new(plan.clone(), &Moments::new(plan, &occurrences, &step_times));
-    let mut observers = observers_for(plan, &occurrences, evaluator, &mut options);
-    observers.timeline.operator = actors.operator;
-
-    let mut driver = Driver::new(plan.clone(), streams, actors, occurrences);
-    driver.without = options.without;
-    driver.skipped = options.skipped;
-    driver.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
-    driver.schedule_images(&mut world, &mut kernel);
-    driver.schedule(&step_times, &mut kernel);
-
-    if let Some(monitor) = &mut monitor {
-        monitor.begin(&mut world, &mut observers);
-    }
-    observers.with_evaluator(&world, |evaluator, view| evaluator.begin(view));
-    observers.probes.begin(&observers.histories.view(plan, &world));
-    if options.name_history.is_some() {
-        world.called_hosts.get_or_insert_default();
-    }
-    let is_monitored =
-        monitor.is_some() || options.name_history.is_some() || !options.tracers.is_empty();
-    let is_observed = is_monitored || !options.skips_evaluation || options.investigation.is_some();
-    let mut state = RunState { world, driver, observers, is_observed };
-    let faults: Vec<_> =
-        state.driver.occurrences.iter().map(|fault| (fault.from, fault.until)).collect();
-    for tracer in &mut options.tracers {
-        tracer.begin(&actor_names, &faults);
-    }
-
-    // Run slice by slice, and each slice in batches of events.
-    let planned = SimTime::ZERO + plan.duration;
-    let end = options.until.unwrap_or(planned).min(planned);
-    let mut runner = SliceRunner {
-        plan,
-        run: MonitoredRun {
-            state: &mut state,
-            tracers: &mut options.tracers,
-            name_history: options.name_history.as_deref_mut(),
-            monitor: monitor.as_mut().map(|monitor| &mut **monitor as _),
-            actor_names: &actor_names,
-            is_stopped: false,
-        },
-        is_monitored,
-        progress: options.progress.as_mut().map(|progress| &mut **progress as _),
-        stalls: StallDetector::default(),
-        end,
-        // An external program can end the run at any event.
-        batch: if plan.has_programs() { 1 } else { BATCH },
-    };
-    let slice_length = SimDuration((end.0 / SLICES).max(1));
-    let mut at = SimTime::ZERO;
-    let mut events_by_time = Vec::new();
-    while at < end {
-        // The fork is activated only between slices, so a slice must end at the time of the fork.
-        fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
-        let limit = if fork_guard.is_some() { end } else { end.min(fork.at) };
-        let slice_end = (at + slice_length).min(limit);
-        let flow = runner.run_slice(slice_end, &mut kernel)?;
-        at = flow.break_value().unwrap_or(slice_end);
-        events_by_time.push((at, kernel.events_dispatched()));
-        if flow.is_break() {
-            break;
-        }
-    }
-
-    // End the run, and hand over what the caller has asked for.
-    state.observers.meet_deadlines(at + SimDuration(1), &mut state.driver, &state.world);
-    if let Some(monitor) = &mut monitor {
-        monitor.end(at, &state.observers);
-    }
-    if let Some(at_end) = &mut options.at_end {
-        at_end(&state.world);
-    }
-    state.observers.investigate(&state.world, |investigation, view| {
-        investigation.end(at, view, &state.driver.occurrences)
-    });
-    if let Some((wanted, done)) = options.investigation.zip(state.observers.investigation.take()) {
-        *wanted = *done;
-    }
-    // Dropping the capture signals that no more frames will follow.
-    drop(state.world.net.set_capture(None));
-    let RunState { world, mut driver, observers, .. } = state;
-    if let Some((wanted, drawn)) = options.drawn.take().zip(driver.action_state.drawn.take()) {
-        *wanted = drawn;
-    }
-
-    let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
-    let evaluated = if options.skips_evaluation {
-        RunResult::default()
-    } else {
-        let unfired = firing::warnings(plan, fired, streams, planned);
-        evaluate(plan, at, &world, driver, observers, unfired)
-    };
-    // A run that a failed program has halted does not count as interrupted.
-    let covered_until = if world.halt.is_some() { end } else { at };
-    let mut result = RunResult {
-        scenario: name.to_string(),
-        seed,
-        digest: kernel.digest(),
-        events: kernel.events_dispatched(),
-        events_by_time,
-        step_times,
-        missing: end.since(covered_until),
-        ends_early: covered_until < planned,
-        coverage: world.shared().map(Coverage::take_from).unwrap_or_default(),
-        host_digests: actor_names.into_iter().zip(digests).collect(),
-        ..evaluated
-    };
-    result.rank_headlines();
-    result.decode_names(plan.code_page);
-    Ok((result, world))
-}
-
-/// Creates the observers that `options` asks for. They take over the contents of the caller's
-/// investigation, which must be handed back at the end of the run.
-fn observers_for(
-    plan: &Arc<Plan>,
-    occurrences: &[Occurrence],
-    evaluator: Evaluator,
+    end: SimTime,
+    inspectors: &Inspectors<'_>,
     options: &mut RunOptions<'_>,
-) -> RunObservers {
-    let is_traced = !options.tracers.is_empty();
-    let detail = match options.investigation {
-        Some(_) if is_traced => Detail::TracedAnswers,
-        Some(_) => Detail::Answers,
-        None if is_traced => Detail::Trace,
-        None => Detail::Metrics,
+) -> Result<Simulation, RunError> {
+    let course = Course {
+        seed: options.seed.unwrap_or(plan.seed),
+        fork: options.fork,
+        without: options.without,
+        skipped: std::mem::take(&mut options.skipped),
+        counted: std::mem::take(&mut options.internal.counted),
     };
-    let mut observers = RunObservers::new(plan.clone(), occurrences, evaluator, detail);
-    observers.draws_charts = options.charts || options.lanes;
-    if options.lanes {
-        observers.lanes = LaneRecorder::new(plan, occurrences, options.details);
+    let is_traced = !inspectors.tracers.is_empty();
+    let is_inspected = !inspectors.is_empty() || options.investigation.is_some();
+    let recorded = Recorded {
+        histories: is_inspected || !options.skips_evaluation || !plan.awaited.is_empty(),
+        detail: match options.investigation {
+            Some(_) if is_traced => Detail::TracedAnswers,
+            Some(_) => Detail::Answers,
+            None if is_traced => Detail::Trace,
+            None => Detail::Metrics,
+        },
+        lanes: options.lanes,
+        charts: options.charts || options.lanes,
+        details: options.details,
+        coverage: options.coverage,
+        drawn: options.drawn.is_some(),
+        is_evaluated: !options.skips_evaluation,
+    };
+
+    if (!is_inspected || options.internal.has_traced_past)
+        && options.capture.is_none()
+        && let Some(parent) = options.resumes_from
+        && let Some(branch) = parent.branch(plan, &course, recorded, end)
+    {
+        if let Some(snapshots) = &mut options.snapshots {
+            snapshots.inherit(parent, branch.paused_at);
+        }
+        return Ok(branch);
     }
-    observers.investigation =
-        options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);
-    observers
+    let provisions = options.snapshots.as_deref().and_then(Snapshots::provisions);
+    Simulation::new(plan, course, recorded, provisions)
 }
 
 /// Ends the observation of a run at `end`, and returns its metrics, verdicts and timeline. `unfired`
-/// has a warning for each trigger that does not fire.
+/// has a warning for each trigger that does not fire, or is `None` if that is not known yet.
 fn evaluate(
     plan: &Plan,
     end: SimTime,
     world: &World,
     mut driver: Driver,
     mut observers: RunObservers,
-    unfired: Vec<String>,
+    unfired: Option<Vec<String>>,
 ) -> RunResult {
     observers.probes.sample(end, world);
     observers
@@ -479,9 +315,12 @@ fn evaluate(
 
     let mut metrics: Vec<_> =
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
-    if plan.triggers().next().is_some() {
+    if let Some(unfired) = &unfired
+        && plan.triggers().next().is_some()
+    {
         metrics.push(faults::UNFIRED.count(&[], unfired.len() as f64));
     }
+    let unfired = unfired.unwrap_or_default();
     warnings.extend_from_slice(&unfired);
     let assumptions = assumptions(plan);
     mark_assumed_metrics(&mut metric_caveats, &metrics, &assumptions, plan);
@@ -535,165 +374,14 @@ fn evaluate(
     }
 }
 
-/// Dispatches events in batches, and decides after each batch whether the run goes on.
-struct SliceRunner<'a, 't> {
-    plan: &'a Plan,
-    run: MonitoredRun<'a, 't>,
-    /// Whether anything inspects the events. If not, they go straight to the state of `run`.
-    is_monitored: bool,
-    progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
-    stalls: StallDetector,
-    /// The end of the last slice.
-    end: SimTime,
-    /// The number of events in a batch.
-    batch: u64,
-}
-
-impl SliceRunner<'_, '_> {
-    /// Dispatches the events up to `slice_end`. If the monitor, a program or the caller stops the
-    /// run, breaks with the time that the run has reached.
-    fn run_slice(
-        &mut self,
-        slice_end: SimTime,
-        kernel: &mut Kernel,
-    ) -> Result<ControlFlow<SimTime>, RunError> {
-        loop {
-            let events = if self.is_monitored {
-                self.run.run_some(slice_end, self.batch, kernel)
-            } else {
-                kernel.run_some(slice_end, self.batch, &mut *self.run.state)
-            };
-            if self.run.is_stopped {
-                return Ok(ControlFlow::Break(kernel.now()));
-            }
-            match &self.run.state.world.halt {
-                Some(Halt::Error(why)) => return Err(RunError::Program(why.clone())),
-                Some(Halt::Failed) => return Ok(ControlFlow::Break(kernel.now())),
-                None => {}
-            }
-            if events < self.batch {
-                return Ok(self.report_progress(slice_end));
-            }
-
-            self.ensure_not_stalled(kernel)?;
-            // A run that stopped among its last events would appear to be complete.
-            if kernel.now() < self.end && self.report_progress(kernel.now()).is_break() {
-                return Ok(ControlFlow::Break(kernel.now()));
-            }
-        }
-    }
-
-    /// Tells the caller that the run has reached `at`, and breaks if the caller stops the run.
-    fn report_progress(&mut self, at: SimTime) -> ControlFlow<SimTime> {
-        let proceeds = self.progress.as_mut().is_none_or(|progress| progress(at));
-        if proceeds { ControlFlow::Continue(()) } else { ControlFlow::Break(at) }
-    }
-
-    /// Consults the stall detector once per [`BATCH`] events, even if the batches are smaller.
-    fn ensure_not_stalled(&mut self, kernel: &Kernel) -> Result<(), RunError> {
-        let is_due = self.batch == BATCH || kernel.events_dispatched().is_multiple_of(BATCH);
-        let hosts = self.plan.hosts.len();
-        let packets = self.run.state.world.net.packets_live();
-        if is_due
-            && let Some(stall) = self.stalls.check(kernel, self.run.actor_names, hosts, packets)
-        {
-            return Err(RunError::Stalled(stall));
-        }
-        Ok(())
-    }
-}
-
-/// A run in which something inspects every event.
-struct MonitoredRun<'a, 't> {
-    state: &'a mut RunState,
-    tracers: &'a mut [&'t mut dyn Tracer],
-    name_history: Option<&'a mut NameHistory>,
-    monitor: Option<&'a mut dyn EventMonitor>,
-    actor_names: &'a [String],
-    /// Whether the monitor has ended the run.
-    is_stopped: bool,
-}
-
-impl MonitoredRun<'_, '_> {
-    /// Dispatches at most `batch` events up to `end`, and returns their number.
-    fn run_some(&mut self, end: SimTime, batch: u64, kernel: &mut Kernel) -> u64 {
-        // A monitor can end the run after any event.
-        let step = if self.monitor.is_some() { 1 } else { batch };
-        let mut total = 0;
-        while total < batch && !self.is_stopped {
-            let events = kernel.run_some(end, step, self);
-            total += events;
-            if events < step {
-                break;
-            }
-        }
-        total
-    }
-
-    /// Starts or stops describing events, as the tracers want for the time `now`.
-    fn switch_tracing(&mut self, now: SimTime) {
-        let wanted = self.tracers.iter_mut().any(|tracer| tracer.wants(now));
-        let RunState { world, observers, .. } = &mut *self.state;
-        if !self.tracers.is_empty() && wanted != observers.timeline.incidents.is_some() {
-            world.net.set_packet_tracking(wanted);
-            observers.timeline.incidents = wanted.then(Vec::new);
-        }
-    }
-
-    fn trace(&mut self, dispatched: &Dispatched) {
-        let Some(incidents) = &mut self.state.observers.timeline.incidents else { return };
-        let packet_events = self.state.world.net.packet_events();
-        // The receipt of a packet is recorded only after the host has responded, so move it ahead
-        // of the response.
-        packet_events.sort_by_key(|mark| !matches!(mark, PacketEvent::Taken { .. }));
-        let event = dispatched.event;
-        let line = TraceLine {
-            dispatched,
-            target: &self.actor_names[event.target.0 as usize],
-            cause: &self.actor_names[event.id.lane().0 as usize],
-            packet_events,
-            incidents,
-        };
-        for tracer in self.tracers.iter_mut() {
-            if tracer.wants(event.time) {
-                tracer.line(&line);
-            }
-        }
-        incidents.clear();
-        packet_events.clear();
-    }
-}
-
-impl kernel::Actors for MonitoredRun<'_, '_> {
-    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        self.switch_tracing(event.time);
-        let first_sequence = kernel.next_sequence(event.target);
-        self.state.dispatch(event, kernel);
-        let dispatched = Dispatched {
-            ordinal: kernel.events_dispatched() - 1,
-            event,
-            first_sequence,
-            next_sequence: kernel.next_sequence(event.target),
-            digest: kernel.digest(),
-        };
-        if !self.tracers.is_empty() {
-            self.trace(&dispatched);
-        }
-        if let Some(history) = &mut self.name_history {
-            history.after_event(event.time, &mut self.state.world);
-        }
-        if let Some(monitor) = &mut self.monitor {
-            self.is_stopped =
-                !monitor.after_event(&dispatched, &self.state.world, &self.state.observers);
-        }
-    }
-}
-
 impl EventMonitor for RunTrace {
-    fn begin(&mut self, _: &mut World, _: &mut RunObservers) {}
-
-    fn after_event(&mut self, dispatched: &Dispatched, _: &World, _: &RunObservers) -> bool {
+    fn after_event(
+        &mut self,
+        dispatched: &Dispatched,
+        _: &[(HostId, DiskWrite)],
+        _: &World,
+        _: &RunObservers,
+    ) {
         self.dispatched(dispatched);
-        true
     }
 }

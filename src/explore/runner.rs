@@ -6,6 +6,7 @@
 use crate::execution::world_builder::RunError;
 use crate::pool::{self, catch_panic};
 use crate::run::{RunOptions, run};
+use crate::snapshots::Snapshots;
 use crate::trial_cache::{CachedTrial, TrialCache, TrialKey};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,6 +16,8 @@ use winstorm_scenario::metrics::RunResult;
 /// Executes the trials of one command. Several threads can share a runner.
 pub struct TrialRunner<'a> {
     threads: usize,
+    /// The machine's free memory in bytes, if that is known.
+    memory: Option<u64>,
     stopped: &'a (dyn Fn() -> bool + Sync),
     progress: &'a (dyn Fn(TrialCounts) + Sync),
     counts: Mutex<TrialCounts>,
@@ -33,7 +36,7 @@ pub struct TrialCounts {
     pub runs: u64,
     /// The number of trials that were answered with an earlier result.
     pub skipped: u64,
-    /// The number of events in the executed trials.
+    /// The number of events in the executed trials, without those that a snapshot has saved.
     pub events: u64,
 }
 
@@ -51,12 +54,20 @@ pub enum TrialError {
     Panicked(String),
 }
 
+/// The default runner has one thread, and is never stopped.
+impl Default for TrialRunner<'_> {
+    fn default() -> Self {
+        TrialRunner::new(1, &|| false)
+    }
+}
+
 impl<'a> TrialRunner<'a> {
     /// Creates a runner that executes at most `threads` trials at once. With one thread, all work
     /// is done on the calling thread. `stopped` is polled to decide whether to give up.
     pub fn new(threads: usize, stopped: &'a (dyn Fn() -> bool + Sync)) -> TrialRunner<'a> {
         TrialRunner {
             threads: threads.max(1),
+            memory: None,
             stopped,
             progress: &|_| {},
             counts: Mutex::default(),
@@ -69,6 +80,17 @@ impl<'a> TrialRunner<'a> {
     #[must_use]
     pub fn with_progress(self, progress: &'a (dyn Fn(TrialCounts) + Sync)) -> TrialRunner<'a> {
         TrialRunner { progress, ..self }
+    }
+
+    /// Tells the runner the machine's free memory in bytes, which limits the snapshots of trials.
+    #[must_use]
+    pub fn with_memory(self, memory: Option<u64>) -> TrialRunner<'a> {
+        TrialRunner { memory, ..self }
+    }
+
+    /// Returns how many snapshots the trials of `plan` may use.
+    pub(crate) fn snapshots_max(&self, plan: &Plan) -> usize {
+        Snapshots::count_for_trials(plan, self.memory)
     }
 
     /// Returns the maximum number of trials that are executed at once.
@@ -96,28 +118,22 @@ impl<'a> TrialRunner<'a> {
         &self,
         name: &str,
         plan: &Arc<Plan>,
-        options: RunOptions<'_>,
+        mut options: RunOptions<'_>,
     ) -> Result<RunResult, TrialError> {
         if self.is_stopped() {
             return Err(TrialError::Stopped);
         }
         let mut is_stopped = false;
-        let mut own_progress = options.progress;
+        let mut own_progress = options.progress.take();
         let mut progress = |at| {
             is_stopped |= self.is_stopped();
             !is_stopped && own_progress.as_mut().is_none_or(|progress| progress(at))
         };
-        // The casts shorten the lifetimes of the trait objects to that of `progress`.
-        let options = RunOptions {
-            progress: Some(&mut progress),
-            tracers: options.tracers.into_iter().map(|tracer| tracer as _).collect(),
-            at_end: options.at_end.map(|at_end| at_end as _),
-            ..options
-        };
+        let options = RunOptions { progress: Some(&mut progress), ..options.shortened() };
         let result = catch_panic(|| run(name, plan, options)).map_err(TrialError::Panicked)??;
         self.count(|counts| {
             counts.runs += 1;
-            counts.events += result.events;
+            counts.events += result.events - result.inherited_events;
         });
         if is_stopped { Err(TrialError::Stopped) } else { Ok(result) }
     }
@@ -135,7 +151,7 @@ impl<'a> TrialRunner<'a> {
         &self,
         name: &str,
         plan: &Arc<Plan>,
-        options: RunOptions<'_>,
+        mut options: RunOptions<'_>,
     ) -> Result<Arc<RunResult>, TrialError> {
         if self.is_stopped() {
             return Err(TrialError::Stopped);
@@ -143,7 +159,7 @@ impl<'a> TrialRunner<'a> {
         let Some(key) = TrialKey::of(name, plan, &options) else {
             return self.run(name, plan, options).map(Arc::new);
         };
-        let mut drawn = options.drawn;
+        let mut drawn = options.drawn.take();
         let known = lock(&self.cache).get(&key).map(|trial| {
             if let Some(drawn) = &mut drawn {
                 **drawn = trial.drawn.clone();
@@ -155,14 +171,7 @@ impl<'a> TrialRunner<'a> {
             return Ok(result);
         }
 
-        // A trial that has a key has no observers. Saying so frees the options of their lifetime.
-        let options = RunOptions {
-            drawn: drawn.as_deref_mut(),
-            progress: None,
-            tracers: Vec::new(),
-            at_end: None,
-            ..options
-        };
+        let options = RunOptions { drawn: drawn.as_deref_mut(), ..options.shortened() };
         let result = Arc::new(self.run(name, plan, options)?);
         let drawn = drawn.cloned().unwrap_or_default();
         lock(&self.cache).insert(plan, CachedTrial { key, result: result.clone(), drawn });

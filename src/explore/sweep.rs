@@ -5,7 +5,7 @@
 //! order of the jobs. A result must depend only on its combination and seed, because a sweep can be
 //! resumed, or divided into shards and blocks. Budgets therefore count seeds and events, not time.
 
-use super::diagnosis::{Diagnosis, DiagnosisError, explain_impact};
+use super::diagnosis::{Diagnosis, explain_impact};
 use super::guesses::weigh_guesses;
 use super::plan_digest::plan_digest;
 use super::pool::catch_panic;
@@ -335,11 +335,7 @@ fn run_and_explain(
     if seed == *options.seeds.start() {
         weigh_guesses(plan, &mut result, runner)?;
     }
-    result.causes = causes_of(plan, &result, options.stopped).map_err(|error| match error {
-        DiagnosisError::Stopped => TrialError::Stopped,
-        DiagnosisError::Build(error) => TrialError::Run(error),
-        DiagnosisError::Panicked(message) => TrialError::Panicked(message),
-    })?;
+    result.causes = causes_of(plan, &result, runner)?;
     let lines = if keeps_series { result.sampled_series(plan.duration) } else { Vec::new() };
     drop_bulky_parts(&mut result);
     Ok(FinishedRun::Result(Box::new(result), lines))
@@ -362,11 +358,11 @@ fn drop_bulky_parts(result: &mut RunResult) {
 fn causes_of(
     plan: &Arc<Plan>,
     result: &RunResult,
-    stopped: &(dyn Fn() -> bool + Sync),
-) -> Result<Vec<FailureCause>, DiagnosisError> {
+    runner: &TrialRunner<'_>,
+) -> Result<Vec<FailureCause>, TrialError> {
     let mut causes = Vec::new();
     let failures = (0..).zip(&result.expectations).filter_map(|(expectation, failure)| {
-        Some((expectation, Diagnosis::new(plan, result, failure, stopped)?))
+        Some((expectation, Diagnosis::new(plan, result, failure, runner)?))
     });
     let replays_max = 1 + (REPLAY_EVENTS / result.events.max(1)) as usize;
     for (expectation, diagnosis) in failures.take(replays_max) {

@@ -1,7 +1,8 @@
 //! The results of recent trials, with which a [`TrialRunner`](crate::TrialRunner) skips repetitions.
 
+use crate::execution::early_end::EarlyEnd;
 use crate::plan_digest::plan_digest;
-use crate::run::RunOptions;
+use crate::run::{InternalOptions, RunOptions};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use winstorm_base::{Fork, SimTime};
@@ -24,6 +25,7 @@ pub(crate) struct TrialKey {
     without: Option<EntryRef>,
     skipped: Vec<usize>,
     fork: Fork,
+    early_end: EarlyEnd,
     charts: bool,
     records_drawn: bool,
     skips_evaluation: bool,
@@ -43,6 +45,7 @@ impl TrialKey {
             without,
             ref skipped,
             fork,
+            early_end,
             charts,
             ref drawn,
             skips_evaluation,
@@ -55,6 +58,10 @@ impl TrialKey {
             name_history: None,
             at_end: None,
             investigation: None,
+            snapshots: None,
+            // These save time, and do not change the result.
+            resumes_from: _,
+            internal: InternalOptions { counted: _, has_traced_past: _, monitor: None },
         } = *options
         else {
             return None;
@@ -70,6 +77,7 @@ impl TrialKey {
             without,
             skipped: skipped.clone(),
             fork,
+            early_end,
             charts,
             records_drawn: drawn.is_some(),
             skips_evaluation,

@@ -34,7 +34,7 @@ pub(crate) struct Incident {
 }
 
 /// The executables and scripts that programs have started. The world shares one value.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Executables {
     /// The file name for each SHA-256 hash.
     pub names: SortedMap<String, String>,
@@ -43,7 +43,7 @@ pub(crate) struct Executables {
 }
 
 /// The lines that each program has printed, with their simulated times. The world shares one value.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Logs(pub SortedMap<HostId, Vec<(SimTime, String)>>);
 
 pub(crate) fn log_of(host: HostId, world: &World) -> &[(SimTime, String)] {

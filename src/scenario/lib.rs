@@ -56,7 +56,7 @@ pub use observation::condition::{
     View, ViewFn, first_mismatch,
 };
 pub use observation::history::{
-    CloneHistory, Deadlines, Detail, History, HistorySink, Recording, RecordingOutputs,
+    Deadlines, Detail, History, HistorySink, Recording, RecordingOutputs,
 };
 pub use observation::host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents};
 pub use observation::host_view::{HostView, NameReader};

@@ -5,7 +5,7 @@ use crate::hosts::state::HostId;
 use winstorm_base::{SuspendedRngStream, TimerId};
 
 /// A shared bus together with the hosts attached to it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct AttachedBus {
     pub(super) bus: SharedBus,
     pub(super) hosts: Vec<HostId>,

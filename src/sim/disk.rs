@@ -21,6 +21,7 @@
 //!
 //! Not modelled: seeks, head scheduling, bad sectors, and corruption of durable data.
 
+use crate::cloning::{Cloner, Handle};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
@@ -194,6 +195,21 @@ enum DiskChange {
     /// Page writes that take time but whose contents are not stored.
     Pages,
     Sync,
+}
+
+impl Handle for Disk {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        let copy = cloner.disks.entry(Arc::as_ptr(&self.0).addr()).or_insert_with(|| {
+            Disk(Arc::new(Mutex::new(DiskState { watcher: None, ..self.state().clone() })))
+        });
+        *self = copy.clone();
+    }
+}
+
+impl Handle for DiskFile {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        self.disk.rebind(cloner);
+    }
 }
 
 impl Default for DiskParams {
@@ -433,6 +449,10 @@ impl Disk {
         let slots = || state.files.iter().flat_map(FileImage::pages);
         let (pages, slots) = (slots().flatten().count(), slots().count());
         pages * PAGE_BYTES + slots * size_of::<usize>() + state.journal.len() * PAGE_BYTES
+    }
+
+    pub(crate) fn handle_count(&self) -> usize {
+        Arc::strong_count(&self.0)
     }
 
     fn state(&self) -> MutexGuard<'_, DiskState> {

@@ -1,30 +1,36 @@
 //! The `World` methods that concern all the disks of a host: its own, and the shared disks that it
 //! has mounted.
 
-use super::disk::{DiskPlace, DiskWrite, PendingWrites, WriteLog};
+use super::disk::{Disk, DiskPlace, DiskWrite, PendingWrites, WriteLog};
 use super::world::World;
 use crate::hosts::state::HostId;
 
 impl World {
-    /// Starts recording the writes to all disks, for [`World::take_disk_writes`]. Recording does not
-    /// affect the run.
-    pub fn watch_disks(&mut self) {
-        let log = self.shared_mut::<WriteLog>().clone();
+    /// Starts or stops recording the writes to all disks, for [`World::take_disk_writes`].
+    /// Recording does not affect the run.
+    pub fn watch_disks(&mut self, is_on: bool) {
+        if is_on != self.write_log.is_some() {
+            self.write_log = is_on.then(WriteLog::default);
+            self.for_each_disk(|place, disk| disk.watch(place, self.write_log.as_ref()));
+        }
+    }
+
+    pub(crate) fn for_each_disk(&self, mut visit: impl FnMut(DiskPlace, &Disk)) {
         for (h, host) in self.hosts.iter().enumerate() {
             if let Some(disk) = host.disk() {
-                disk.watch(DiskPlace::Local(h), &log);
+                visit(DiskPlace::Local(h), disk);
             }
         }
         for (number, attached) in self.buses.iter().enumerate() {
             for (index, (disk, _)) in attached.bus.platters().enumerate() {
-                disk.watch(DiskPlace::Shared(number, index), &log);
+                visit(DiskPlace::Shared(number, index), disk);
             }
         }
     }
 
     /// Removes and returns the writes that were submitted since the last call, each with its host.
     pub fn take_disk_writes(&self) -> Vec<(HostId, DiskWrite)> {
-        let Some(log) = self.shared::<WriteLog>() else { return Vec::new() };
+        let Some(log) = &self.write_log else { return Vec::new() };
         let writer = |place| match place {
             DiskPlace::Local(h) => Some(HostId(h as u32)),
             DiskPlace::Shared(number, index) => {

@@ -14,7 +14,9 @@
 
 use super::queue::{Merged, Queue, QueueMemory};
 use super::shuffle::Shuffle;
+use super::spare_actors::{Digests, SpareActors};
 use super::trace::{Dispatched, Observer};
+use std::ops::Range;
 use winstorm_base::{
     ActorId, ChannelId, Digest, Event, EventId, Scheduler, SimDuration, SimTime, TimerId, prefetch,
     reserve_in_large_pages, sort_by_key,
@@ -40,7 +42,7 @@ pub trait Actors<K = Kernel> {
 ///
 /// `DIGEST` controls whether dispatched events are hashed into the run's digest. Only the benchmark
 /// that measures the cost of this hashing sets it to `false`.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Engine<Q, const DIGEST: bool = true> {
     queue: Q,
     now: SimTime,
@@ -52,6 +54,8 @@ pub struct Engine<Q, const DIGEST: bool = true> {
     digest: Digest,
     lanes: Vec<Lane>,
     shuffle: Option<Shuffle>,
+    /// `None` if all actors are in use.
+    spare: Option<Box<SpareActors>>,
 }
 
 /// The memory usage of an [`Engine`].
@@ -81,7 +85,7 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     /// Creates an event loop at time zero with no actors, which uses the empty `queue`.
     pub fn with_queue(queue: Q) -> Self {
         let (now, lane, outside, events, digest, lanes) = Default::default();
-        Engine { queue, now, lane, outside, events, digest, lanes, shuffle: None }
+        Engine { queue, now, lane, outside, events, digest, lanes, shuffle: None, spare: None }
     }
 
     /// Dispatches simultaneous events in an order that depends on `seed` and on their time. Events
@@ -123,6 +127,69 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         }
         self.lanes.push(Lane { next: EventId::new(ActorId(index), 0), digest: Digest::default() });
         ActorId(index)
+    }
+
+    /// Adds `count` actors for [`Engine::take_spare_actor`]. The digests are always those of a run
+    /// that lacks the spare actors which have not been taken.
+    ///
+    /// # Panics
+    ///
+    /// Panics if there are spare actors already, or if the run has begun.
+    pub fn add_spare_actors(&mut self, count: u32) {
+        assert!(
+            self.spare.is_none() && self.events == 0,
+            "spare actors are added once, at the start"
+        );
+        let first = self.lanes.len() as u32;
+        for _ in 0..count {
+            self.add_actor();
+        }
+        if count > 0 {
+            let of_actors = self.lanes.iter().map(|lane| lane.digest).collect();
+            let digests = Digests { of_run: self.digest, of_actors };
+            self.spare = Some(Box::new(SpareActors::new(first..first + count, digests)));
+        }
+    }
+
+    /// Returns the numbers of the spare actors that have not been taken.
+    pub fn spare_actors(&self) -> Range<u32> {
+        self.spare.as_ref().map_or(0..0, |spare| spare.unused.clone())
+    }
+
+    /// Takes the first spare actor into use, or returns `None` if none is left.
+    pub fn take_spare_actor(&mut self) -> Option<ActorId> {
+        let actor = self.spare.as_mut()?.take();
+        self.spare.take_if(|spare| spare.unused.is_empty());
+        Some(actor)
+    }
+
+    /// Sets `count` consecutive IDs aside for [`Engine::schedule_reserved`], starting with `first`.
+    /// This replaces an earlier reservation. No event may have had `first` or a later ID of its lane.
+    pub fn reserve_ids(&mut self, first: EventId, count: u64) {
+        let lane = first.lane();
+        self.lanes[lane.0 as usize].next = EventId::new(lane, first.sequence() + count);
+    }
+
+    /// Schedules an event whose ID has been reserved. The run is the same as if the event had been
+    /// scheduled at the time of the reservation.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the time of the event has passed.
+    pub fn schedule_reserved(&mut self, event: Event) {
+        assert!(event.time >= self.now, "a reserved event is scheduled too late");
+        self.queue.push(Event { id: self.queued_id(event.id, event.time), ..event });
+    }
+
+    /// Dispatches an event whose ID has been reserved, ahead of the other events of this instant.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless the event is due now.
+    pub fn dispatch_reserved<W: Actors<Self>>(&mut self, event: Event, world: &mut W) {
+        assert_eq!(event.time, self.now, "only an event of this instant can jump the queue");
+        self.dispatch(event, world, &mut ());
+        self.lane = self.outside;
     }
 
     /// Returns the number of actors.
@@ -205,6 +272,9 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
             let word = event_word(&event);
             lane.digest.fold(word);
             self.digest.fold(word);
+            if let Some(spare) = &mut self.spare {
+                spare.fold_event(&event, word);
+            }
         }
         world.dispatch(event, self);
         if O::ACTIVE {
@@ -215,7 +285,7 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
                 event,
                 first_sequence: first.sequence(),
                 next_sequence: next.sequence(),
-                digest: self.digest.value(),
+                digest: self.digest(),
             });
         }
     }
@@ -261,7 +331,7 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     /// Returns the run's digest: a hash of all events dispatched so far and all values passed to
     /// `Scheduler::fold`.
     pub fn digest(&self) -> u64 {
-        self.digest.value()
+        self.spare.as_ref().map_or(self.digest, |spare| spare.digest()).value()
     }
 
     /// Returns the digest of one actor: a hash of the events dispatched to `actor` and the values
@@ -271,7 +341,8 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     ///
     /// Panics if `actor` does not exist.
     pub fn actor_digest(&self, actor: ActorId) -> u64 {
-        self.lanes[actor.0 as usize].digest.value()
+        let own = self.lanes[actor.0 as usize].digest;
+        self.spare.as_ref().map_or(own, |spare| spare.actor_digest(actor)).value()
     }
 
     /// Returns the time of the next event, if any is pending.
@@ -350,6 +421,9 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
         if DIGEST {
             self.digest.fold(word);
             self.lanes[self.lane as usize].digest.fold(word);
+            if let Some(spare) = &mut self.spare {
+                spare.fold(ActorId(self.lane), word);
+            }
         }
     }
 }
@@ -360,7 +434,7 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
 /// This is faster because the hash does not depend on the previous digest value, so the processor
 /// need not wait for that value.
 #[inline(always)]
-fn event_word(event: &Event) -> u64 {
+pub(crate) fn event_word(event: &Event) -> u64 {
     let product = u128::from(event.time.0 ^ 0xA076_1D64_78BD_642F)
         * u128::from(event.id.0 ^ 0xE703_7ED1_A0B4_28DB);
     let what = u64::from(event.target.0) << 32 | u64::from(event.payload);

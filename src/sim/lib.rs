@@ -40,13 +40,16 @@ pub mod queue;
 pub mod shared;
 pub mod trace;
 
+mod cloning;
 mod disk_access;
 mod lookahead;
 mod ports;
 mod sharing;
 mod shuffle;
+mod spare_actors;
 mod world;
 
+pub use cloning::{Cloner, Handle};
 pub use hosts::context::{Adapter, HostContext};
 pub use hosts::event::{
     DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ObservedPacket,
@@ -63,4 +66,4 @@ pub use hosts::system::{
 };
 pub use ports::{Addressees, Subscription, Topic, TopicReader};
 pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
-pub use world::{HostSpec, World};
+pub use world::{HostSpec, SharedValue, World};

@@ -27,7 +27,7 @@ pub enum Addressees {
 pub type TopicReader = fn(&[u8]) -> Addressees;
 
 /// The subscriptions on one port of one subnet.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Listeners {
     topics: NameInterner,
     /// The first subscriber to each topic, as a host index and a kind of subscription. Indexed by
@@ -46,7 +46,7 @@ struct Listeners {
 }
 
 /// The topic readers and broadcast subscriptions of all ports.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ports {
     readers: Vec<(u16, TopicReader)>,
     /// The ports that have subscriptions, indexed by subnet.

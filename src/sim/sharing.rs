@@ -191,7 +191,7 @@ impl World {
 
 /// The virtual addresses that another host has taken over, with the interfaces that still have them
 /// configured.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct DisplacedAddresses(Vec<(Ipv4Addr, InterfaceId)>);
 
 /// Addresses.

@@ -21,6 +21,8 @@ use super::kernel::Kernel;
 use super::kind;
 use super::ports::{Ports, Sniffer, TopicReader};
 use super::shared::SharedBus;
+use crate::cloning::{Cloner, Handle};
+use crate::disk::WriteLog;
 use crate::hosts::context::{Adapter, HostContext};
 use crate::hosts::event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
 use crate::hosts::hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
@@ -32,13 +34,14 @@ use crate::net::{
     PacketHeader, StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError,
     Transport, reset_for_unknown_stream,
 };
+use dyn_clone::DynClone;
 use std::any::{Any, TypeId};
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
-    ActorId, Event, RngFactory, Scheduler, SimTime, SortedMap, SortedSet, SpareOutbox, TimerPhase,
-    prefetch, prefetch_all, reserve_in_large_pages,
+    ActorId, CoverageRecorder, Event, RngFactory, Scheduler, SimTime, SortedMap, SortedSet,
+    SpareOutbox, TimerPhase, prefetch, prefetch_all, reserve_in_large_pages,
 };
 
 /// A placeholder that is used as the sending service's index when a notice does not come from a
@@ -60,13 +63,26 @@ pub struct HostSpec {
 ///
 /// Each type has its own queue, so that sending a notice does not allocate once the queue has
 /// grown.
-type NoticeQueue<T> = VecDeque<(PrivateKey, T)>;
+struct NoticeQueue<T>(VecDeque<T>);
 
-/// A private marker type in the elements of a [`NoticeQueue`].
-///
-/// Notice queues are stored with the values that services share, which are looked up by type. The
-/// marker ensures that no service can use the same type as a queue.
-struct PrivateKey;
+impl<T> Default for NoticeQueue<T> {
+    fn default() -> Self {
+        NoticeQueue(VecDeque::new())
+    }
+}
+
+impl<T> Clone for NoticeQueue<T> {
+    fn clone(&self) -> Self {
+        assert!(self.0.is_empty(), "a world is cloned only between events");
+        NoticeQueue::default()
+    }
+}
+
+/// A value that the services of a world share. A copy of the world gets a clone, so the value must
+/// not contain a [`Handle`].
+pub trait SharedValue: Any + DynClone + Send {}
+impl<T: Any + Clone + Send> SharedValue for T {}
+dyn_clone::clone_trait_object!(SharedValue);
 
 /// A notification to be processed after the current service callback returns.
 #[derive(Debug)]
@@ -118,7 +134,9 @@ pub struct World {
     /// Whether [`World::deliver_pending`] is running.
     is_delivering: bool,
     /// State shared between services, with one value per type.
-    shared: Vec<(TypeId, Box<dyn Any>)>,
+    shared: Vec<(TypeId, Box<dyn SharedValue>)>,
+    /// The writes to all disks, while they are being watched.
+    pub(super) write_log: Option<WriteLog>,
     pub(super) tcp_out: SpareOutbox<StreamOutput>,
     /// A reusable buffer for the hosts that subscribe to the broadcast being delivered.
     woken: Vec<u32>,
@@ -150,12 +168,66 @@ impl World {
             deferred_controls: Vec::new(),
             is_delivering: false,
             shared: Vec::new(),
+            write_log: None,
             tcp_out: SpareOutbox::default(),
             woken: Vec::new(),
             wake_ups: 0,
             upcoming: Cell::default(),
             payload: None,
         }
+    }
+
+    /// Returns an independent copy of the world, without its packet capture and its record of disk
+    /// writes. Check [`Cloner::has_rebound_all`] before the copy is used.
+    ///
+    /// Returns `None` if a service [cannot be cloned](Service::try_clone), or if [`World::events`]
+    /// has not been cleared.
+    pub fn try_clone(&self, cloner: &mut Cloner) -> Option<World> {
+        assert!(self.pending.is_empty(), "a world is cloned only between events");
+        if !self.events.is_empty() {
+            return None;
+        }
+        let mut hosts = Vec::with_capacity(self.hosts.len());
+        for host in &self.hosts {
+            hosts.push(host.try_clone(cloner)?);
+        }
+        let mut copy = World {
+            net: self.net.clone(),
+            events: HostEvents::default(),
+            called_hosts: self.called_hosts.clone(),
+            halt: self.halt.clone(),
+            hosts,
+            buses: self.buses.clone(),
+            rng_factory: cloner.rng_factory.clone(),
+            timer_phases: self.timer_phases.clone(),
+            unaddressed: self.unaddressed.clone(),
+            ports: self.ports.clone(),
+            pending: VecDeque::new(),
+            deferred_controls: self.deferred_controls.clone(),
+            shared: self.shared.clone(),
+            write_log: None,
+            tcp_out: SpareOutbox::default(),
+            woken: Vec::new(),
+            upcoming: Cell::default(),
+            payload: None,
+            ..*self
+        };
+        copy.net.rebind(cloner);
+        for attached in &mut copy.buses {
+            attached.bus.rebind(cloner);
+        }
+        if let Some(recorder) = self.shared::<CoverageRecorder>() {
+            *copy.shared_mut() = recorder.detached();
+        }
+        Some(copy)
+    }
+
+    /// Returns the number of values that refer to this world's disks, random numbers or coverage.
+    pub(crate) fn handle_count(&self) -> usize {
+        let mut count = self.rng_factory.handle_count();
+        count += self.shared().map_or(0, CoverageRecorder::handle_count);
+        self.for_each_disk(|_, disk| count += disk.handle_count());
+        count
     }
 
     /// Registers `reader` to determine which hosts receive broadcasts to `port`.
@@ -257,19 +329,21 @@ impl World {
 
     /// Returns the shared value of type `T`, if one has been created.
     pub fn shared<T: Any>(&self) -> Option<&T> {
-        self.shared.iter().find(|(type_id, _)| *type_id == TypeId::of::<T>())?.1.downcast_ref()
+        let (_, value) = self.shared.iter().find(|(type_id, _)| *type_id == TypeId::of::<T>())?;
+        <dyn Any>::downcast_ref(&**value)
     }
 
     /// Returns the shared value of type `T`, creating a default one if necessary.
     #[inline]
-    pub fn shared_mut<T: Any + Default>(&mut self) -> &mut T {
+    pub fn shared_mut<T: SharedValue + Default>(&mut self) -> &mut T {
         let kind = TypeId::of::<T>();
         let index =
             self.shared.iter().position(|(type_id, _)| *type_id == kind).unwrap_or_else(|| {
                 self.shared.push((kind, Box::<T>::default()));
                 self.shared.len() - 1
             });
-        self.shared[index].1.downcast_mut().expect("each value is filed under the ID of its type")
+        let value: &mut dyn Any = &mut *self.shared[index].1;
+        value.downcast_mut().expect("each value is filed under the ID of its type")
     }
 
     pub(super) fn emit(&mut self, h: usize, what: HostEventKind<'static>, sched: &Kernel) {
@@ -372,11 +446,11 @@ impl World {
     }
 
     /// Queues a notice for all services of host `h` except the one at index `from`.
-    pub(super) fn queue_notice<T: Any>(&mut self, h: usize, from: usize, notice: T) {
-        self.shared_mut::<NoticeQueue<T>>().push_back((PrivateKey, notice));
+    pub(super) fn queue_notice<T: Any + Send>(&mut self, h: usize, from: usize, notice: T) {
+        self.shared_mut::<NoticeQueue<T>>().0.push_back(notice);
         let deliver = |world: &mut World, h, from, sched: &mut Kernel| {
-            let oldest = world.shared_mut::<NoticeQueue<T>>().pop_front();
-            let (_, notice) = oldest.expect("each pending notice is in the queue of its type");
+            let oldest = world.shared_mut::<NoticeQueue<T>>().0.pop_front();
+            let notice = oldest.expect("each pending notice is in the queue of its type");
             world.deliver_notice(h, from, &notice, sched);
         };
         self.pending.push_back((h, PendingNotification::Notice { from, deliver }));

@@ -6,7 +6,7 @@ use serde::Serialize;
 use std::sync::Arc;
 use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime};
-use winstorm_explore::{Diagnosis, NameHistory, RunOptions, run, state};
+use winstorm_explore::{Diagnosis, NameHistory, RunOptions, Snapshots, TrialRunner, run, state};
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_report::data;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, StateTable};
@@ -52,6 +52,7 @@ pub(crate) fn tables(
     name: &str,
     at: SimTime,
     filter: &str,
+    snapshots: &Snapshots,
     client: &dyn Client,
 ) -> Answer<Tables> {
     let host = plan.host(name).ok_or(format!("the scenario has no host `{name}`"))?;
@@ -65,6 +66,7 @@ pub(crate) fn tables(
             registry = registry_values(plan, host, world);
         }),
         progress: Some(&mut |_| !client.is_gone()),
+        resumes_from: Some(snapshots),
         skips_evaluation: true,
         ..RunOptions::default()
     };
@@ -140,10 +142,9 @@ pub(crate) fn why(
     plan: &Arc<Plan>,
     result: &RunResult,
     failure: &ExpectationResult,
-    client: &dyn Client,
+    runner: &TrialRunner<'_>,
 ) -> Answer<data::Explanation> {
-    let stopped = || client.is_gone();
     let diagnosis =
-        Diagnosis::new(plan, result, failure, &stopped).ok_or("this expectation has not failed")?;
+        Diagnosis::new(plan, result, failure, runner).ok_or("this expectation has not failed")?;
     Ok(data::explanation(result, &diagnosis.why()?))
 }

@@ -12,8 +12,8 @@ use ts_rs::TS;
 use winstorm_base::SortedSet;
 use winstorm_base::figures::{grouped, pluralize};
 use winstorm_explore::{
-    Search, SearchError, SearchOptions, ShrinkError, ShrinkOptions, SweepOptions, TriedChange,
-    begin_sweep, in_order,
+    Search, SearchError, SearchOptions, ShrinkError, ShrinkOptions, SweepOptions, TrialRunner,
+    TriedChange, begin_sweep,
 };
 use winstorm_report::data::{SweepChart, sweep_charts};
 use winstorm_report::{OutcomeKind, SearchReport};
@@ -107,7 +107,7 @@ pub(crate) fn sweep(
 pub(crate) fn search(
     loaded: &SweepPlan,
     only_single_points: bool,
-    threads: usize,
+    runner: &TrialRunner<'_>,
     client: &dyn Client,
 ) -> Answer<Vec<String>> {
     let options = SearchOptions {
@@ -116,9 +116,9 @@ pub(crate) fn search(
         is_exhaustive: false,
         only_single_points,
         outage: SearchOptions::OUTAGE,
+        runs_to_end: false,
     };
-    let stopped = || client.is_gone();
-    let search = Search::prepare(loaded, options, &stopped).inspect_err(|error| {
+    let search = Search::prepare(loaded, options, runner).inspect_err(|error| {
         if let SearchError::FailsAlready { reproduction, text, .. } = error {
             let details = vec![reproduction.detail.clone()];
             let open = Variation::Text { text: text.clone() };
@@ -135,9 +135,9 @@ pub(crate) fn search(
     let jobs = report.jobs();
     let mut sent = SortedSet::new();
     let mut error = None;
-    let work = |job| (!stopped()).then(|| search.run_job(job, &stopped));
-    in_order(threads, jobs, work, |job, outcome| {
-        match outcome.and_then(|results| results.map_err(|why| why.to_string())) {
+    let work = |job| Some(search.run_job(job, runner));
+    runner.in_order(jobs, work, |job, outcome| {
+        match outcome.unwrap_or_else(|panic| Err(panic.into())) {
             Ok(results) => report.add(job, results),
             Err(why) => {
                 error = Some(why);
@@ -154,7 +154,7 @@ pub(crate) fn search(
     if let Some(error) = error {
         return Err(error.into());
     }
-    Ok([report.statements(), report.single_point_notes(), report.outline.notes].concat())
+    Ok([report.statements(), report.single_point_notes(), report.notes()].concat())
 }
 
 /// Sends the reproductions in `report` whose file names are not yet in `sent`, and adds the names.

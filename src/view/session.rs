@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
-use winstorm_explore::{RunOptions, catch_panic, flattened};
+use winstorm_explore::{RunOptions, Snapshots, TrialRunner, catch_panic, flattened};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_report::data;
 use winstorm_scenario::metrics::{Note, RunResult};
@@ -25,6 +25,10 @@ use winstorm_sim::HostId;
 
 /// The number of recent runs that are kept.
 const RUNS_KEPT: usize = 6;
+/// The number of faults that can be added one by one before a run starts from time zero again.
+const SPARE_FAULTS: u32 = 8;
+/// The largest number of snapshots of a run.
+const SNAPSHOTS_MAX: usize = 20;
 /// The maximum number of state changes in the lanes of the timeline, and again in all other lanes.
 const SPANS_MAX: usize = 400_000;
 /// The real time between two progress reports of a run.
@@ -52,6 +56,9 @@ pub struct Session {
     options: SessionOptions,
     /// The most recently used runs, latest first.
     runs: Mutex<Vec<Arc<Run>>>,
+    /// The snapshots of the run that was executed last. They also serve any other run for as long
+    /// as that is the same.
+    snapshots: Mutex<Arc<Snapshots>>,
 }
 
 /// A version of a scenario, which identifies a run.
@@ -109,6 +116,7 @@ impl Session {
             folder: options.file.clone().map(Folder::of),
             options,
             runs: Mutex::default(),
+            snapshots: Mutex::default(),
         }
     }
 
@@ -131,6 +139,10 @@ impl Session {
 
     fn answer(&self, request: Request, client: &dyn Client) -> Answer<Reply> {
         let run = |source: Source| self.run(source, client);
+        let stopped = || client.is_gone();
+        let runner = |plan: &Plan| -> Answer<TrialRunner<'_>> {
+            Ok(TrialRunner::new(self.threads(plan)?, &stopped).with_memory(self.options.memory))
+        };
         match request {
             Request::Start {} => Ok(Reply::Start(Launch {
                 file: self.folder.as_ref().map(Folder::first_name),
@@ -198,7 +210,8 @@ impl Session {
             }
             Request::Tables { source, host, at, filter } => {
                 let run = run(source)?;
-                inspect::tables(&run.plan, &host, run.time(at), &filter, client).map(Reply::Tables)
+                inspect::tables(&run.plan, &host, run.time(at), &filter, &self.snapshots(), client)
+                    .map(Reply::Tables)
             }
             Request::History { source, name } => {
                 inspect::history(&run(source)?.plan, &name, client).map(Reply::History)
@@ -219,12 +232,12 @@ impl Session {
                     .expectations
                     .get(expectation)
                     .ok_or("the run has no such expectation")?;
-                inspect::why(plan, result, failure, client).map(Reply::Why)
+                inspect::why(plan, result, failure, &runner(plan)?).map(Reply::Why)
             }
             Request::WhyLookup { source, host, at, name } => {
                 let Run { plan, result, .. } = &*run(source)?;
                 let failure = lookups::as_failure(plan, result, HostId(host), at, &name)?;
-                inspect::why(plan, result, &failure, client).map(Reply::WhyLookup)
+                inspect::why(plan, result, &failure, &runner(plan)?).map(Reply::WhyLookup)
             }
             Request::Sweep { source, seeds, vary } => {
                 let varied = Vec::from_iter(vary);
@@ -235,7 +248,7 @@ impl Session {
             }
             Request::Search { source, only_single_points } => {
                 let loaded = self.load(&source, &[])?;
-                jobs::search(&loaded, only_single_points, self.threads(&loaded.plan)?, client)
+                jobs::search(&loaded, only_single_points, &runner(&loaded.plan)?, client)
                     .map(Reply::Search)
             }
             Request::Shrink { source } => {
@@ -347,7 +360,11 @@ impl Session {
             last_interval = interval;
             !client.is_gone()
         };
+        let earlier = self.snapshots();
+        let mut snapshots = self.snapshots_for(&plan);
         let options = RunOptions {
+            resumes_from: Some(&earlier),
+            snapshots: Some(&mut snapshots),
             lanes: true,
             details: true,
             progress: Some(&mut progress),
@@ -356,7 +373,21 @@ impl Session {
         let result = winstorm_explore::run(&source.name, &plan, options)?;
         // A cancelled run returns a partial result, which must not be cached.
         ensure_wanted(client)?;
+        *self.snapshots.lock().expect("the value is only replaced") = Arc::new(snapshots);
         Ok(Run { source, plan, result })
+    }
+
+    fn snapshots(&self) -> Arc<Snapshots> {
+        self.snapshots.lock().expect("the value is only replaced").clone()
+    }
+
+    /// Asks for evenly spaced snapshots of a run of `plan`, and for one before the fault that was
+    /// added last, where the user is most likely to look.
+    fn snapshots_for(&self, plan: &Plan) -> Snapshots {
+        let count = Snapshots::count_max(plan, self.options.memory).min(SNAPSHOTS_MAX);
+        let spaced = (1..count as u64).map(|nth| SimTime(plan.duration.0 / count as u64 * nth));
+        let times = spaced.chain(Snapshots::fault_times(plan, plan.seed)).take(count);
+        Snapshots::at(times, SPARE_FAULTS)
     }
 }
 

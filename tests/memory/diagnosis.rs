@@ -2,7 +2,7 @@
 
 use crate::counting::{allocations, live, take_peak};
 use crate::{exclusive, lab};
-use winstorm_explore::{Diagnosis, RunOptions, run};
+use winstorm_explore::{Diagnosis, RunOptions, TrialRunner, run};
 
 #[test]
 fn the_explanation_of_a_large_run_costs_little_more_than_one_replay() {
@@ -17,7 +17,8 @@ fn the_explanation_of_a_large_run_costs_little_more_than_one_replay() {
 
     let start = (start.0, allocations());
     let failure = result.first_failure().expect("the limit is exceeded");
-    let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has failed");
     let why = diagnosis.quick().why().expect("the run can be repeated");
     let (bytes, allocations) = cost_since(start);
     assert!(why.warnings.iter().any(|warning| warning.contains("not tried")), "{:?}", why.warnings);

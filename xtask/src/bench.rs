@@ -13,8 +13,8 @@ use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 use xshell::{Cmd, Shell, cmd};
 
-use self::Job::{Bench, Check, Report, Run, Sweep};
-use self::Source::{Exports, Generated, Resized, Shipped, Site};
+use self::Job::{Bench, Check, Report, Reruns, Run, Sweep, View};
+use self::Source::{Exports, Extended, Generated, GuessedSite, Outage, Resized, Shipped, Site};
 use crate::checkout::Checkout;
 use crate::process::{ANY_VERDICT, Cost, cost, side_by_side};
 use crate::scenarios::{MAIN_JOB, MILLION};
@@ -44,6 +44,12 @@ enum Source {
     Exports(&'static str),
     /// The import of a generated site with this many machines.
     Site(usize),
+    /// Like [`Site`], with the guesses of the import.
+    GuessedSite(usize),
+    /// Like [`Site`], with [`SITE_OUTAGE`] in place of the retirement plans.
+    Outage(usize),
+    /// The main job with further entries.
+    Extended(fn() -> String),
 }
 
 enum Job {
@@ -53,6 +59,10 @@ enum Job {
     Check(Source),
     /// A sweep with a range of seeds.
     Sweep(Source, &'static str),
+    /// A command that runs its scenario many times, with its options.
+    Reruns(&'static str, Source),
+    /// A question that `xtask/measure/click.py` puts to the view.
+    View(&'static str, Source),
     /// A program in `benches`, with its arguments.
     Bench(&'static str, &'static str),
 }
@@ -79,6 +89,63 @@ const WORKLOADS: &[(&str, Job)] = &[
     ("net", Bench("net", "--bench --hosts 1000 --datagrams 9000000")),
 ];
 
+/// The workloads of the commands that rerun. They are measured only on request, by name or as the
+/// group [`ALL_RERUNS`], because [`REFERENCE`] lacks most of these commands.
+const RERUNS: &[(&str, Job)] = &[
+    ("search-main", Reruns("search", Shipped(MAIN_JOB))),
+    ("search-site-500", Reruns("search", GuessedSite(500))),
+    ("search-site-5000", Reruns("search", GuessedSite(LARGE_SITE))),
+    ("search-cluster", Reruns("search", Shipped("scenarios/cluster/failover.toml"))),
+    ("onset", Reruns("why --onset", Extended(second_outage))),
+    (
+        "shrink-main",
+        Reruns("shrink --budget=30min --set=fault.1.power_cut=wins-*", Shipped(MAIN_JOB)),
+    ),
+    ("shrink-outage-500", Reruns("shrink --budget=2min", Outage(500))),
+    ("shrink-outage-5000", Reruns("shrink --budget=2min", Outage(LARGE_SITE))),
+    ("triggers", Run(Extended(six_triggers))),
+    ("why-overlap", Reruns("why", Extended(second_outage))),
+    ("why-outage-500", Reruns("why", Outage(500))),
+    ("why-outage-5000", Reruns("why", Outage(LARGE_SITE))),
+    ("diff-overlap", Reruns("why --diff", Extended(second_outage))),
+    ("diff-outage-500", Reruns("why --diff", Outage(500))),
+    ("diff-outage-5000", Reruns("why --diff", Outage(LARGE_SITE))),
+    ("retire-500", Reruns("retire", GuessedSite(500))),
+    ("retire-5000", Reruns("retire", GuessedSite(LARGE_SITE))),
+    ("plans-500", Sweep(GuessedSite(500), "1")),
+    ("click-5000", View("click", Outage(LARGE_SITE))),
+    ("tables-5000", View("tables", Outage(LARGE_SITE))),
+];
+const ALL_RERUNS: &str = "reruns";
+
+/// An outage of both WINS servers of a site, and an expectation that it fails.
+const SITE_OUTAGE: &str = "
+[[fault]]
+at = '04:00'
+lasts = '30min'
+power_cut = 'wins-*'
+
+[[expect]]
+always = 'lookups succeed'
+lookup_success = { at_least = '99%', window = '10min' }
+from = '03:00'
+";
+
+/// Returns an outage of the main job's secondary, which overlaps that of the primary with seed 1.
+fn second_outage() -> String {
+    "[[fault]]\nlabel = 'second outage'\nbetween = '08:00..11:00'\nlasts = '30min'\npower_cut = 'wins-b'\n".into()
+}
+
+fn six_triggers() -> String {
+    scaled::each(6, |index| {
+        let hour = 12 + 2 * index;
+        format!(
+            "[[fault]]\nat = '{hour}h'\nwhen.message = {{ kind = 'map request', from = 'wins-a' }}\n\
+             lasts = '30s'\npower_cut = 'wins-b'\n"
+        )
+    })
+}
+
 /// The swarm that is run without its injected bugs.
 const CLUSTER_SWARM: &str = "scenarios/swarms/cluster.toml";
 
@@ -97,7 +164,10 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
         "|---".repeat(6),
     );
     print!("{table}");
-    for (name, job) in WORKLOADS.iter().filter(|(name, _)| only.is_empty() || only.contains(name)) {
+    let usual = WORKLOADS.iter().filter(|(name, _)| only.is_empty() || only.contains(name));
+    let reruns =
+        RERUNS.iter().filter(|(name, _)| only.contains(&ALL_RERUNS) || only.contains(name));
+    for (name, job) in usual.chain(reruns) {
         let is_large_site = matches!(job, Run(Site(LARGE_SITE)) | Sweep(Site(LARGE_SITE), _));
         let rows = if is_large_site && commit == REFERENCE {
             measure_alone(name, job, &builds[1])
@@ -125,7 +195,8 @@ fn parse<'a>(options: &[&'a str]) -> Result<(&'a str, Vec<&'a str>)> {
         ["--only", names] => names.split(',').collect(),
         _ => bail!("{}", crate::USAGE),
     };
-    let known = Vec::from_iter(WORKLOADS.iter().map(|&(name, _)| name));
+    let known =
+        Vec::from_iter(WORKLOADS.iter().chain(RERUNS).map(|&(name, _)| name).chain([ALL_RERUNS]));
     for name in &only {
         ensure!(known.contains(name), "unknown workload `{name}`; use {}", known.join(", "));
     }
@@ -174,8 +245,13 @@ fn compare(name: &str, job: &Job, builds: &[Build<'_>; 2]) -> Result<String> {
 }
 
 /// Returns the processor time of a command. The kernel benchmark also runs other libraries, so its
-/// time is what winstorm would take for a million events of each model.
+/// time is what winstorm would take for a million events of each model. For the view, it is the time
+/// of one request.
 fn own_seconds(cost: &Cost) -> f64 {
+    let report = serde_json::from_str::<Value>(&cost.stdout).unwrap_or_default();
+    if let Some(seconds) = report["seconds"].as_f64() {
+        return seconds;
+    }
     let nanos = cost.stdout.lines().filter_map(|line| {
         line.strip_prefix("  winstorm ")?.split_once("ns/event")?.0.trim().parse::<f64>().ok()
     });
@@ -249,6 +325,16 @@ impl<'a> Build<'a> {
                 arguments.push(self.folder.join("report").display().to_string());
                 (arguments, source)
             }
+            Reruns(command, source) => (self.rerun_arguments(command)?, source),
+            View(question, source) => {
+                let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("measure/click.py");
+                let arguments =
+                    [script, self.winstorm.clone(), question.into(), self.scenario(source)?];
+                return Ok((
+                    "python3".into(),
+                    arguments.map(|word| word.display().to_string()).into(),
+                ));
+            }
             Check(source) => (words("check"), source),
             Sweep(source, seeds) => {
                 let mut arguments = words(&format!("sweep --seeds {seeds} --jobs 1 --out"));
@@ -266,6 +352,30 @@ impl<'a> Build<'a> {
         Ok((self.winstorm.clone(), arguments))
     }
 
+    /// Returns the words of `command` as this build spells them, with a place for its output.
+    fn rerun_arguments(&self, command: &str) -> Result<Vec<String>> {
+        let winstorm = &self.winstorm;
+        let has_new_names =
+            cmd!(self.sh, "{winstorm} why --help").quiet().read()?.contains("--onset");
+        let command = match command {
+            "why --onset" if !has_new_names => "when",
+            "why --diff" if !has_new_names => "diff",
+            "search" => "search --format=json",
+            command => command,
+        };
+        let mut arguments = Vec::from_iter(command.split(' ').map(String::from));
+        match &*arguments[0] {
+            "search" | "retire" => {
+                arguments.push(format!("--out={}", self.folder.join("sweep").display()))
+            }
+            "shrink" => {
+                arguments.push(format!("--out={}", self.folder.join("shrunk.toml").display()))
+            }
+            _ => {}
+        }
+        Ok(arguments)
+    }
+
     fn cmd(&self, (program, arguments): &(PathBuf, Vec<String>)) -> Cmd<'a> {
         self.sh.cmd(program).args(arguments)
     }
@@ -276,13 +386,14 @@ impl<'a> Build<'a> {
             Shipped(path) => return Ok(path.into()),
             Resized(path, from, to) => self.sh.read_file(path)?.replace(from, to),
             Generated(generate, size) => generate(size),
-            Exports(folder) => self.import(Path::new(folder))?,
-            Site(machines) => {
-                let folder = self.folder.join("site");
-                for (name, text) in scaled::site(machines) {
-                    self.sh.write_file(folder.join(name), text)?;
-                }
-                self.import(&folder)?
+            Extended(entries) => self.sh.read_file(MAIN_JOB)? + &entries(),
+            Exports(folder) => without_guesses(&self.import(Path::new(folder))?),
+            Site(machines) => without_guesses(&self.import_site(machines)?),
+            GuessedSite(machines) => self.import_site(machines)?,
+            Outage(machines) => {
+                let site = self.import_site(machines)?;
+                let (network, _) = site.split_once(GUESS).context("the import has no guesses")?;
+                network.to_string() + SITE_OUTAGE
             }
         };
         let path = self.folder.join("scenario.toml");
@@ -290,19 +401,28 @@ impl<'a> Build<'a> {
         Ok(path)
     }
 
-    /// Imports the files in `folder`. The scenario is returned without its guesses, because the runs
-    /// that test them have no counterpart in older commits.
-    fn import(&self, folder: &Path) -> Result<String> {
-        let (winstorm, files) = (&self.winstorm, self.sh.read_dir(folder)?);
-        let text = cmd!(self.sh, "{winstorm} import {files...}").quiet().ignore_stderr().read()?;
-        let is_kept = |paragraph: &&str| !paragraph.lines().any(|line| line == "[[impact.guess]]");
-        Ok(Vec::from_iter(text.split("\n\n").filter(is_kept)).join("\n\n"))
+    fn import_site(&self, machines: usize) -> Result<String> {
+        let folder = self.folder.join("site");
+        for (name, text) in scaled::site(machines) {
+            self.sh.write_file(folder.join(name), text)?;
+        }
+        self.import(&folder)
     }
 
-    /// Returns the number of events in the latest execution of `job`, if it simulates anything.
+    fn import(&self, folder: &Path) -> Result<String> {
+        let (winstorm, files) = (&self.winstorm, self.sh.read_dir(folder)?);
+        Ok(cmd!(self.sh, "{winstorm} import {files...}").quiet().ignore_stderr().read()?)
+    }
+
+    /// Returns the number of events in the latest execution of `job`, if it reports them. For a
+    /// search, returns the number of faults tried instead.
     fn events(&self, job: &Job, cost: &Cost) -> Result<Option<u64>> {
         let rows = match job {
-            Check(_) | Bench(..) => return Ok(None),
+            Reruns("search", _) => {
+                let summary: Value = serde_json::from_str(&cost.stdout)?;
+                return Ok(summary["single_faults"]["tried"].as_u64());
+            }
+            Check(_) | Bench(..) | Reruns(..) | View(..) => return Ok(None),
             Run(_) | Report(_) => vec![serde_json::from_str::<Value>(&cost.stdout)?],
             Sweep(..) => {
                 let text = self.sh.read_file(self.folder.join("sweep/rows.jsonl"))?;
@@ -313,6 +433,16 @@ impl<'a> Build<'a> {
         ensure!(events > 0, "the output has no events");
         Ok(Some(events))
     }
+}
+
+/// The header of a guess in an imported scenario. The retirement plans follow the guesses.
+const GUESS: &str = "[[impact.guess]]";
+
+/// Removes the guesses of an import, because the runs that test them have no counterpart in
+/// [`REFERENCE`].
+fn without_guesses(text: &str) -> String {
+    let is_kept = |paragraph: &&str| !paragraph.lines().any(|line| line == GUESS);
+    Vec::from_iter(text.split("\n\n").filter(is_kept)).join("\n\n")
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ pub(crate) enum Output {
     Synchronized(WallTime),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Node {
     config: Config,
     next_poll: SimTime,

@@ -4,7 +4,7 @@ use crate::machine::{Config, Node, Output, PORT};
 use std::net::SocketAddrV4;
 use winstorm::machine::{Machine, Now, Outbox, SimTime, WallTime};
 use winstorm::sim::{
-    CpuWork, HostContext, PacketHeader, ProtocolEvent, Received, Service, StopKind,
+    Cloner, CpuWork, HostContext, PacketHeader, ProtocolEvent, Received, Service, StopKind,
 };
 
 /// The event that a client emits when it has learned the time.
@@ -13,7 +13,7 @@ pub(crate) struct Synchronized(pub WallTime);
 
 impl ProtocolEvent for Synchronized {}
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct TimeService {
     pub config: Config,
     /// The state in memory; `None` while the host is down.
@@ -52,6 +52,10 @@ impl TimeService {
 }
 
 impl Service for TimeService {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == PORT
     }

@@ -11,7 +11,7 @@ use winstorm_base::{RngFactory, SimTime, SuspendedRngStream, earliest};
 use winstorm_wire::NetbiosName;
 
 /// State shared by all browsers of a host.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Computer {
     pub config: Arc<BrowserConfig>,
     /// The computer name, with suffix `<00>`.
@@ -88,7 +88,7 @@ pub(crate) enum Candidacy {
 }
 
 /// The election state of a browser.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct ElectionState {
     pub candidacy: Candidacy,
     /// Whether this browser won the last election that it took part in.
@@ -108,7 +108,7 @@ pub(crate) struct ElectionState {
 }
 
 /// The state of nmbd's main loop.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct NmbdLoop {
     /// The start of the current wait.
     pub waits_since: SimTime,
@@ -172,7 +172,7 @@ pub(crate) struct ScheduledFetch {
 }
 
 /// The purpose of an outstanding request to NetBT or to a session.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Pending {
     /// A lookup of the server's address, after which the fetch starts.
     Address(Fetch),
@@ -218,7 +218,7 @@ pub(crate) struct KnownBrowser {
 }
 
 /// The browser of one adapter (Q133241).
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Endpoint {
     /// The cluster network names that are announced on this adapter, with suffix `<00>`.
     pub virtual_names: Box<[NetbiosName]>,

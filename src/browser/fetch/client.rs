@@ -12,7 +12,7 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// Chosen to allow about 150,000 entries.
 const CALLS_MAX: u8 = 64;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ListClient {
     pub(super) fetch: FetchRequest,
     /// Whether the fetch has finished and the session is available for another.

@@ -37,13 +37,13 @@ const ANSWERS_MAX: usize = 1 << 18;
 
 type SessionOutbox = Outbox<SessionOutput>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum SessionSide {
     Client(Box<ListClient>),
     Server(ListServer),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct ListSession {
     side: SessionSide,
     /// Received bytes that do not yet form a complete packet.
@@ -52,7 +52,7 @@ struct ListSession {
 }
 
 /// All client and server sessions of a host.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ListSessions {
     profile: SessionProfile,
     computer: NetbiosName,

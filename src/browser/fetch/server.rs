@@ -10,7 +10,7 @@ use winstorm_wire::Suffix;
 /// The user ID and tree ID given to every client.
 const FIXED_ID: u16 = 0x0800;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ListServer {
     pub(super) adapter: u8,
     /// The client's maximum message size in bytes, or `None` before session setup.

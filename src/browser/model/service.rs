@@ -37,8 +37,8 @@ use winstorm_registry::KeyPath;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{InterfaceId, PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    HostContext, HostEventKind, HostId, HostNotice, HostState, LogEntry, Received, Service,
-    ServiceProcess, StopKind, Subscription, World,
+    Cloner, Handle, HostContext, HostEventKind, HostId, HostNotice, HostState, LogEntry, Received,
+    Service, ServiceProcess, StopKind, Subscription, World,
 };
 use winstorm_wire::name_calls::NameReply;
 use winstorm_wire::name_notices::{
@@ -49,7 +49,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The name of the Computer Browser service in the service control manager.
 pub(super) const SERVICE: &str = "Browser";
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct BrowserService {
     plan: Arc<BrowserPlan>,
     /// The host's name in the scenario.
@@ -72,7 +72,7 @@ pub(super) struct BrowserService {
 }
 
 /// A cluster address that the host holds.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct VirtualAddress {
     /// The number by which notices refer to the address.
     number: u16,
@@ -82,7 +82,7 @@ struct VirtualAddress {
 }
 
 /// An adapter that the state machine is bound to.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct BoundAdapter {
     interface: InterfaceId,
     subnet: SubnetId,
@@ -398,6 +398,14 @@ fn listen(on: SubnetId, topic: NetbiosName, wants: bool, cx: &mut HostContext<'_
 }
 
 impl Service for BrowserService {
+    fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<dyn Service>> {
+        let mut copy = self.clone();
+        if let Some(machine) = &mut copy.machine {
+            machine.rng_factory_mut().rebind(cloner);
+        }
+        Some(Box::new(copy))
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == PORT
     }

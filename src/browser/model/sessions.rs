@@ -8,7 +8,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_sim::HostContext;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
 
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct SessionStreams {
     /// The streams that the browser opened to fetch lists, one per remote browser.
     own: Vec<OwnStream>,
@@ -17,7 +17,7 @@ pub(super) struct SessionStreams {
 }
 
 /// The two IDs of a stream that the browser opened.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct OwnStream {
     /// The ID that the state machine chose.
     stream: u32,

@@ -21,7 +21,7 @@ const SECOND: SimDuration = SimDuration::from_secs(1);
 
 /// The state that decides whether broadcasts from other hosts wake the browser on one adapter. The
 /// number of wake-ups per second is limited.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct Sniffing {
     pub is_wanted: bool,
     /// The end of the second in which the browser was last woken.

@@ -28,13 +28,13 @@ pub(crate) fn main(
     format: SummaryFormat,
     verbose: bool,
 ) -> Result<Exit, Exit> {
-    let other = match arguments.with {
+    let chosen = match arguments.with {
         Some(seed) if seed == failed.result.seed => {
             return Err(usage_error!(
                 "--with {seed}: this is the seed of the failing run; choose another seed"
             ));
         }
-        Some(seed) => ComparisonRun::Seed(seed),
+        Some(seed) => Some(ComparisonRun::Seed(seed)),
         None if !arguments.with_set.is_empty() => {
             if let Some(set) = seed_override(&arguments.with_set) {
                 return Err(usage_error!("--with-set {set}: use --with to compare two seeds"));
@@ -48,13 +48,23 @@ pub(crate) fn main(
             if expects_same(&failed.plan) && !expects_same(&other) {
                 return Err(usage_error!("--with-set removes the failed expectation `{title}`"));
             }
-            ComparisonRun::WithSettings(arguments.with_set.clone())
+            Some(ComparisonRun::WithSettings(arguments.with_set.clone()))
         }
-        None => failed.diagnose(|diagnosis| diagnosis.nearest())?.map_err(|tried| {
-            report_no_passing_run(tried, &failure_command("why", &failed.result, &failed.failure))
-        })?,
+        None => None,
     };
-    let divergence = failed.diagnose(|diagnosis| diagnosis.diff(other))?;
+    let outcome = failed.diagnose(|diagnosis| {
+        let other = match chosen {
+            Some(other) => Ok(other),
+            None => diagnosis.nearest()?,
+        };
+        match other {
+            Ok(other) => diagnosis.diff(other).map(Ok),
+            Err(tried) => Ok(Err(tried)),
+        }
+    })?;
+    let divergence = outcome.map_err(|tried| {
+        report_no_passing_run(tried, &failure_command("why", &failed.result, &failed.failure))
+    })?;
     match format {
         SummaryFormat::Text => {
             print_styled(&diff_text(&failed.result, &divergence, verbose, style()))?

@@ -3,11 +3,13 @@
 
 use crate::cli::exit::{Exit, progress_bar, report_fatal};
 use crate::cli::signals::Signals;
+use crate::cli::simulate::memory::available;
 use crate::cli::simulate::run_selection::RunSelection;
+use crate::cli::trials::{JobsOption, with_runner};
 use clap::Args;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_explore::{Diagnosis, DiagnosisError, RunOptions, run};
+use winstorm_explore::{Diagnosis, RunOptions, Snapshots, TrialError, run};
 use winstorm_report::{search_command, seed_sweep_command};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{Plan, Plugins};
@@ -24,6 +26,8 @@ pub(crate) struct FailureSelection {
     /// Investigate the failure whose name contains this text [default: the earliest failure].
     #[arg(long, value_name = "TEXT")]
     failure: Option<String>,
+    #[command(flatten)]
+    pub jobs: JobsOption,
 }
 
 /// A failed run, with the failure selected for investigation.
@@ -32,6 +36,8 @@ pub(crate) struct FailedRun {
     pub result: RunResult,
     pub failure: ExpectationResult,
     pub signals: Signals,
+    pub snapshots: Snapshots,
+    pub jobs: JobsOption,
 }
 
 impl FailureSelection {
@@ -42,7 +48,9 @@ impl FailureSelection {
         let signals = Signals::listen();
         let plan = chosen.load(plugins)?;
         chosen.note_unused_options();
-        let result = run_to_end(&chosen, &plan, &signals)?;
+        let mut snapshots =
+            Diagnosis::snapshots_for(&plan, chosen.seed.unwrap_or(plan.seed), available()?);
+        let result = run_to_end(&chosen, &plan, &signals, Some(&mut snapshots))?;
         chosen.check_digest(&plan, Some(&result))?;
         let Some(first) = result.first_failure() else {
             if result.verdict() == Verdict::Inconclusive {
@@ -74,7 +82,14 @@ impl FailureSelection {
                     "note: this is the earliest of {count} failures; select another with --failure TEXT"
                 );
             }
-            return Ok(FailedRun { failure: first.clone(), plan, result, signals });
+            return Ok(FailedRun {
+                failure: first.clone(),
+                plan,
+                result,
+                signals,
+                snapshots,
+                jobs: self.jobs,
+            });
         };
         let matching = failed().filter(|one| one.title().contains(words));
         let Some(failure) = matching.min_by_key(|one| one.title() != *words) else {
@@ -84,7 +99,14 @@ impl FailureSelection {
                 names.join(", ")
             ));
         };
-        Ok(FailedRun { failure: failure.clone(), plan, result, signals })
+        Ok(FailedRun {
+            failure: failure.clone(),
+            plan,
+            result,
+            signals,
+            snapshots,
+            jobs: self.jobs,
+        })
     }
 }
 
@@ -93,6 +115,7 @@ pub(crate) fn run_to_end(
     chosen: &RunSelection,
     plan: &Arc<Plan>,
     signals: &Signals,
+    snapshots: Option<&mut Snapshots>,
 ) -> Result<RunResult, Exit> {
     let bar = progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of simulated time");
     let mut progress = |at: SimTime| {
@@ -101,7 +124,7 @@ pub(crate) fn run_to_end(
     };
     let seed = chosen.seed;
     let progress = Some(&mut progress as _);
-    let options = RunOptions { seed, progress, ..RunOptions::default() };
+    let options = RunOptions { seed, progress, snapshots, ..RunOptions::default() };
     let result = signals.interruptible(|| run(&chosen.name(), plan, options));
     bar.finish_and_clear();
     let result = RunResult { overrides: chosen.overrides(), ..result.map_err(report_fatal)? };
@@ -114,13 +137,16 @@ impl FailedRun {
     /// error is converted to an exit code.
     pub(crate) fn diagnose<T>(
         &self,
-        question: impl FnOnce(&Diagnosis<'_>) -> Result<T, DiagnosisError>,
+        question: impl FnOnce(&Diagnosis<'_>) -> Result<T, TrialError>,
     ) -> Result<T, Exit> {
-        let stopped = || self.signals.received().is_some();
-        let diagnosis = Diagnosis::new(&self.plan, &self.result, &self.failure, &stopped)
-            .ok_or(Exit::Failed)?;
-        self.signals
-            .interruptible(|| question(&diagnosis))
-            .map_err(|error| self.signals.received().unwrap_or_else(|| report_fatal(error)))
+        if self.failure.violation.is_none() {
+            return Err(Exit::Failed);
+        }
+        with_runner(&self.signals, &self.plan, self.jobs, |runner| {
+            let diagnosis = Diagnosis::new(&self.plan, &self.result, &self.failure, runner);
+            question(
+                &diagnosis.expect("the failure has a violation").resuming_from(&self.snapshots),
+            )
+        })
     }
 }

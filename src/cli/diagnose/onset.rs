@@ -1,12 +1,12 @@
 //! `winstorm why --onset`: finds the time from which a failure was inevitable.
 
 use super::failure_selection::FailedRun;
-use crate::cli::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
+use crate::cli::exit::{Exit, print_json, print_styled, report_fatal, style};
 use crate::cli::files::open_output;
 use crate::cli::output::SummaryFormat;
-use crate::cli::simulate::memory::jobs;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
+use winstorm_explore::OnsetOptions;
 use winstorm_report::{when_files, when_json, when_text};
 
 #[derive(Args, Debug)]
@@ -21,6 +21,10 @@ pub(crate) struct OnsetArguments {
     #[arg(long, value_name = "N", requires = "onset")]
     #[arg(default_value_t = 30, value_parser = value_parser!(u32).range(2..=9999))]
     tries: u32,
+    /// Simulate every passing run to its end. By default, a run ends once the system has recovered,
+    /// which is faster but can miss a later failure.
+    #[arg(long, requires = "onset")]
+    run_to_end: bool,
     /// Write the failure rate by branch time to this folder, as a chart and as JSON.
     #[arg(long, value_name = "DIR", requires = "onset")]
     out: Option<PathBuf>,
@@ -32,17 +36,9 @@ pub(crate) fn main(
     format: SummaryFormat,
 ) -> Result<Exit, Exit> {
     let folder = open_output(arguments.out.as_deref(), &failed.plan)?;
-    let threads = jobs(failed.plan.memory(), None, arguments.tries.into())?;
-    let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} branch times, {eta} remaining");
-    let progress = |done: usize, all: usize| {
-        bar.set_length(all as u64);
-        bar.set_position(done as u64);
-    };
-    let curve = failed.diagnose(|diagnosis| {
-        diagnosis.when((arguments.moments, arguments.tries), threads, progress)
-    });
-    bar.finish_and_clear();
-    let curve = curve?;
+    let OnsetArguments { moments, tries, run_to_end, .. } = *arguments;
+    let options = OnsetOptions { moments, tries, runs_to_end: run_to_end };
+    let curve = failed.diagnose(|diagnosis| diagnosis.when(options))?;
     match format {
         SummaryFormat::Text => print_styled(&when_text(&failed.result, &curve, style()))?,
         SummaryFormat::Json => print_json(&when_json(&failed.result, &curve))?,

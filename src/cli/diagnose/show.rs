@@ -5,7 +5,7 @@ use crate::cli::output::SummaryFormat;
 use crate::cli::simulate::run_selection::{RunSelection, parse_time_option};
 use clap::Args;
 use winstorm_base::{SimTime, SortedSet};
-use winstorm_explore::{NameHistory, RunOptions, TraceLine, Tracer, run, state};
+use winstorm_explore::{NameHistory, RunOptions, Timetable, TraceLine, Tracer, run, state};
 use winstorm_report::{history_json, history_text, state_json, state_text};
 use winstorm_scenario::metrics::StateTable;
 use winstorm_scenario::{Plan, Plugins, nearest};
@@ -45,8 +45,8 @@ pub(crate) struct ShowArguments {
 struct FaultEnds(Vec<Option<SimTime>>);
 
 impl Tracer for FaultEnds {
-    fn begin(&mut self, _: &[String], faults: &[(SimTime, Option<SimTime>)]) {
-        self.0 = faults.iter().map(|&(_, end)| end).collect();
+    fn scheduled(&mut self, timetable: &Timetable<'_>) {
+        self.0 = timetable.faults.iter().map(|fault| fault.until).collect();
     }
 
     fn wants(&mut self, _: SimTime) -> bool {

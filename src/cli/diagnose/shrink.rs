@@ -4,7 +4,6 @@ use super::failure_selection::{CODES, FailureSelection};
 use crate::cli::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
 use crate::cli::files::{PathArgument, ensure_distinct, path_below};
 use crate::cli::simulate::stored::keep_modes;
-use crate::cli::trials::JobsOption;
 use clap::Args;
 use std::fs::File;
 use std::io::Write;
@@ -35,8 +34,6 @@ pub(crate) struct ShrinkArguments {
     /// Write every attempted change and its outcome to this file.
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
-    #[command(flatten)]
-    jobs: JobsOption,
 }
 
 /// The results of the search so far.
@@ -100,7 +97,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         write_results(arguments, original, &progress(), began.elapsed().as_secs_f64())
     };
 
-    let threads = arguments.jobs.threads(&failed.plan)?;
+    let threads = failed.jobs.threads(&failed.plan)?;
     let options = ShrinkOptions { threads, spent: &spent, log: &mut log, improved: &mut improved };
     let search = || shrink(&failed.plan, &failed.result, &failed.failure, options);
     let outcome = failed.signals.interruptible_with(search, || {

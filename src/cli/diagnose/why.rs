@@ -6,9 +6,11 @@ use crate::cli::exit::{Exit, print_json, print_styled, report_invalid_input, sty
 use crate::cli::output::SummaryFormat;
 use crate::cli::reference::metrics::recorded_metric;
 use crate::cli::signals::Signals;
+use crate::cli::simulate::memory::available;
 use clap::Args;
 use std::sync::Arc;
 use winstorm_base::figures::metric_value;
+use winstorm_explore::Diagnosis;
 use winstorm_language::document::quoted;
 use winstorm_report::{why_json, why_metric_text, why_text};
 use winstorm_scenario::Plugins;
@@ -80,7 +82,7 @@ fn explain_metric(plugins: &Plugins, arguments: &WhyArguments, name: &str) -> Re
     let signals = Signals::listen();
     let plan = chosen.load(plugins)?;
     chosen.note_unused_options();
-    let result = run_to_end(&chosen, &plan, &signals)?;
+    let result = run_to_end(&chosen, &plan, &signals, None)?;
     chosen.check_digest(&plan, Some(&result))?;
     let metric = recorded_metric(plugins, &result, name)?;
     let definition = result.catalogue.find(&metric.name).expect("a recorded metric is defined");
@@ -93,13 +95,21 @@ fn explain_metric(plugins: &Plugins, arguments: &WhyArguments, name: &str) -> Re
             quoted(&metric.name)
         );
         let plan = Arc::new(plan.with_overrides(&[expectation]).map_err(report_invalid_input)?);
-        let result = run_to_end(&chosen, &plan, &signals)?;
-        let failed = FailedRun { failure: result.expectations[0].clone(), plan, result, signals };
+        let mut snapshots = Diagnosis::snapshots_for(&plan, result.seed, available()?);
+        let result = run_to_end(&chosen, &plan, &signals, Some(&mut snapshots))?;
+        let failed = FailedRun {
+            failure: result.expectations[0].clone(),
+            plan,
+            result,
+            signals,
+            snapshots,
+            jobs: arguments.chosen.jobs,
+        };
         let mut why = failed.diagnose(|diagnosis| diagnosis.why())?;
         if !why.findings.fix.is_empty() {
             let fixed =
                 failed.plan.with_overrides(&why.findings.fix).map_err(report_invalid_input)?;
-            let after = run_to_end(&chosen, &Arc::new(fixed), &failed.signals)?;
+            let after = run_to_end(&chosen, &Arc::new(fixed), &failed.signals, None)?;
             why.findings.fix_effect = match after.metric(&metric.name) {
                 Some(new) => format!(
                     "the figure goes from {} to {}",

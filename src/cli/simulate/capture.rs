@@ -1,9 +1,8 @@
 //! `--pcap`: writes every frame of a run to one capture file, with an interface for each subnet and
 //! link direction.
 
-use std::cell::RefCell;
 use std::path::Path;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex};
 use winstorm_report::files::pcapng::{
     CaptureError, CaptureInterface, CaptureWriter, CapturedPacket,
 };
@@ -17,7 +16,7 @@ pub(crate) const FILE: &str = "packets.pcapng";
 /// A shared handle to the packet capture being written. The simulated network uses one handle to
 /// add frames, and the command uses another to finish the file.
 pub(crate) struct CaptureFile {
-    state: Rc<RefCell<CaptureState>>,
+    state: Arc<Mutex<CaptureState>>,
 }
 
 struct CaptureState {
@@ -51,7 +50,7 @@ impl CaptureFile {
             links.push([direction(a, b)?, direction(b, a)?]);
         }
         let state = CaptureState { writer: Some(writer), subnets, links, failed: None };
-        Ok(CaptureFile { state: Rc::new(RefCell::new(state)) })
+        Ok(CaptureFile { state: Arc::new(Mutex::new(state)) })
     }
 
     /// Returns the handle through which the network records frames.
@@ -65,7 +64,7 @@ impl CaptureFile {
     ///
     /// Returns an error if a frame or the end of the file could not be written.
     pub(crate) fn finish(self) -> Result<PendingFile, OutputError> {
-        let mut state = self.state.borrow_mut();
+        let mut state = self.state.lock().expect("a panic ends the run");
         let writer = state.writer.take().expect("a capture is finished once");
         state.failed.take().map_or_else(|| writer.finish(), Err).map_err(failed)
     }
@@ -77,7 +76,7 @@ fn failed(error: CaptureError) -> OutputError {
 
 impl Capture for CaptureFile {
     fn frame(&mut self, frame: &Frame<'_>) {
-        let state = &mut *self.state.borrow_mut();
+        let state = &mut *self.state.lock().expect("a panic ends the run");
         if state.failed.is_some() {
             return;
         }

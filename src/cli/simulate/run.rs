@@ -16,8 +16,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, TrialError, explain_impact,
-    exports, first_difference, read_tracked_value, run, run_keeping_world, weigh_guesses,
+    Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, TrialError, TrialRunner,
+    explain_impact, exports, first_difference, read_tracked_value, run, run_keeping_world,
+    weigh_guesses,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Verdict};
@@ -213,7 +214,8 @@ pub(crate) fn execute(
     {
         let diagnose = || {
             *world = None;
-            Diagnosis::new(&plan, &result, failure, &stopped)?.quick().why().ok()
+            let runner = TrialRunner::new(1, &stopped);
+            Diagnosis::new(&plan, &result, failure, &runner)?.quick().why().ok()
         };
         // If the user interrupts the diagnosis, the result is still printed.
         result.why = signals.interruptible_with(diagnose, || {

@@ -11,7 +11,7 @@
 //! The output files are written under the folder's lock. Only afterward may the blocks be removed
 //! or marked as merged, because [`show_folder`] trusts the files of a merged folder.
 
-use super::memory::{ensure_fits, jobs};
+use super::memory::{available, ensure_fits, jobs};
 use super::run_selection::RunSelection;
 use super::share::{ROUNDS_MAX, faulty_disk, remove_damaged, run_blocks, share_failure};
 use super::stored::keep_modes;
@@ -31,7 +31,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use winstorm_base::figures::{duration, grouped, pluralize};
 use winstorm_base::{SimDuration, SortedMap};
-use winstorm_explore::{Search, SearchError, SearchOptions};
+use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner};
 use winstorm_report::{
     EarlyFailure, Folder, MergeGuard, OutputError, SavedSearch, SearchExtras, SearchReport,
     SummaryExtras, command_line, path_argument, search_files, search_json, search_text,
@@ -70,6 +70,10 @@ pub(crate) struct SearchArguments {
     /// the search.
     #[arg(long, value_name = "TIME", value_parser = parse_interval)]
     budget: Option<SimDuration>,
+    /// Simulate every run to its end. By default, a run ends once the system has recovered, which
+    /// is faster but can miss damage that shows only later.
+    #[arg(long, conflicts_with = "single_points")]
+    run_to_end: bool,
     /// Stop at the first finding.
     #[arg(long)]
     until_failure: bool,
@@ -154,7 +158,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     ensure_output_apart_from(if is_shared { "--share" } else { "--out" }, &dir, &plan.plan.files)?;
 
     let signals = Signals::listen();
-    let search = match prepare(&plan, arguments.search_options(), &signals) {
+    let search = match prepare(&plan, arguments.search_options(), available()?, &signals) {
         Ok(search) => search,
         Err(SearchError::FailsAlready { reproduction, baseline, text }) => {
             return fails_already(arguments, &reproduction, &baseline, text, &plan.plan.files);
@@ -195,12 +199,14 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
 fn prepare(
     plan: &SweepPlan,
     options: SearchOptions,
+    memory: Option<u64>,
     signals: &Signals,
 ) -> Result<Search, SearchError> {
     let bar = progress_bar(1, "running the scenario, {elapsed}");
     bar.enable_steady_tick(Duration::from_millis(200));
     let stopped = || signals.received().is_some();
-    let prepared = signals.interruptible(|| Search::prepare(plan, options, &stopped));
+    let runner = TrialRunner::new(1, &stopped).with_memory(memory);
+    let prepared = signals.interruptible(|| Search::prepare(plan, options, &runner));
     bar.finish_and_clear();
     prepared
 }
@@ -259,6 +265,7 @@ impl SearchArguments {
             is_exhaustive: self.exhaustive,
             only_single_points: self.single_points,
             outage: self.outage.unwrap_or(SearchOptions::OUTAGE),
+            runs_to_end: self.run_to_end,
         }
     }
 
@@ -286,6 +293,9 @@ impl SearchArguments {
         }
         if self.single_points {
             words.push("--single-points".into());
+        }
+        if self.run_to_end {
+            words.push("--run-to-end".into());
         }
         if let Some(outage) = self.outage {
             words.push(time_option("--outage", outage));
@@ -433,7 +443,7 @@ impl SearchWorker<'_> {
             if is_cancelled() || claim.is_superseded() {
                 break;
             }
-            let results = match self.search.run_job(job, &is_cancelled) {
+            let results = match self.search.run_job(job, &TrialRunner::new(1, &is_cancelled)) {
                 Ok(results) => results,
                 Err(SearchError::Stopped) => break,
                 Err(error) => {

@@ -124,7 +124,7 @@ impl<'a> TraceFiles<'a> {
 }
 
 impl Tracer for TraceFiles<'_> {
-    fn begin(&mut self, actors: &[String], _: &[(SimTime, Option<SimTime>)]) {
+    fn begin(&mut self, actors: &[String]) {
         self.actors = actors.to_vec();
         self.perfetto.set_actors(actors);
     }

@@ -30,7 +30,7 @@ pub(super) struct Circumstances {
     pub may_start: bool,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Group {
     pub config: GroupConfig,
     /// The name of the group's key below `Groups` in the database.

@@ -45,7 +45,7 @@ use timers::{Timer, Timers};
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 
 /// A node's view of all groups and resources, and the state of those it owns.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Failover {
     /// The members as of the updates and regroups seen so far.
     members: NodeSet,
@@ -95,7 +95,7 @@ enum Requester {
 }
 
 /// The state of a graceful stop in progress.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Stop {
     shutting_down: bool,
     /// Whether the `AllOffline` notice has been sent.

@@ -11,7 +11,7 @@ use super::resource::{Hold, Phase};
 use winstorm_base::SortedSet;
 
 /// A resource's phase, and what follows from the phases of its dependencies and dependents.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Progress {
     phase: Phase,
     hold: Hold,
@@ -44,7 +44,7 @@ impl Progress {
 }
 
 /// The summary of the [`Progress`] of the resources in `Group::resources`.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct GroupProgress {
     /// The number of resources that are not idle.
     busy: usize,

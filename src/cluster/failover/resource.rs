@@ -39,7 +39,7 @@ pub(super) enum Hold {
     GivenUp,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Resource {
     pub config: ResourceConfig,
     /// The name of the resource's key below `Resources` in the database.

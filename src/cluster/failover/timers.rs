@@ -28,7 +28,7 @@ pub(super) enum Timer {
 }
 
 /// A set of deadlines, indexed both by timer and by time.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
     at: SortedMap<Timer, SimTime>,
     queue: SortedSet<(SimTime, Timer)>,

@@ -52,7 +52,7 @@ struct QueuedProposal {
 }
 
 /// A database change that another node has asked the quorum owner to send.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct ForwardedProposal {
     origin: UpdateOrigin,
     update: Update,
@@ -106,7 +106,7 @@ struct LockRequest {
 }
 
 /// A node's state in the global update protocol.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct GlobalUpdates {
     /// See [`GlobalUpdates::new`].
     start: u32,

@@ -23,7 +23,7 @@ pub(super) const QUEUE_MAX: usize = 64 << 20;
 const MESSAGE_MAX: usize = 64 << 20;
 
 /// A reliable message channel to and from one node.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Channel {
     /// The sequence number of the last segment created.
     sent: u64,
@@ -45,7 +45,7 @@ pub(super) struct Channel {
     send_due: Option<SimTime>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct QueuedMessage {
     kind: u8,
     body: Vec<u8>,
@@ -53,7 +53,7 @@ struct QueuedMessage {
     offset: usize,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct EarlySegment {
     kind: u8,
     flags: u8,
@@ -61,7 +61,7 @@ struct EarlySegment {
 }
 
 /// A segment that is kept until the cumulative acknowledgement covers it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct SentSegment {
     sequence: u64,
     kind: u8,

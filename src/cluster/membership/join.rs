@@ -43,7 +43,7 @@ const PERMANENT_ERRORS: [ClusterError; 6] = [
 ];
 
 /// The joiner's state during a join.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Joining {
     pub phase: JoinPhase,
     /// The time at which the current phase times out.
@@ -75,7 +75,7 @@ pub(super) enum JoinPhase {
 }
 
 /// The sponsor's state during a join.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Sponsoring {
     pub joiner: NodeId,
     incarnation: u64,

@@ -42,7 +42,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, earliest, hash_path};
 
 /// A node's view of the cluster's membership.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Membership {
     mode: Mode,
     /// The current members of the cluster, as this node sees them. Empty while this node is not a
@@ -111,7 +111,7 @@ enum Mode {
 }
 
 /// The state kept for another node.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Peer {
     /// The incarnation number of the peer's cluster service, which distinguishes one start of that
     /// service from another. Zero if the peer is neither a member nor joining.

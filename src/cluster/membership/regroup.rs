@@ -37,7 +37,7 @@ use winstorm_base::{SimDuration, SimTime};
 const NO_NODE: u8 = 0;
 
 /// The state of a regroup in progress.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct RegroupState {
     pub epoch: u64,
     pub stage: RegroupStage,

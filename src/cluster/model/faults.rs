@@ -273,7 +273,7 @@ pub(super) fn impair_disks(
 }
 
 /// The strengths of the active faults of shared disks, by cluster index, disk and kind of fault.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct ActiveDiskFaults(SortedMap<(usize, DiskId, &'static str), Vec<u32>>);
 
 /// Builds a fault that affects shared disks of one cluster.

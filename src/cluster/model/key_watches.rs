@@ -5,7 +5,7 @@ use winstorm_base::SortedMap;
 use winstorm_registry::{KeyPath, Registry, WatchId};
 
 /// The registry watches of the cluster service.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct KeyWatches {
     by_ticket: SortedMap<Ticket, (WatchId, KeyPath)>,
     tickets: SortedMap<WatchId, Ticket>,

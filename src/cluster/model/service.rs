@@ -40,7 +40,8 @@ use winstorm_scenario::observation::serving::Hung;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{InterfaceId, StreamEvent, TcpStreamId};
 use winstorm_sim::{
-    HostContext, HostEventKind, HostNotice, HostState, Received, Service, ServiceProcess, StopKind,
+    Cloner, HostContext, HostEventKind, HostNotice, HostState, Received, Service, ServiceProcess,
+    StopKind,
 };
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_notices::{VirtualNameChange, VirtualNameStatus};
@@ -61,7 +62,7 @@ const STOP_GRACE: SimDuration = SimDuration::from_secs(10);
 pub(super) type Card = Option<(InterfaceId, Ipv4Addr)>;
 
 /// Work scheduled for a later time.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum ScheduledWork {
     /// A disk has completed a request, and this reply is to be delivered to the cluster service.
     Answer(ClusterInput<'static>),
@@ -74,7 +75,7 @@ pub(super) enum ScheduledWork {
 }
 
 /// The cluster service on a node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ClusterHost {
     /// The cluster's index in the world.
     site: usize,
@@ -487,6 +488,10 @@ impl ClusterHost {
 }
 
 impl Service for ClusterHost {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == PORT
     }

@@ -10,14 +10,14 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
-use winstorm_sim::{HostContext, Received, Service, StopKind};
+use winstorm_sim::{Cloner, HostContext, Received, Service, StopKind};
 
 /// How long a node waits for a share that has a connection but does not respond. This is a guess: it
 /// is longer than the redirector's 45 s, because one request stands for several SMB operations.
 const RESPONSE_TIMEOUT: SimDuration = SimDuration::from_mins(2);
 
 /// The file server that offers a node's quorum share. It runs whenever the host does.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ShareServer {
     clients: SortedMap<TcpStreamId, Client>,
     /// The responses that wait for the disk, in order.
@@ -26,21 +26,21 @@ pub(super) struct ShareServer {
     deadline: Option<SimTime>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Client {
     address: Ipv4Addr,
     received: Vec<u8>,
 }
 
 /// A response, and the simulation time at which the disk has finished the work for it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Served {
     response: ShareResponse,
     at: SimTime,
 }
 
 /// A node's connection to the share of one node.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ShareSession {
     /// One stream for each network while connecting, and then the one that connected first.
     streams: Vec<TcpStreamId>,
@@ -52,6 +52,10 @@ pub(super) struct ShareSession {
 }
 
 impl Service for ShareServer {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn listens_on(&self, _port: u16) -> bool {
         false
     }

@@ -35,7 +35,7 @@ pub struct ClusterSpec {
 }
 
 /// The run-time state of a cluster, shared by its nodes and visible to observers.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ClusterSite {
     pub(super) spec: Arc<ClusterSpec>,
     pub(super) bus: usize,
@@ -53,7 +53,7 @@ pub struct ClusterSite {
 
 /// The order in which the groups last changed their owner or the state of a resource. It lets an
 /// observer find the groups that have changed without examining all of them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct GroupChanges {
     /// The number of changes so far.
     count: u64,
@@ -93,7 +93,7 @@ impl GroupChanges {
 }
 
 /// The clusters of a world, in index order.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Clusters(pub(super) Vec<ClusterSite>);
 
 impl ClusterSite {

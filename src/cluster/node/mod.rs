@@ -80,7 +80,7 @@ enum Phase {
 }
 
 /// The cluster service of one node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ClusterNode {
     config: Arc<ClusterConfig>,
     me: NodeId,
@@ -95,7 +95,7 @@ pub struct ClusterNode {
 }
 
 /// The service's components and their shared state, all of which is reset at each start.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Service {
     membership: Membership,
     election: Election,

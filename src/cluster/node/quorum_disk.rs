@@ -19,7 +19,7 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 
 /// This node's part in a move of the quorum disk.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Handover {
     deferred_release: Option<DeferredRelease>,
     /// Whether this node has released the disk as the quorum owner. Cleared when the quorum's group
@@ -30,7 +30,7 @@ pub(super) struct Handover {
 }
 
 /// A release of the quorum disk that waits for the end of a regroup.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct DeferredRelease {
     disk: DiskId,
     /// Whether the disk is dismounted first.
@@ -52,7 +52,7 @@ impl Handover {
 /// The database changes on their way to the quorum log, which gets one update at a time.
 ///
 /// Every entry is answered by exactly one call of `GlobalUpdates::logged`, unless the service ends.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct LogQueue {
     held: VecDeque<HeldLog>,
     /// Whether the quorum has yet to report the result of logging an update.
@@ -60,7 +60,7 @@ pub(super) struct LogQueue {
 }
 
 /// The changes of one global update that wait to be logged.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct HeldLog {
     sequence: u64,
     changes: Arc<[DbChange]>,

@@ -16,7 +16,7 @@ use crate::{ClusterEvent, ClusterObservation, DiskId, Part, ScsiCommand, ScsiRes
 use winstorm_base::{SimDuration, SimTime};
 
 /// The state machine that arbitrates for the quorum disk.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Arbitration {
     phase: Phase,
     /// The earliest time at which the current arbitration may be reported as won.

@@ -26,7 +26,7 @@ const REQUEST_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 const RETRY_DELAY: SimDuration = SimDuration::from_secs(1);
 
 /// The pending requests for quorum files.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Files {
     /// This node's pending requests, keyed by the request number that identifies them in messages
     /// to other nodes.
@@ -42,7 +42,7 @@ pub(super) struct Files {
     count: u32,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct FileRequest {
     ticket: Ticket,
     path: String,
@@ -51,7 +51,7 @@ struct FileRequest {
 }
 
 /// A request from `node`, which assigned the number.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct RemoteRequest {
     node: NodeId,
     number: u32,

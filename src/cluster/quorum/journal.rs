@@ -30,7 +30,7 @@ pub(super) const TOMBSTONE: &str = r"MSCS\tombstone";
 const JOBS_MAX: usize = 256;
 
 /// The state of the quorum log on the quorum owner.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct QuorumJournal {
     /// Whether the log is open for writing.
     is_open: bool,
@@ -89,7 +89,7 @@ pub(super) enum Reason {
 }
 
 /// A database change with the sequence number of its global update.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct SequencedChange {
     pub sequence: u64,
     pub changes: Arc<[DbChange]>,
@@ -97,7 +97,7 @@ pub(super) struct SequencedChange {
 
 /// A queued unit of work for the journal. `Off`, `Owner` and `Regroup` append the [`LogRecord`] of
 /// the same name.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Job {
     Change(SequencedChange),
     Checkpoint(Reason),
@@ -109,7 +109,7 @@ enum Job {
 }
 
 /// The journal's file operation in flight. Lengths are those of the bytes being written.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Activity {
     Append { job: Job, length: usize },
     Save(PendingCheckpoint),
@@ -128,7 +128,7 @@ impl Activity {
 }
 
 /// A checkpoint in progress.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct PendingCheckpoint {
     reason: Reason,
     sequence: u64,

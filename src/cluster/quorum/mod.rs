@@ -58,7 +58,7 @@ use volume::{FilePurpose, Finished, QuorumVolume};
 use winstorm_base::{SimDuration, SimTime, SortedMap, earliest};
 
 /// The quorum component of one node's cluster service.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Quorum {
     switches: StartSwitches,
     members: NodeSet,

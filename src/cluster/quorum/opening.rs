@@ -33,7 +33,7 @@ use winstorm_registry::Checks;
 const CHECKPOINT_FILE: &str = ".CPT";
 
 /// The state of opening the quorum.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct QuorumOpening {
     pub goal: OpeningGoal,
     pub phase: OpeningPhase,
@@ -42,7 +42,7 @@ pub(super) struct QuorumOpening {
 }
 
 /// The reason why a node opens the quorum.
-#[derive(PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub(super) enum OpeningGoal {
     /// The node is forming a cluster, and recovers the database from the log.
     Form,
@@ -51,7 +51,7 @@ pub(super) enum OpeningGoal {
 }
 
 /// The progress of opening the quorum.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum OpeningPhase {
     /// The disk is being mounted.
     Mounting,

@@ -44,7 +44,7 @@ const BACKLOG_MAX: usize = 256;
 const BYTES_MAX: usize = 4_000_000;
 
 /// The quorum owner's view of the replicas.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Replicas {
     votes: Votes,
     shares: SortedMap<NodeId, Share>,
@@ -64,7 +64,7 @@ pub(super) struct Replicas {
 }
 
 /// A claim in progress.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Claim {
     granted: NodeSet,
     /// The shares in `granted` that have never been written.
@@ -74,14 +74,14 @@ struct Claim {
     waits_until: Option<SimTime>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Replica {
     stamp: Stamp,
     /// The files, by their paths in lowercase.
     files: SortedMap<String, ShareFile>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Request {
     purpose: FilePurpose,
     path: String,
@@ -89,7 +89,7 @@ struct Request {
 }
 
 /// The owner's knowledge of one share, which receives one request at a time.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Share {
     in_flight: Option<InFlight>,
     /// The version of the replica after the requests so far, or `None` if it needs all files.

@@ -24,14 +24,14 @@ pub(super) enum FileRequester {
 }
 
 /// The outcome of a file operation.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Finished {
     pub purpose: FilePurpose,
     pub result: FileResult,
 }
 
 /// The quorum's files and the operations in flight on them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct QuorumVolume {
     access: Access,
     /// The number of the latest request to a disk.
@@ -40,7 +40,7 @@ pub(super) struct QuorumVolume {
     tickets: SortedMap<u32, FilePurpose>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 enum Access {
     #[default]
     Closed,

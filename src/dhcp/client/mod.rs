@@ -144,6 +144,11 @@ impl DhcpClient {
             _ => {}
         }
     }
+
+    /// Returns the source of random numbers, which a copy for another run must replace.
+    pub fn rng_factory_mut(&mut self) -> &mut RngFactory {
+        &mut self.streams
+    }
 }
 
 impl Machine for DhcpClient {

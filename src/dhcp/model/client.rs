@@ -15,8 +15,8 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Host, HostContext, HostEventKind, HostId, HostState, ProtocolEvent, Received, Service,
-    StopKind, Subscription, World,
+    Cloner, Handle, Host, HostContext, HostEventKind, HostId, HostState, ProtocolEvent, Received,
+    Service, StopKind, Subscription, World,
 };
 use winstorm_wire::name_notices::NetworkSettings;
 
@@ -90,7 +90,7 @@ fn profile_of(version: HostProfile) -> ClientProfile {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct ClientService {
     client: DhcpClient,
     /// The lease stored on the host's disk.
@@ -187,6 +187,12 @@ impl ClientService {
 }
 
 impl Service for ClientService {
+    fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<dyn Service>> {
+        let mut copy = self.clone();
+        copy.client.rng_factory_mut().rebind(cloner);
+        Some(Box::new(copy))
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == CLIENT_PORT
     }
@@ -237,7 +243,7 @@ impl Service for ClientService {
         }
     }
 
-    fn save_image(&self) -> Option<Box<dyn Any>> {
+    fn save_image(&self) -> Option<Box<dyn Any + Send + Sync>> {
         Some(Box::new(self.remembered.clone()))
     }
 

@@ -12,8 +12,8 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    HostContext, HostId, HostState, Received, Service, ServiceProcess, StopKind, Subscription,
-    World,
+    Cloner, HostContext, HostId, HostState, Received, Service, ServiceProcess, StopKind,
+    Subscription, World,
 };
 
 /// The name of the relay agent service in Windows NT 4.0.
@@ -32,10 +32,10 @@ pub(super) fn relay(description: String, servers: Vec<Ipv4Addr>) -> InstalledSer
 
 /// The hosts on which a relay agent holds the server port. A DHCP server on such a host receives
 /// nothing (Q180557).
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct RelayHosts(pub SortedSet<HostId>);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Relay {
     servers: Vec<Ipv4Addr>,
     agent: Option<RelayAgent>,
@@ -53,6 +53,10 @@ impl Relay {
 }
 
 impl Service for Relay {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == SERVER_PORT
     }

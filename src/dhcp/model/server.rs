@@ -23,8 +23,8 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::disk::Drive;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{
-    Adapter, Host, HostContext, HostEventKind, HostId, HostNotice, ProtocolEvent, Received,
-    Service, ServicePlacement, ServiceProcess, StopKind, Subscription, World,
+    Adapter, Cloner, Handle, Host, HostContext, HostEventKind, HostId, HostNotice, ProtocolEvent,
+    Received, Service, ServicePlacement, ServiceProcess, StopKind, Subscription, World,
 };
 
 /// The path of the lease file on the host's local disk.
@@ -81,7 +81,7 @@ impl ProtocolEvent for LeasesRead {}
 impl ProtocolEvent for ServerEvent {}
 impl ProtocolEvent for ServerStartFailed {}
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ServerService {
     pub(super) config: DhcpConfig,
     pub(super) is_clustered: bool,
@@ -272,6 +272,12 @@ impl ServerService {
 }
 
 impl Service for ServerService {
+    fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<dyn Service>> {
+        let mut copy = self.clone();
+        copy.place.rebind(cloner);
+        Some(Box::new(copy))
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == SERVER_PORT
     }

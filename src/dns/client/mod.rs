@@ -29,7 +29,7 @@ const ON_LINK_TTL: u32 = 30;
 
 /// A resolver, which looks up names for a host's programs, answers link-local queries, and
 /// registers the host in DNS.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Resolver {
     pub(crate) state: ResolverState,
     searches: Vec<NameSearch>,

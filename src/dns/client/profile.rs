@@ -161,7 +161,7 @@ fn sequential(sources: &[NameSource]) -> SourceOrder {
 }
 
 /// A source and its place in the lookup order.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct StagedSource {
     /// A number that identifies the stage. The sources of one stage start together.
     pub stage: usize,

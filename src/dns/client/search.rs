@@ -23,7 +23,7 @@ pub(super) struct SearchContext<'a> {
 }
 
 /// An unanswered DNS, LLMNR or mDNS query.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct OpenQuery {
     pub port: u16,
     pub id: u16,
@@ -68,7 +68,7 @@ impl OpenQuery {
 }
 
 /// A name lookup in progress.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct NameSearch {
     pub request: u32,
     started: SimTime,

@@ -8,7 +8,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::SimTime;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ResolverState {
     pub config: Arc<ResolverConfig>,
     /// The host's DNS name, or `None` if the computer name is not a valid DNS name.

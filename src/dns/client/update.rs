@@ -13,7 +13,7 @@ const REFRESH: SimDuration = SimDuration::from_days(1);
 /// The delay before the next attempt when no server has answered.
 const RETRY: SimDuration = SimDuration::from_mins(5);
 
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct DynamicUpdate {
     pub due: Option<SimTime>,
     id: u16,
@@ -21,7 +21,7 @@ pub(super) struct DynamicUpdate {
 }
 
 /// A cluster's network name that is online on this host.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct VirtualName {
     pub name: DnsName,
     pub addresses: Vec<Ipv4Addr>,

@@ -13,8 +13,8 @@ use winstorm_netbios::nbt::model::resolver::{LookupRequest, ResolverHook};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Addressees, HostContext, HostNotice, HostState, ProtocolEvent, Received, Service, StopKind,
-    Subscription, Topic, World,
+    Addressees, Cloner, HostContext, HostNotice, HostState, ProtocolEvent, Received, Service,
+    StopKind, Subscription, Topic, World,
 };
 use winstorm_wire::name_calls::{CallerKind, NameCall, NameReply};
 use winstorm_wire::name_notices::{NetworkSettings, VirtualNameChange, VirtualNameStatus};
@@ -35,7 +35,7 @@ impl ProtocolEvent for ResolverEvent {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ResolverService {
     config: Arc<ResolverConfig>,
     computer: Box<str>,
@@ -158,6 +158,10 @@ impl ResolverService {
 }
 
 impl Service for ResolverService {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn prefetch(&self) {
         self.machine.prefetch();
     }

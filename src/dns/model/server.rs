@@ -10,7 +10,9 @@ use winstorm_scenario::Annotation;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{HostContext, ProtocolEvent, Received, Service, ServiceProcess, StopKind};
+use winstorm_sim::{
+    Cloner, HostContext, ProtocolEvent, Received, Service, ServiceProcess, StopKind,
+};
 
 /// The name of the DNS server in the service control manager.
 pub(super) const SERVICE: &str = "DNS";
@@ -48,7 +50,7 @@ impl DnsProtocolEvent {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct DnsService {
     installed: DnsServerConfig,
     pub machine: DnsServer,
@@ -86,6 +88,10 @@ fn apply_outputs(
 }
 
 impl Service for DnsService {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == PORT && self.runs
     }
@@ -128,7 +134,7 @@ impl Service for DnsService {
         self.on_deadline(cx);
     }
 
-    fn save_image(&self) -> Option<Box<dyn Any>> {
+    fn save_image(&self) -> Option<Box<dyn Any + Send + Sync>> {
         Some(Box::new(self.machine.config.clone()))
     }
 

@@ -83,7 +83,7 @@ type DnsOut = Outbox<DnsServerOutput>;
 
 /// The DNS server state machine. Each input is the source address and payload of a datagram sent to
 /// port 53.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct DnsServer {
     /// The current zones and settings. An administrator may change them while the server runs.
     pub config: DnsServerConfig,

@@ -29,7 +29,7 @@ pub(super) enum UpstreamKind {
 }
 
 /// A request to forwarders or WINS servers, with the clients that wait for its answer.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Upstream {
     pub name: DnsName,
     pub kind: UpstreamKind,

@@ -11,7 +11,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 const RETRY: SimDuration = SimDuration::from_secs(15);
 
 /// The dynamic updates that another server of the same zone has not yet acknowledged.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct ReplicaBacklog {
     waiting: SortedMap<DnsName, DnsBody>,
     sent: Option<(DnsMessage, SimTime)>,

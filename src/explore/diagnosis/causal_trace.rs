@@ -5,7 +5,7 @@
 //! removes actions must call [`CausalTrace::reindex`], because messages are found by their index.
 
 use crate::recording::formatting::describe_packet;
-use crate::recording::tracer::{TraceLine, Tracer};
+use crate::recording::tracer::{Timetable, TraceLine, Tracer};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
@@ -28,7 +28,7 @@ pub(super) enum Suspect {
 }
 
 /// An entry in a causal trace: an incident, or the sending of a message.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct TracedAction {
     /// The record of what happened. If the action is the sending of a message, the record's
     /// description is a noun phrase such as `a query for FILES<20>`.
@@ -52,6 +52,7 @@ pub(super) enum ActionTrigger {
 }
 
 /// A tracer that keeps the actions of a run, up to a size limit.
+#[derive(Clone)]
 pub(super) struct CausalTrace {
     plan: Arc<Plan>,
     actors: Vec<String>,
@@ -77,7 +78,6 @@ pub(super) struct CausalTrace {
 
 impl CausalTrace {
     pub(super) fn new(plan: Arc<Plan>, from: SimTime) -> CausalTrace {
-        let marked = plan.steps.iter().map(|step| step.at).collect();
         CausalTrace {
             plan,
             actors: Vec::new(),
@@ -85,7 +85,7 @@ impl CausalTrace {
             until: SimTime::MAX,
             size_max: usize::MAX,
             size: 0,
-            marked,
+            marked: SortedSet::new(),
             actions: Vec::new(),
             message_indices: SortedMap::new(),
             microsecond: 0,
@@ -279,13 +279,15 @@ fn size_of_actions(actions: &[TracedAction]) -> usize {
 }
 
 impl Tracer for CausalTrace {
-    fn begin(&mut self, actors: &[String], faults: &[(SimTime, Option<SimTime>)]) {
+    fn begin(&mut self, actors: &[String]) {
         self.actors = actors.to_vec();
-        for &(from, until) in faults {
-            self.marked.insert(from);
-            if let Some(until) = until {
-                self.marked.insert(until);
-            }
+    }
+
+    fn scheduled(&mut self, timetable: &Timetable<'_>) {
+        self.marked.extend(timetable.steps.iter().flatten().copied());
+        for fault in timetable.faults {
+            self.marked.insert(fault.from);
+            self.marked.extend(fault.until);
         }
     }
 

@@ -6,13 +6,17 @@
 //! Two seeds differ in every millisecond, so the comparison covers only which host does what and
 //! how often, among the actions relevant to the failure.
 
-use super::causal_trace::Suspect;
-use super::failure::{Diagnosis, DiagnosisError, without};
+use super::causal_trace::{CausalTrace, Suspect};
+use super::failure::{Diagnosis, without};
 use super::focus::Focus;
 use super::reasons::{Moment, moments};
+use crate::recording::tracer::{Timetable, TraceLine, Tracer};
 use crate::run::RunOptions;
+use crate::runner::TrialError;
+use crate::snapshots::Snapshots;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::StepRef;
 use winstorm_scenario::metrics::{
@@ -43,8 +47,8 @@ impl Diagnosis<'_> {
     ///
     /// # Errors
     ///
-    /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
-    pub fn nearest(&self) -> Result<Result<ComparisonRun, NoPassingRun>, DiagnosisError> {
+    /// Returns a [`TrialError`] if a replay is interrupted or cannot be built.
+    pub fn nearest(&self) -> Result<Result<ComparisonRun, NoPassingRun>, TrialError> {
         let runs = self.runs_within(SEARCH_EVENTS).clamp(2, SEARCH_RUNS_MAX);
         let begun =
             self.result.faults.partition_point(|span| span.from <= self.violation.at.as_secs_f64());
@@ -56,10 +60,8 @@ impl Diagnosis<'_> {
         let without_steps = steps.iter().rev().take(runs).map(|(index, step)| {
             ComparisonRun::WithoutStep(*index, format!("{} at {}", step.describe(), step.at))
         });
-        for other in faults.chain(without_steps) {
-            if self.rerun(options_of(&other))?.verdict_in_sweep() == Verdict::Pass {
-                return Ok(Ok(other));
-            }
+        if let Some(other) = self.best_control(Vec::from_iter(faults.chain(without_steps)))? {
+            return Ok(Ok(other));
         }
 
         let fix = self.why()?.findings.fix;
@@ -68,19 +70,45 @@ impl Diagnosis<'_> {
         }
 
         let mut passing = Vec::new();
-        for seed in (1..=runs as u64).map(|n| self.result.seed.wrapping_add(n)) {
-            let other = self.rerun(options_of(&ComparisonRun::Seed(seed)))?;
-            if other.verdict_in_sweep() == Verdict::Pass {
-                passing.push((self.distance(&other), seed));
-            }
-            if passing.len() == SEEDS_COMPARED {
-                break;
-            }
+        let mut seeds_tried = 0;
+        // Each round tries only the seeds that are needed even if all of them pass.
+        while passing.len() < SEEDS_COMPARED && seeds_tried < runs {
+            let count = (SEEDS_COMPARED - passing.len()).min(runs - seeds_tried);
+            let first = self.result.seed.wrapping_add(1 + seeds_tried as u64);
+            let try_seed =
+                |n| self.trial(self.plan, options_of(&ComparisonRun::Seed(first.wrapping_add(n))));
+            self.runner.try_each(count as u64, try_seed, |_, other| {
+                if other.verdict_in_sweep() == Verdict::Pass {
+                    passing.push((self.distance(&other), other.seed));
+                }
+            })?;
+            seeds_tried += count;
         }
         let nearest = passing.into_iter().min().map(|(_, seed)| ComparisonRun::Seed(seed));
         let faults = begun.min(runs);
         let steps = steps.len().min(runs);
         Ok(nearest.ok_or(NoPassingRun { faults, steps, seeds: runs }))
+    }
+
+    /// Returns the first of the `candidates` that passes, or else the first that lacks the failure.
+    /// Other expectations may need the very fault or step that a candidate leaves out.
+    fn best_control(
+        &self,
+        mut candidates: Vec<ComparisonRun>,
+    ) -> Result<Option<ComparisonRun>, TrialError> {
+        let first_without_failure = AtomicUsize::new(usize::MAX);
+        let passing = self.runner.first(candidates.len() as u64, |job| {
+            let index = job as usize;
+            let other = self.trial(self.plan, options_of(&candidates[index]))?;
+            // Leaving out the lookup that reveals a failure only hides it.
+            let only_hides = matches!(candidates[index], ComparisonRun::WithoutStep(step, _) if self.is_lookup_step(Suspect::Step(step)));
+            if self.passes_in(&other) && !only_hides {
+                first_without_failure.fetch_min(index, Ordering::Relaxed);
+            }
+            Ok((other.verdict_in_sweep() == Verdict::Pass).then_some(index))
+        })?;
+        let best = passing.unwrap_or(first_without_failure.into_inner());
+        Ok((best < candidates.len()).then(|| candidates.swap_remove(best)))
     }
 
     /// Measures how much the run `other` differs from the failing run. Returns the number of faults
@@ -102,14 +130,14 @@ impl Diagnosis<'_> {
     ///
     /// # Errors
     ///
-    /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
+    /// Returns a [`TrialError`] if a replay is interrupted or cannot be built.
     ///
     /// # Panics
     ///
     /// Panics if [`Plan::with_overrides`](winstorm_scenario::Plan::with_overrides) rejects the
     /// settings of `other`.
-    pub fn diff(&self, other: ComparisonRun) -> Result<RunDivergence, DiagnosisError> {
-        let (at, trace, focus) = self.failure_context()?;
+    pub fn diff(&self, other: ComparisonRun) -> Result<RunDivergence, TrialError> {
+        let at = self.failure_time()?;
         let plan = match &other {
             ComparisonRun::WithSettings(sets) => {
                 Arc::new(self.plan.with_overrides(sets).expect("the caller checks the settings"))
@@ -118,15 +146,92 @@ impl Diagnosis<'_> {
         };
         let theirs = self.with_plan(&plan);
         let until = Some(SimTime::ZERO + plan.duration);
-        let verdict = theirs.rerun(RunOptions { until, ..options_of(&other) })?.verdict_in_sweep();
-        let their_trace = theirs.causal_trace(at, options_of(&other))?;
+        let their_result = self.trial(&plan, RunOptions { until, ..options_of(&other) })?;
+        let is_control =
+            matches!(other, ComparisonRun::WithoutFault(_) | ComparisonRun::WithoutStep(..));
+        let mut verdict = their_result.verdict_in_sweep();
+        let mut unmet = Vec::new();
+        if is_control && verdict != Verdict::Pass && self.passes_in(&their_result) {
+            verdict = Verdict::Pass;
+            let others =
+                their_result.expectations.iter().filter(|one| one.verdict != Verdict::Pass);
+            unmet = others.map(|one| one.title()).collect();
+        }
+        let [trace, their_trace] = self.trace_both(&theirs, &other, at)?;
+        let focus = Focus::of(self, at, &trace, &[]);
         // A focus refers to hosts by number, which a setting can change.
         let our_hosts = self.plan.hosts.iter().map(|host| &host.name);
         let has_same_hosts = plan.hosts.iter().map(|host| &host.name).eq(our_hosts);
         let their_focus = (!has_same_hosts).then(|| Focus::of(&theirs, at, &their_trace, &[]));
         let their_moments = moments(&their_trace, their_focus.as_ref().unwrap_or(&focus));
         let rows = side_by_side(moments(&trace, &focus), their_moments, &other);
-        Ok(RunDivergence { failure: self.failure.clone(), at, other, verdict, rows })
+        Ok(RunDivergence { failure: self.failure.clone(), at, other, verdict, unmet, rows })
+    }
+
+    /// Traces this run and the run `other` of `theirs` up to `until`. Their common beginning is
+    /// traced only once, if the world can be cloned.
+    fn trace_both(
+        &self,
+        theirs: &Diagnosis<'_>,
+        other: &ComparisonRun,
+        until: SimTime,
+    ) -> Result<[CausalTrace; 2], TrialError> {
+        let same_until = match *other {
+            _ if self.runner.snapshots_max(self.plan) == 0 => None,
+            ComparisonRun::WithoutFault(index) => {
+                Some(SimTime::ZERO + SimDuration::from_secs(self.result.faults[index].from as u64))
+            }
+            ComparisonRun::WithoutStep(step, _) => self.result.step_times[step.index()],
+            ComparisonRun::WithSettings(_) | ComparisonRun::Seed(_) => None,
+        };
+        let mut snapshots = Snapshots::at(same_until, 0);
+        let mut ours =
+            BranchingTrace { trace: self.empty_trace(until), copy_at: same_until, copy: None };
+        self.replay_with(
+            &mut ours,
+            until,
+            RunOptions { snapshots: Some(&mut snapshots), ..RunOptions::default() },
+        )?;
+
+        if let Some(mut copy) = ours.copy
+            && snapshots.times().next().is_some()
+        {
+            let mut options =
+                RunOptions { resumes_from: Some(&snapshots), ..options_of(other).shortened() };
+            options.internal.has_traced_past = true;
+            if theirs.replay_with(&mut copy, until, options)?.inherited_events > 0 {
+                return Ok([ours.trace, copy]);
+            }
+        }
+        Ok([ours.trace, theirs.causal_trace(until, options_of(other))?])
+    }
+}
+
+/// A trace that keeps a copy of itself as it was just before the time `copy_at`.
+struct BranchingTrace {
+    trace: CausalTrace,
+    copy_at: Option<SimTime>,
+    copy: Option<CausalTrace>,
+}
+
+impl Tracer for BranchingTrace {
+    fn begin(&mut self, actors: &[String]) {
+        self.trace.begin(actors);
+    }
+
+    fn scheduled(&mut self, timetable: &Timetable<'_>) {
+        self.trace.scheduled(timetable);
+    }
+
+    fn wants(&mut self, now: SimTime) -> bool {
+        if self.copy_at.take_if(|at| now >= *at).is_some() {
+            self.copy = Some(self.trace.clone());
+        }
+        self.trace.wants(now)
+    }
+
+    fn line(&mut self, line: &TraceLine<'_>) {
+        self.trace.line(line);
     }
 }
 

@@ -3,7 +3,7 @@
 //! between.
 
 use super::causal_trace::CausalTrace;
-use crate::recording::tracer::{TraceLine, Tracer};
+use crate::recording::tracer::{Timetable, TraceLine, Tracer};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::Plan;
@@ -39,6 +39,12 @@ pub struct ExcerptRecorder {
     /// The time of the latest recorded event.
     last_event: SimTime,
     taken: Vec<Excerpt>,
+    /// The number of points in time that the triggers of the plan can add.
+    triggered_moments: usize,
+    /// The number of rows for each point in time; 0 until the first timetable is known.
+    share: usize,
+    /// The time from which a trigger may fire. The rows that lead up to it must be kept in reserve.
+    waits_from: SimTime,
 }
 
 impl ExcerptRecorder {
@@ -57,6 +63,10 @@ impl ExcerptRecorder {
             since: Some(start),
             last_event: start,
             taken,
+            // A fault has a start and an end.
+            triggered_moments: 2 * plan.triggers().count(),
+            share: 0,
+            waits_from: SimTime::MAX,
         }
     }
 
@@ -64,6 +74,19 @@ impl ExcerptRecorder {
     pub fn finish(mut self) -> Vec<Excerpt> {
         self.close(SimTime::MAX);
         self.taken
+    }
+
+    /// Returns the part of a share that precedes its point in time.
+    fn lead_rows(&self) -> usize {
+        self.share / 8
+    }
+
+    /// Drops the rows in reserve that an excerpt which begins at `now` does not need.
+    fn trim_reserve(&mut self, now: SimTime) {
+        let too_many = self.trace.actions.len().saturating_sub(self.lead_rows());
+        let too_old = self.trace.actions.partition_point(|action| action.incident.at + LEAD < now);
+        self.trace.actions.drain(..too_old.max(too_many));
+        self.trace.reindex();
     }
 
     fn close(&mut self, until: SimTime) {
@@ -80,13 +103,23 @@ impl ExcerptRecorder {
 }
 
 impl Tracer for ExcerptRecorder {
-    fn begin(&mut self, actors: &[String], faults: &[(SimTime, Option<SimTime>)]) {
-        self.trace.begin(actors, faults);
-        let moments = self.trace.marked.iter().take(MOMENTS_MAX);
-        let share = ROWS_AROUND / moments.clone().count().max(1);
-        for &at in moments {
-            *self.allowances.entry(SimTime(at.0.saturating_sub(LEAD.0))).or_default() += share / 8;
-            *self.allowances.entry(at).or_default() += share - share / 8;
+    fn begin(&mut self, actors: &[String]) {
+        self.trace.begin(actors);
+    }
+
+    fn scheduled(&mut self, timetable: &Timetable<'_>) {
+        let known = self.trace.marked.clone();
+        self.trace.scheduled(timetable);
+        self.waits_from = timetable.waits_from.unwrap_or(SimTime::MAX);
+        if self.share == 0 {
+            let moments = self.trace.marked.len() + self.triggered_moments;
+            self.share = ROWS_AROUND / moments.clamp(1, MOMENTS_MAX);
+        }
+        for &at in self.trace.marked.iter().take(MOMENTS_MAX).filter(|at| !known.contains(*at)) {
+            let lead_from = SimTime(at.0.saturating_sub(LEAD.0));
+            *self.allowances.entry(lead_from).or_default() += self.lead_rows();
+            *self.allowances.entry(at).or_default() += self.share - self.lead_rows();
+            self.next = self.next.min(lead_from);
         }
     }
 
@@ -98,12 +131,13 @@ impl Tracer for ExcerptRecorder {
         }
         let wants =
             self.left > 0 || self.asked.is_some_and(|(from, until)| (from..=until).contains(&now));
-        if wants {
-            self.since.get_or_insert(now);
-        } else {
+        if !wants {
             self.close(self.last_event);
+        } else if self.since.is_none() {
+            self.trim_reserve(now);
+            self.since = Some(self.trace.actions.first().map_or(now, |first| first.incident.at));
         }
-        wants
+        wants || now >= self.waits_from
     }
 
     fn line(&mut self, line: &TraceLine<'_>) {
@@ -112,5 +146,8 @@ impl Tracer for ExcerptRecorder {
         // A broadcast with hundreds of receivers takes as much space as many rows.
         let rows = self.trace.actions.len() - before + line.packet_events.len() / 8;
         (self.left, self.last_event) = (self.left.saturating_sub(rows), line.dispatched.event.time);
+        if self.since.is_none() && self.trace.actions.len() > 2 * self.lead_rows() {
+            self.trim_reserve(self.last_event);
+        }
     }
 }

@@ -1,12 +1,15 @@
 //! A failed run, and the means to replay it with changes.
 
 use super::causal_trace::{CausalTrace, Suspect};
-use crate::execution::world_builder::RunError;
-use crate::run::{RunOptions, run};
+use crate::execution::early_end::EarlyEnd;
+use crate::recording::tracer::Tracer;
+use crate::run::RunOptions;
+use crate::runner::{TrialError, TrialRunner};
+use crate::snapshots::Snapshots;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
-use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
+use winstorm_scenario::{ConditionEvaluation, EntryRef, ExpectPlan, Plan};
 
 /// The approximate number of simulation events that are traced in detail, counting back from the
 /// failure.
@@ -30,6 +33,9 @@ const QUICK_TRACED_SHARE: u64 = 40;
 /// failure.
 const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
 
+/// The largest number of snapshots of a failed run. Few of its trials would gain from more.
+const SNAPSHOTS_MAX: usize = 8;
+
 /// A failed run under diagnosis.
 pub struct Diagnosis<'a> {
     pub(super) plan: &'a Arc<Plan>,
@@ -40,44 +46,55 @@ pub struct Diagnosis<'a> {
     pub(super) is_quick: bool,
     /// The fault occurrences that were disabled in the run.
     pub(super) skipped: Vec<usize>,
-    stopped: &'a (dyn Fn() -> bool + Sync),
-}
-
-/// An error that prevents a failure from being diagnosed.
-#[derive(Debug, thiserror::Error)]
-pub enum DiagnosisError {
-    /// The user interrupted the program.
-    #[error("interrupted")]
-    Stopped,
-    /// The plan is inconsistent.
-    #[error(transparent)]
-    Build(#[from] RunError),
-    /// A run panicked with this message.
-    #[error("{0}")]
-    Panicked(String),
+    pub(super) runner: &'a TrialRunner<'a>,
+    /// The snapshots of the failed run.
+    pub(super) snapshots: Option<&'a Snapshots>,
 }
 
 impl<'a> Diagnosis<'a> {
     /// Creates a diagnosis of `failure`, one of the expectations of `result`. Returns `None` if
     /// that expectation did not fail. `failure` may also stand for a lookup that no expectation
     /// covers. Such a failure is explained without trial runs, so no fix is suggested.
-    ///
-    /// `stopped` is polled periodically to decide whether to give up.
     pub fn new(
         plan: &'a Arc<Plan>,
         result: &'a RunResult,
         failure: &'a ExpectationResult,
-        stopped: &'a (dyn Fn() -> bool + Sync),
+        runner: &'a TrialRunner<'a>,
     ) -> Option<Diagnosis<'a>> {
         let violation = failure.violation.as_ref()?;
         let skipped = Vec::new();
-        Some(Diagnosis { plan, result, failure, violation, is_quick: false, skipped, stopped })
+        Some(Diagnosis {
+            plan,
+            result,
+            failure,
+            violation,
+            is_quick: false,
+            skipped,
+            runner,
+            snapshots: None,
+        })
     }
 
     /// Reduces the budget, so that explaining a large run costs little more than repeating it once.
     #[must_use]
     pub fn quick(self) -> Diagnosis<'a> {
         Diagnosis { is_quick: true, ..self }
+    }
+
+    /// Lets the trials resume from `snapshots` of the failed run; see [`Diagnosis::snapshots_for`].
+    #[must_use]
+    pub fn resuming_from(self, snapshots: &'a Snapshots) -> Diagnosis<'a> {
+        Diagnosis { snapshots: Some(snapshots), ..self }
+    }
+
+    /// Asks for the snapshots that help to diagnose a run of `plan` with `seed`: one before each
+    /// fault and step that a trial may leave out, as far as the free `memory` (in bytes) allows.
+    pub fn snapshots_for(plan: &Plan, seed: u64, memory: Option<u64>) -> Snapshots {
+        let mut times = SortedSet::from_iter(Snapshots::fault_times(plan, seed));
+        times.extend(plan.steps.iter().map(|step| step.at));
+        let count = Snapshots::count_for_trials(plan, memory).min(SNAPSHOTS_MAX);
+        let stride = times.len().div_ceil(count.max(1)).max(1);
+        Snapshots::at(times.into_iter().step_by(stride).take(count), 0)
     }
 
     /// Returns a diagnosis whose replays run `plan` instead.
@@ -92,7 +109,7 @@ impl<'a> Diagnosis<'a> {
         result: &'o RunResult,
     ) -> Option<Diagnosis<'o>> {
         self.violation_in(result)?;
-        Diagnosis::new(plan, result, self.outcome_in(result)?, self.stopped)
+        Diagnosis::new(plan, result, self.outcome_in(result)?, self.runner)
     }
 
     /// Returns the failed expectation, or `None` if a built-in invariant failed.
@@ -105,7 +122,7 @@ impl<'a> Diagnosis<'a> {
     }
 
     /// Replays the run with the same seed and end time, unless `options` overrides them.
-    pub(super) fn rerun(&self, options: RunOptions<'_>) -> Result<RunResult, DiagnosisError> {
+    pub(super) fn rerun(&self, options: RunOptions<'_>) -> Result<Arc<RunResult>, TrialError> {
         match options.investigation {
             Some(_) => self.run_plan(&self.timed_plan(), options),
             None => self.run_plan(self.plan, options),
@@ -122,22 +139,34 @@ impl<'a> Diagnosis<'a> {
         &self,
         plan: &Arc<Plan>,
         options: RunOptions<'_>,
-    ) -> Result<RunResult, DiagnosisError> {
-        let mut proceed = |_| !(self.stopped)();
-        let options = RunOptions {
+    ) -> Result<Arc<RunResult>, TrialError> {
+        let mut options = RunOptions {
             seed: options.seed.or(Some(self.result.seed)),
             until: options.until.or(Some(SimTime::ZERO + self.result.sim_time)),
-            progress: Some(&mut proceed),
-            tracers: options.tracers.into_iter().map(|tracer| tracer as _).collect(),
-            without: options.without,
-            skipped: if self.skipped.is_empty() { options.skipped } else { self.skipped.clone() },
-            fork: options.fork,
-            investigation: options.investigation,
-            skips_evaluation: options.skips_evaluation,
-            ..RunOptions::default()
+            resumes_from: options.resumes_from.or(self.snapshots),
+            ..options.shortened()
         };
-        let result = run(&self.result.scenario, plan, options)?;
-        if (self.stopped)() { Err(DiagnosisError::Stopped) } else { Ok(result) }
+        if !self.skipped.is_empty() {
+            options.skipped.clone_from(&self.skipped);
+        }
+        self.runner.run_once(&self.result.scenario, plan, options)
+    }
+
+    /// Like [`Diagnosis::run_plan`], but may end the run once it has the failure too.
+    pub(super) fn trial(
+        &self,
+        plan: &Arc<Plan>,
+        options: RunOptions<'_>,
+    ) -> Result<Arc<RunResult>, TrialError> {
+        // A condition on a whole interval is dated by the end of that interval, which must be reached.
+        let evaluation = self.expectation().map(|expect| &expect.condition.evaluation);
+        let is_dated_later = self.violation.invariant.is_none()
+            && matches!(evaluation, Some(ConditionEvaluation::Interval(_)));
+        let on_failure_of = self.failure_index().filter(|_| !is_dated_later);
+        self.run_plan(
+            plan,
+            RunOptions { early_end: EarlyEnd { on_failure_of, on_recovery_from: None }, ..options },
+        )
     }
 
     /// Returns the violation in the run `other` of the expectation or invariant being diagnosed.
@@ -194,7 +223,30 @@ impl<'a> Diagnosis<'a> {
         &self,
         until: SimTime,
         options: RunOptions<'_>,
-    ) -> Result<CausalTrace, DiagnosisError> {
+    ) -> Result<CausalTrace, TrialError> {
+        let mut trace = self.empty_trace(until);
+        self.replay_with(&mut trace, until, options)?;
+        Ok(trace)
+    }
+
+    /// Replays the run for `tracer`, up to `until` unless `options` gives another end.
+    pub(super) fn replay_with(
+        &self,
+        tracer: &mut dyn Tracer,
+        until: SimTime,
+        options: RunOptions<'_>,
+    ) -> Result<Arc<RunResult>, TrialError> {
+        let until = options.until.or(Some(until));
+        self.rerun(RunOptions {
+            until,
+            tracers: vec![tracer],
+            skips_evaluation: true,
+            ..options.shortened()
+        })
+    }
+
+    /// Creates a trace for as many of the events before `until` as the budget allows.
+    pub(super) fn empty_trace(&self, until: SimTime) -> CausalTrace {
         let events = self.result.events;
         let slices = &self.result.events_by_time;
         let traced = if self.is_quick && events > QUICK_EVENTS_MAX {
@@ -209,12 +261,7 @@ impl<'a> Diagnosis<'a> {
         let mut trace = CausalTrace::new(self.timed_plan(), SimTime(from));
         trace.until = until;
         trace.size_max = traced as usize * 3;
-        let RunOptions { seed, without, skipped, investigation, .. } = options;
-        let until = options.until.or(Some(until));
-        let tracers = vec![&mut trace as _];
-        let rest = RunOptions::default();
-        self.rerun(RunOptions { seed, without, skipped, until, tracers, investigation, ..rest })?;
-        Ok(trace)
+        trace
     }
 }
 

@@ -9,8 +9,9 @@
 //! by testing less. A setting is named by a path such as `host.NAME.KEY`, whose first two keys
 //! select the host or object.
 
-use super::failure::{Diagnosis, DiagnosisError};
+use super::failure::Diagnosis;
 use crate::run::RunOptions;
+use crate::runner::TrialError;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SortedSet, sort_by_key};
@@ -88,7 +89,7 @@ struct Fix {
 /// A run of the scenario with overrides.
 struct Attempt {
     plan: Arc<Plan>,
-    result: RunResult,
+    result: Arc<RunResult>,
 }
 
 /// A candidate that was tried and is not a fix by itself.
@@ -138,7 +139,7 @@ impl<'a> Trials<'a> {
         mut self,
         findings: &mut Findings,
         is_involved: &dyn Fn(&str) -> bool,
-    ) -> Result<Vec<String>, DiagnosisError> {
+    ) -> Result<Vec<String>, TrialError> {
         let diagnosis = self.diagnosis;
         let causes = &mut findings.causes;
         let mut remarks = Vec::new();
@@ -179,7 +180,7 @@ impl<'a> Trials<'a> {
         causes: &[Cause],
         applied: &[String],
         depth: usize,
-    ) -> Result<Repair, DiagnosisError> {
+    ) -> Result<Repair, TrialError> {
         let diagnosis = self.diagnosis;
         let mut insufficient = Vec::new();
         let mut best: Option<Fix> = None;
@@ -212,7 +213,7 @@ impl<'a> Trials<'a> {
         insufficient: Vec<Insufficient<'_>>,
         causes: &[Cause],
         depth: usize,
-    ) -> Result<Repair, DiagnosisError> {
+    ) -> Result<Repair, TrialError> {
         let diagnosis = self.diagnosis;
         let is_same = |a: &Cause, b: &Cause| (a.code, &a.host) == (b.code, &b.host);
         let mut unconfirmed = Vec::new();
@@ -257,7 +258,7 @@ impl<'a> Trials<'a> {
     /// Adds the causes that a fault hides: those for which the expectation fails just as soon
     /// without the faults that `causes` blame for stopping a host or a packet. All other faults
     /// remain, because the expectation may presuppose them, as that of a failover does.
-    fn look_behind_faults(&mut self, causes: &mut Vec<Cause>) -> Result<(), DiagnosisError> {
+    fn look_behind_faults(&mut self, causes: &mut Vec<Cause>) -> Result<(), TrialError> {
         let diagnosis = self.diagnosis;
         let faults = &diagnosis.result.faults;
         let mut skipped_before = 0;
@@ -277,7 +278,7 @@ impl<'a> Trials<'a> {
                 abbreviate_list(labels.iter().map(|label| format!("`{label}`")))
             );
             let options = RunOptions { skipped: skipped.clone(), ..RunOptions::default() };
-            let result = diagnosis.rerun(options)?;
+            let result = diagnosis.trial(diagnosis.plan, options)?;
             let other = diagnosis.of_other_run(diagnosis.plan, &result);
             let Some(mut other) = other.filter(|other| diagnosis.is_as_soon(other.violation))
             else {
@@ -305,7 +306,7 @@ impl<'a> Trials<'a> {
         changes: Vec<Change>,
         causes: &mut Vec<Cause>,
         remarks: &mut Vec<String>,
-    ) -> Result<Option<Fix>, DiagnosisError> {
+    ) -> Result<Option<Fix>, TrialError> {
         let diagnosis = self.diagnosis;
         // A result takes one trial, and the other seeds both without and with the change.
         if changes.is_empty() || self.left <= 2 * OTHER_SEEDS as usize {
@@ -348,11 +349,11 @@ impl<'a> Trials<'a> {
         &mut self,
         plan: &Arc<Plan>,
         holds: impl Fn(&RunResult) -> bool,
-    ) -> Result<bool, DiagnosisError> {
+    ) -> Result<bool, TrialError> {
         for offset in 1..=OTHER_SEEDS {
             self.left = self.left.saturating_sub(1);
             let seed = Some(self.diagnosis.result.seed.wrapping_add(offset));
-            if !holds(&self.diagnosis.run_plan(plan, RunOptions { seed, ..Default::default() })?) {
+            if !holds(&*self.diagnosis.trial(plan, RunOptions { seed, ..Default::default() })?) {
                 return Ok(false);
             }
         }
@@ -360,13 +361,13 @@ impl<'a> Trials<'a> {
     }
 
     /// Runs the scenario with `overrides`, unless they are invalid or the budget is spent.
-    fn attempt(&mut self, overrides: &[String]) -> Result<Option<Attempt>, DiagnosisError> {
+    fn attempt(&mut self, overrides: &[String]) -> Result<Option<Attempt>, TrialError> {
         if !self.spend() {
             return Ok(None);
         }
         let Ok(plan) = self.diagnosis.plan.with_overrides(overrides) else { return Ok(None) };
         let plan = Arc::new(plan);
-        let result = self.diagnosis.run_plan(&plan, RunOptions::default())?;
+        let result = self.diagnosis.trial(&plan, RunOptions::default())?;
         Ok(Some(Attempt { plan, result }))
     }
 

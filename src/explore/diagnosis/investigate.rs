@@ -1,8 +1,9 @@
 //! Asks the plugins' investigators for the cause of a failure.
 
-use super::failure::{Diagnosis, DiagnosisError};
+use super::failure::Diagnosis;
 use crate::results::investigation::{Investigation, LookupSelector};
 use crate::run::RunOptions;
+use crate::runner::TrialError;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
@@ -32,8 +33,8 @@ impl Diagnosis<'_> {
     ///
     /// # Errors
     ///
-    /// Returns a [`DiagnosisError`] if the replay is interrupted or cannot be built.
-    pub fn causes(&self) -> Result<Findings, DiagnosisError> {
+    /// Returns a [`TrialError`] if the replay is interrupted or cannot be built.
+    pub fn causes(&self) -> Result<Findings, TrialError> {
         let ((), findings) = self.investigating(|options| {
             self.rerun(RunOptions { skips_evaluation: true, ..options }).map(drop)
         })?;
@@ -43,8 +44,8 @@ impl Diagnosis<'_> {
     /// Calls `replay` with the options of a replay that investigates the failure.
     pub(super) fn investigating<T>(
         &self,
-        replay: impl FnOnce(RunOptions<'_>) -> Result<T, DiagnosisError>,
-    ) -> Result<(T, Findings), DiagnosisError> {
+        replay: impl FnOnce(RunOptions<'_>) -> Result<T, TrialError>,
+    ) -> Result<(T, Findings), TrialError> {
         let expect = self.expectation().cloned();
         let violation = self.violation.clone();
         let is_wanted = self.failure.kind != ExpectationKind::Never;

@@ -17,6 +17,7 @@ mod why;
 mod window;
 
 pub use excerpts::ExcerptRecorder;
-pub use failure::{Diagnosis, DiagnosisError};
+pub use failure::Diagnosis;
 pub use impact::explain_impact;
+pub use when::OnsetOptions;
 pub use window::{RowFilter, excerpt_around};

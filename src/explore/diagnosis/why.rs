@@ -11,11 +11,12 @@
 //! weighs at most [`UNRELATED`] is never the root cause.
 
 use super::causal_trace::{CausalTrace, Suspect, TracedAction};
-use super::failure::{Diagnosis, DiagnosisError, without};
+use super::failure::{Diagnosis, without};
 use super::fixes::Trials;
 use super::focus::Focus;
 use super::reasons::{Clue, clues, is_lost};
 use crate::run::RunOptions;
+use crate::runner::TrialError;
 use std::cmp::Reverse;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
@@ -81,8 +82,8 @@ impl Diagnosis<'_> {
     ///
     /// # Errors
     ///
-    /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
-    pub fn why(&self) -> Result<Explanation, DiagnosisError> {
+    /// Returns a [`TrialError`] if a replay is interrupted or cannot be built.
+    pub fn why(&self) -> Result<Explanation, TrialError> {
         let at = self.failure_time()?;
         let (trace, mut findings) = self.investigating(|options| self.causal_trace(at, options))?;
         let focus = Focus::of(self, at, &trace, &findings.subjects);
@@ -230,27 +231,18 @@ impl Diagnosis<'_> {
         clues.iter_mut().find(|clue| is_during(clue) && is_lost(&trace.actions[clue.index]))
     }
 
-    /// Returns the time of the failure, the causal trace up to that time, and the subject of the
-    /// failure.
-    pub(super) fn failure_context(&self) -> Result<(SimTime, CausalTrace, Focus), DiagnosisError> {
-        let at = self.failure_time()?;
-        let trace = self.causal_trace(at, RunOptions::default())?;
-        let focus = Focus::of(self, at, &trace, &[]);
-        Ok((at, trace, focus))
-    }
-
     /// Returns the time at which the failure occurred.
     ///
     /// A limit on a metric is checked only at the end of the run. If the metric cannot decrease,
     /// this method replays ever shorter runs to find the earliest time at which the limit was
     /// exceeded.
-    fn failure_time(&self) -> Result<SimTime, DiagnosisError> {
+    pub(super) fn failure_time(&self) -> Result<SimTime, TrialError> {
         const PRECISION: u64 = SimDuration::from_millis(1).0;
         let mut valid = 0;
         let mut broken = self.violation.at.0;
-        let fails_by = |until| -> Result<bool, DiagnosisError> {
+        let fails_by = |until| -> Result<bool, TrialError> {
             let options = RunOptions { until: Some(SimTime(until)), ..RunOptions::default() };
-            Ok(self.violation_in(&self.rerun(options)?).is_some())
+            Ok(self.violation_in(&*self.rerun(options)?).is_some())
         };
         let evaluation = self.expectation().map(|expect| &expect.condition.evaluation);
         let is_metric = matches!(evaluation, Some(ConditionEvaluation::Metric(_)));
@@ -270,7 +262,7 @@ impl Diagnosis<'_> {
     /// Returns a clue for each fault and step that preceded the failure. As far as the budget
     /// allows, the run is replayed without each of them, and the clue states whether the failure
     /// still occurred.
-    fn suspects(&self, trace: &CausalTrace, focus: &Focus) -> Result<Suspects, DiagnosisError> {
+    fn suspects(&self, trace: &CausalTrace, focus: &Focus) -> Result<Suspects, TrialError> {
         // The trials go first to the suspects that touch the subject, and among them to the latest.
         let actions = trace.actions.iter().enumerate().rev();
         let mut ranked: Vec<_> =
@@ -279,6 +271,15 @@ impl Diagnosis<'_> {
         let trials = self.trial_runs().min(TRIALS_MAX);
         let has_faults = ranked.iter().any(|(_, action, _)| is_fault(action));
         let fails_without_faults = has_faults && trials > 0 && self.recurs_without_faults()?;
+
+        let mut results = Vec::new();
+        let try_without = |rank: u64| {
+            let (.., suspect) = ranked[rank as usize];
+            self.trial(self.plan, without(suspect))
+        };
+        self.runner.try_each(trials.min(ranked.len()) as u64, try_without, |_, trial| {
+            results.push(trial)
+        })?;
 
         let mut clues = Vec::new();
         let mut sufficient = SortedSet::new();
@@ -293,12 +294,11 @@ impl Diagnosis<'_> {
             let guess =
                 if may_be_cause && !self.is_ineffective(suspect) { TOUCHING } else { UNRELATED };
 
-            let (mut weight, outcome) = if rank < trials {
-                let trial = self.rerun(without(suspect))?;
-                if self.is_cured_in(&trial, action, suspect) {
+            let (mut weight, outcome) = if let Some(trial) = results.get(rank) {
+                if self.is_cured_in(trial, action, suspect) {
                     sufficient.insert(index);
                 }
-                self.weigh_trial(&trial, Suspicion { guess, is_fault, is_direct })
+                self.weigh_trial(trial, Suspicion { guess, is_fault, is_direct })
             } else {
                 (guess, String::new())
             };
@@ -335,9 +335,9 @@ impl Diagnosis<'_> {
     }
 
     /// Replays the run without any faults, and returns whether the same failure occurs as soon.
-    fn recurs_without_faults(&self) -> Result<bool, DiagnosisError> {
+    fn recurs_without_faults(&self) -> Result<bool, TrialError> {
         let skipped = (0..self.result.faults.len()).collect();
-        let trial = self.rerun(RunOptions { skipped, ..RunOptions::default() })?;
+        let trial = self.trial(self.plan, RunOptions { skipped, ..RunOptions::default() })?;
         Ok(self
             .violation_in(&trial)
             .is_some_and(|other| self.is_as_soon(other) && self.is_alike(other)))
@@ -353,7 +353,7 @@ impl Diagnosis<'_> {
         }
     }
 
-    fn is_lookup_step(&self, suspect: Suspect) -> bool {
+    pub(super) fn is_lookup_step(&self, suspect: Suspect) -> bool {
         let Suspect::Step(step) = suspect else { return false };
         self.plan.steps[step.index()].action.facts.has::<PerformsLookups>()
     }

@@ -12,11 +12,14 @@
 //! A disabled entry is still scheduled, and [`Driver::suppresses`] drops its events when they are
 //! due. The run is thus unchanged up to the entry's first effect.
 
+use super::agenda::Agenda;
+use super::schedule::{Course, Schedule};
+use super::simulation::Provisions;
 use super::swarm::Budgets;
 use crate::recording::formatting::describe_packet;
 use crate::recording::timeline::Timeline;
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime, prefetch};
+use winstorm_base::{Event, RngStreamPool, Scheduler, SimTime, prefetch};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::observation::adapters::update_adapters;
 use winstorm_scenario::observation::serving::{
@@ -24,12 +27,13 @@ use winstorm_scenario::observation::serving::{
 };
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
-    ProbeSource, ServiceRole, StepRef, WorkloadPlan, WorkloadRef,
+    ProbeSource, ServiceRole, StepRef, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::{HostId, HostState, World, kind};
+use winstorm_sim::{Cloner, Handle, HostId, HostState, World, kind};
 
 /// Schedules and executes the boots, faults, steps, workloads and probes of a plan.
+#[derive(Clone)]
 pub(crate) struct Driver {
     pub(crate) plan: Arc<Plan>,
     pub(crate) action_state: ActionState,
@@ -40,14 +44,16 @@ pub(crate) struct Driver {
     pub(crate) budgets: Budgets,
     /// For each workload, the random number stream of each of its hosts, in the workload's order.
     workload_rngs: Vec<RngStreamPool>,
-    /// The scenario entry that is disabled in this run, if any.
-    pub(crate) without: Option<EntryRef>,
-    /// The indices of the fault occurrences that are disabled in this run, in ascending order.
-    pub(crate) skipped: Vec<usize>,
+    pub(crate) course: Course,
+    pub(crate) agenda: Agenda,
+    /// [`Plan::has_programs`], which is too slow to call for every event.
+    pub(crate) has_programs: bool,
+    /// Whether a fault has begun.
+    pub(crate) has_had_fault: bool,
     reachability: Reachability,
-    /// The hosts whose isolation on their subnet is tracked.
+    /// The hosts whose isolation on their subnet is tracked. Empty until a fault begins.
     peers: Vec<HostId>,
-    /// The name servers, if the run has any faults.
+    /// The name servers. Empty until a fault is scheduled.
     pub(crate) name_servers: Vec<HostId>,
 }
 
@@ -66,128 +72,72 @@ impl Stop {
     }
 }
 
+impl Handle for Driver {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        self.action_state.rng_factory.rebind(cloner);
+        for occurrence in &mut self.occurrences {
+            occurrence.rebind(cloner);
+        }
+        for pool in &mut self.workload_rngs {
+            pool.rebind(cloner);
+        }
+    }
+}
+
 impl Driver {
+    /// Schedules the images, boots, workloads and probes of `plan`, each on behalf of the actor that
+    /// causes it. The faults and steps follow with [`Driver::reschedule`].
     pub(crate) fn new(
         plan: Arc<Plan>,
-        streams: &RngFactory,
+        course: Course,
         actors: PlanActors,
-        occurrences: Vec<Occurrence>,
+        provisions: Provisions,
+        world: &mut World,
+        sched: &mut Kernel,
     ) -> Driver {
-        let workload_rngs = plan.workloads.iter().map(|WorkloadPlan { name, workload, .. }| {
-            let path = |&host: &HostId| format!("workload/{name}/{}", plan.name_of(host));
-            streams.pool(workload.hosts.iter().map(path))
-        });
-        let is_peer = |&host: &HostId| plan.has_role(host, ServiceRole::SubnetPeer);
-        let serves_names = |&host: &HostId| {
-            plan.hosts[host.index()].has_server && plan.has_role(host, ServiceRole::NameServer)
-        };
-        // The lists of peers and name servers stay empty in a run without faults.
-        let hosts = || plan.host_refs().take_while(|_| !occurrences.is_empty());
+        let streams = &world.rng_factory().clone();
+        let mut agenda = Agenda::new(&plan, actors.operator, sched);
+        let workload_rngs =
+            agenda.add_starts(&plan, &actors, streams, provisions.first_snapshot, sched);
+
         let described = plan.clone();
         let packet_label =
             move |header: &_, payload: &[u8]| describe_packet(&described, header, payload).label;
+        let mut action_state = ActionState::new(actors, streams.clone(), Arc::new(packet_label));
+        for (index, fault) in plan.faults.iter().enumerate() {
+            let state = &mut action_state;
+            sched.set_lane(state.actors.fault_actors[index]);
+            fault.schedule_images(&mut ActionContext { plan: &plan, world, sched, state });
+        }
+
+        let can_change =
+            !plan.faults.is_empty() || !plan.steps.is_empty() || provisions.spare_faults > 0;
         Driver {
-            peers: hosts().filter(is_peer).collect(),
-            name_servers: hosts().filter(serves_names).collect(),
-            action_state: ActionState::new(actors, streams.clone(), Arc::new(packet_label)),
-            occurrences,
+            peers: Vec::new(),
+            name_servers: Vec::new(),
+            action_state,
+            occurrences: Vec::new(),
             stopping: Vec::new(),
-            workload_rngs: workload_rngs.collect(),
-            without: None,
+            workload_rngs,
+            course,
+            agenda,
+            has_programs: plan.has_programs(),
+            has_had_fault: false,
             budgets: Budgets::new(&plan, streams),
-            skipped: Vec::new(),
-            reachability: Reachability::new(&plan),
+            reachability: Reachability::new(&plan, can_change),
             plan,
         }
     }
 
-    /// Schedules the events that are known before the run starts: boots, faults, steps and each
-    /// host's first lookup. Each event is scheduled on behalf of the actor that causes it.
-    pub(crate) fn schedule(&mut self, step_times: &[Option<SimTime>], sched: &mut Kernel) {
-        let plan = &self.plan;
-        let actors = &self.action_state.actors;
-
-        // A message that is sent at time zero can be intercepted only by the very first event.
-        let is_first = |occurrence: &Occurrence| {
-            occurrence.from == SimTime::ZERO
-                && plan.faults[occurrence.fault.index()].what.trigger.is_some()
-        };
-        for occurrence in self.occurrences.iter().filter(|occurrence| is_first(occurrence)) {
-            sched.set_lane(ActorId(0));
-            sched.schedule(
-                occurrence.from,
-                actors.fault_actors[occurrence.fault.index()],
-                kind::BEGIN | occurrence.index as u32,
-            );
-        }
-
-        self.schedule_boots(sched);
-
-        for (index, occurrence) in self.occurrences.iter().enumerate() {
-            if is_first(occurrence) {
-                continue;
-            }
-            let actor = actors.fault_actors[occurrence.fault.index()];
-            sched.set_lane(actor);
-            sched.schedule(occurrence.from, actor, kind::BEGIN | index as u32);
-        }
-
-        for (index, at) in step_times.iter().enumerate() {
-            let Some(at) = *at else { continue };
-            sched.set_lane(actors.operator);
-            sched.schedule(at, actors.operator, kind::STEP | index as u32);
-        }
-
-        for (index, probe) in plan.probes.iter().enumerate() {
-            if let ProbeSource::Lookup(..) = probe.probe.source {
-                sched.set_lane(actors.operator);
-                let at = SimTime::ZERO + probe.every;
-                sched.schedule(at, actors.operator, kind::PROBE | index as u32);
-            }
-        }
-
-        self.schedule_workloads(sched);
-    }
-
-    /// Schedules the first boot of each host that powers on by itself.
-    fn schedule_boots(&self, sched: &mut Kernel) {
-        let rng_factory = &self.action_state.rng_factory;
-        for (index, host) in self.plan.hosts.iter().enumerate() {
-            let actor = ActorId(index as u32);
-            let at = match host.boot {
-                Boot::Unspecified => SimTime::ZERO,
-                Boot::Between { low, high } => rng_factory
-                    .stream(&format!("host/{}/first-boot", host.name))
-                    .draw_future_time(|stream| SimTime(stream.between(low.0, high.0))),
-                Boot::ByWorkload(_) | Boot::Off => continue,
+    /// Replaces the faults that have not begun with those of `schedule`, which belongs to `plan`.
+    pub(crate) fn reschedule(&mut self, plan: &Arc<Plan>, schedule: &Schedule, sched: &mut Kernel) {
+        self.plan = plan.clone();
+        self.agenda.reschedule(schedule, &mut self.occurrences, &self.action_state.actors, sched);
+        if !self.occurrences.is_empty() && self.name_servers.is_empty() {
+            let serves_names = |&host: &HostId| {
+                plan.hosts[host.index()].has_server && plan.has_role(host, ServiceRole::NameServer)
             };
-            sched.set_lane(actor);
-            sched.schedule(at, actor, kind::BOOT);
-        }
-    }
-
-    /// Schedules each host's first action in each workload, or its boot if there is no work.
-    fn schedule_workloads(&mut self, sched: &mut Kernel) {
-        let actors = &self.action_state.actors;
-        for (index, WorkloadPlan { workload, .. }) in self.plan.workloads.iter().enumerate() {
-            sched.set_lane(actors.workload_actors[index]);
-            for (place, host) in workload.hosts.iter().enumerate() {
-                let at = self.workload_rngs[index]
-                    .draw(place, |stream| stream.draw_future_time(&workload.first));
-                let works = workload.work.is_some();
-                let payload = if works { kind::WORK | index as u32 } else { kind::BOOT };
-                sched.schedule(at, ActorId(host.0), payload);
-            }
-        }
-    }
-
-    /// Schedules the images that the plan's faults restore.
-    pub(crate) fn schedule_images(&mut self, world: &mut World, sched: &mut Kernel) {
-        let plan = &self.plan;
-        let state = &mut self.action_state;
-        for (index, fault) in plan.faults.iter().enumerate() {
-            sched.set_lane(state.actors.fault_actors[index]);
-            fault.schedule_images(&mut ActionContext { plan, world, sched, state });
+            self.name_servers = plan.host_refs().filter(serves_names).collect();
         }
     }
 
@@ -319,6 +269,12 @@ impl Driver {
             return false;
         }
 
+        if !self.has_had_fault {
+            self.has_had_fault = true;
+            let is_peer = |&host: &HostId| self.plan.has_role(host, ServiceRole::SubnetPeer);
+            self.peers = self.plan.host_refs().filter(is_peer).collect();
+        }
+        self.reachability.add_fault(&fault.what, &self.plan);
         fault.begin(occurrence, &mut context);
         if occurrence.acts_on_network() && self.name_servers.len() > 1 {
             let servers = self.name_servers.iter().map(|&server| endpoint(server, context.world));
@@ -422,11 +378,12 @@ impl Driver {
     #[inline]
     pub(crate) fn suppresses(&self, event: Event) -> bool {
         let index = (event.payload & kind::INDEX) as usize;
-        if event.payload & !kind::INDEX == kind::BEGIN && self.skipped.binary_search(&index).is_ok()
+        if event.payload & !kind::INDEX == kind::BEGIN
+            && self.course.skipped.binary_search(&index).is_ok()
         {
             return true;
         }
-        let Some(without) = self.without else { return false };
+        let Some(without) = self.course.without else { return false };
         self.entry_of(event)
             .is_some_and(|entry| [entry, self.plan.enclosing_entry(entry)].contains(&without))
     }

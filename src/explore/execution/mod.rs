@@ -1,9 +1,13 @@
 //! Builds a world from a plan, and performs the faults, steps and workloads in it.
 
+mod agenda;
+mod branch;
 pub(crate) mod driver;
-pub(crate) mod faults;
-pub(crate) mod firing;
-pub(crate) mod rehearsal;
+pub(crate) mod early_end;
+pub(crate) mod event_loop;
+pub(crate) mod schedule;
+pub(crate) mod simulation;
 pub(crate) mod stall;
 pub(crate) mod swarm;
+pub(crate) mod triggers;
 pub(crate) mod world_builder;

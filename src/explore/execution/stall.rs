@@ -54,7 +54,7 @@ impl fmt::Display for Stall {
 }
 
 /// The state of the detection for one run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct StallDetector {
     /// The start of the current window.
     since: SimTime,
@@ -85,7 +85,8 @@ impl StallDetector {
         }
         let events = dispatched - self.events_before;
         let pairs = hosts.min(PAIRED_HOSTS_MAX).pow(2) as u64;
-        let allowance = EVENTS_PER_ACTOR * names.len() as u64 + pairs;
+        let allowance =
+            EVENTS_PER_ACTOR * (names.len() - kernel.spare_actors().len()) as u64 + pairs;
         let is_flooded = events > 0 && packets as u64 > PACKETS_MAX + allowance;
         if events <= EVENTS_MAX + allowance && !is_flooded {
             return None;

@@ -1,6 +1,7 @@
 //! Applies a swarm to a run: which faults the seed enables, whether each stays within the budgets,
 //! and how that affects the verdicts.
 
+use super::schedule::PlannedOccurrence;
 use winstorm_base::{RngFactory, SimTime, SortedSet};
 use winstorm_scenario::metrics::{
     ExpectationKind, ExpectationResult, Metric, SwarmResult, Verdict, faults,
@@ -13,7 +14,7 @@ use winstorm_sim::HostId;
 /// Removes occurrences whose family this seed does not enable, and occurrences that would begin at
 /// or after `heal_at`. The remaining occurrences are shortened so that they end by `heal_at`.
 /// Manual faults are left unchanged.
-pub(crate) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFactory) {
+pub(crate) fn thin_out(all: &mut Vec<PlannedOccurrence>, plan: &Plan, streams: &RngFactory) {
     let Some(swarm) = &plan.swarm else { return };
     let on = swarm.families_of(streams);
     all.retain_mut(|occurrence| {
@@ -32,7 +33,7 @@ pub(crate) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: &RngFact
 ///
 /// Each fault is checked just before it begins, because targets such as `owner-of GROUP` are not
 /// known earlier.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Budgets {
     /// The fault families that this seed enables.
     families: Vec<String>,
@@ -43,6 +44,7 @@ pub(crate) struct Budgets {
 }
 
 /// A fault occurrence that has begun.
+#[derive(Clone)]
 struct ActiveFault {
     /// The start of the occurrence, or of the earlier outage of the same hosts that it extends.
     since: SimTime,

@@ -5,7 +5,7 @@ use thiserror::Error;
 use winstorm_base::RngFactory;
 use winstorm_registry::Registry;
 use winstorm_scenario::{
-    HostPlan, LinkPlan, ObservesPackets, Plan, PlanActors, RouterPlan, WorldBuilder,
+    FaultPlan, HostPlan, LinkPlan, ObservesPackets, Plan, PlanActors, RouterPlan, WorldBuilder,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Network, TopologyError};
@@ -48,42 +48,56 @@ pub(crate) struct BuiltWorld {
     pub actor_names: Vec<String>,
 }
 
-pub(crate) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, RunError> {
+/// Builds the world of `plan`, with actors for `spare_faults` faults that may be added later.
+pub(crate) fn build(
+    plan: &Plan,
+    streams: &RngFactory,
+    spare_faults: u32,
+) -> Result<BuiltWorld, RunError> {
     let is_small = plan.hosts.len() <= SPARSE_HOSTS_MAX;
     let mut kernel = if is_small { Kernel::with_queue(Merged::sparse()) } else { Kernel::new() };
     if plan.shuffles_events {
         kernel.shuffle_simultaneous_events(streams.stream("shuffle").next_u64());
     }
     let mut actor_names = Vec::new();
-    let mut actor = |kernel: &mut Kernel, name: String| {
-        actor_names.push(name);
+    let actor = |kernel: &mut Kernel, names: &mut Vec<String>, name: String| {
+        names.push(name);
         kernel.add_actor()
     };
+    let add_fault_actors = |kernel: &mut Kernel, names: &mut Vec<String>| {
+        let actors = plan.faults.iter().map(|fault| actor(kernel, names, fault_actor_name(fault)));
+        let actors = Vec::from_iter(actors);
+        kernel.add_spare_actors(spare_faults);
+        names.resize(kernel.actors(), String::new());
+        actors
+    };
     for host in &plan.hosts {
-        actor(&mut kernel, host.name.clone());
+        actor(&mut kernel, &mut actor_names, host.name.clone());
     }
     let mut net = Network::new(streams.clone());
     for subnet in &plan.subnets {
-        let actor = actor(&mut kernel, format!("subnet {}", subnet.name));
+        let actor = actor(&mut kernel, &mut actor_names, format!("subnet {}", subnet.name));
         net.add_subnet(&subnet.name, actor, subnet.prefix, subnet.medium)
             .map_err(failed(&subnet.name))?;
     }
     for RouterPlan { name, attached, config, .. } in &plan.routers {
-        let actor = actor(&mut kernel, format!("router {name}"));
+        let actor = actor(&mut kernel, &mut actor_names, format!("router {name}"));
         net.add_router(name, actor, attached, *config).map_err(failed(name))?;
     }
     for LinkPlan { name, ends: [a, b], medium } in &plan.links {
         net.add_link(name, *a, *b, *medium).map_err(failed(name))?;
     }
     // A shuffled order depends on the numbers of the actors, which a further fault must not change.
-    let fault_names = || plan.faults.iter().map(|fault| format!("fault {}", fault.label));
     let mut fault_actors = Vec::new();
     if !plan.shuffles_events {
-        fault_actors.extend(fault_names().map(|name| actor(&mut kernel, name)));
+        fault_actors = add_fault_actors(&mut kernel, &mut actor_names);
     }
-    let workload_actors =
-        plan.workloads.iter().map(|w| actor(&mut kernel, format!("workload {}", w.name))).collect();
-    let operator = actor(&mut kernel, "operator".into());
+    let workload_actors = plan
+        .workloads
+        .iter()
+        .map(|w| actor(&mut kernel, &mut actor_names, format!("workload {}", w.name)))
+        .collect();
+    let operator = actor(&mut kernel, &mut actor_names, "operator".into());
     net.start(&mut kernel);
     let mut world = World::new(net, streams.clone());
     world.emits_packets =
@@ -111,13 +125,14 @@ pub(crate) fn build(plan: &Plan, streams: &RngFactory) -> Result<BuiltWorld, Run
     }
 
     if plan.shuffles_events {
-        for name in fault_names() {
-            actor_names.push(name);
-            fault_actors.push(kernel.add_actor());
-        }
+        fault_actors = add_fault_actors(&mut kernel, &mut actor_names);
     }
     let actors = PlanActors { fault_actors, workload_actors, operator };
     Ok(BuiltWorld { kernel, world, actors, actor_names })
+}
+
+pub(super) fn fault_actor_name(fault: &FaultPlan) -> String {
+    format!("fault {}", fault.label)
 }
 
 fn failed(name: &str) -> impl FnOnce(TopologyError) -> RunError {

@@ -153,13 +153,19 @@ impl Episode {
 }
 
 impl Episodes {
-    pub(crate) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Episodes {
+    pub(crate) fn new(plan: Arc<Plan>) -> Episodes {
         Episodes {
             current: Vec::new(),
             always_slow: BTreeSet::new(),
-            damage: vec![Damage::default(); occurrences.len()],
-            suspects: Suspects::new(plan, occurrences),
+            damage: Vec::new(),
+            suspects: Suspects::new(plan),
         }
+    }
+
+    /// Adapts to a change among the `occurrences` that have not begun.
+    pub(crate) fn reschedule(&mut self, plan: &Arc<Plan>, occurrences: &[Occurrence]) {
+        self.damage.resize(occurrences.len(), Damage::default());
+        self.suspects.reschedule(plan, occurrences);
     }
 
     /// Returns the damage of the fault occurrence `index`.

@@ -3,9 +3,7 @@
 use super::lookup_history::LookupHistory;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_scenario::{
-    Deadlines, Detail, History, HostHistory, InvariantLog, Occurrence, Plan, View,
-};
+use winstorm_scenario::{Deadlines, Detail, History, HostHistory, InvariantLog, Plan, View};
 use winstorm_sim::World;
 
 /// Everything that is remembered of a run so far, as plain data.
@@ -23,13 +21,13 @@ pub(crate) struct Histories {
 
 impl Histories {
     /// Creates the histories of a run of `plan` that has not begun.
-    pub(crate) fn new(plan: &Arc<Plan>, occurrences: &[Occurrence], detail: Detail) -> Histories {
+    pub(crate) fn new(plan: &Arc<Plan>, detail: Detail) -> Histories {
         let (invariants, ledgers) = InvariantLog::new(plan);
         let plugins = plan.plugins.in_order_of_answers().into_iter();
         let own = plugins.filter_map(|plugin| (plugin.instrumentation.history)(plan, detail));
         Histories {
             hosts: HostHistory::new(plan.hosts.len()),
-            lookups: LookupHistory::new(plan, occurrences),
+            lookups: LookupHistory::new(plan),
             protocols: own.chain(ledgers).collect(),
             invariants,
             deadlines: Deadlines::new(),

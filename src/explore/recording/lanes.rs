@@ -3,10 +3,12 @@
 
 use super::activity::{count, count_lookup, subnet_lanes};
 use super::histories::Histories;
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, sort_by_key};
+use crate::execution::schedule::Schedule;
+use std::sync::Arc;
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, LostName, Tally, TimeLane};
 use winstorm_scenario::observation::serving::{is_server, is_silent_change, is_unreachable};
-use winstorm_scenario::{CompletedLookup, HostView, Occurrence, Plan};
+use winstorm_scenario::{CompletedLookup, FailedLookup, HostView, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Up};
 use winstorm_sim::{HostEvent, HostId, HostState, World};
 
@@ -24,52 +26,64 @@ const SUBNETS_MAX: usize = 16;
 /// The maximum number of hosts with lanes, and of logged lookups, in a run that records details.
 const DETAILED_HOSTS_MAX: usize = 20_000;
 const LOGGED_LOOKUPS_MAX: usize = 1_000_000;
+const LOG_BLOCK: usize = 1000;
 /// The description of a host that has a [`LostName`].
 const LACKS_NAME: &str = "cannot resolve a name";
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct LaneRecorder {
     hosts: SortedMap<HostId, HostLane>,
+    /// Whether there are more lanes than the timeline shows.
+    details: bool,
+    /// The hosts that the timeline shows, if there are `details`.
+    in_timeline: SortedSet<HostId>,
     pub(crate) activity: Activity,
+    /// The lookups before those in the log of `activity`, in blocks of [`LOG_BLOCK`]. Snapshots share
+    /// the blocks.
+    earlier_lookups: Vec<Arc<Vec<(SimTime, FailedLookup)>>>,
     /// The time resolution of the activity.
     grain: SimDuration,
     /// The hosts whose lanes are redrawn once the current event has been handled.
     outdated: Vec<HostId>,
 }
 
+#[derive(Clone)]
 struct HostLane {
     lane: TimeLane,
-    is_in_timeline: bool,
     aspects: SortedMap<&'static str, (LaneTone, String)>,
     answers: SortedMap<&'static str, Tally>,
     lost_names: Vec<LostName>,
 }
 
 impl LaneRecorder {
-    pub(crate) fn new(plan: &Plan, occurrences: &[Occurrence], details: bool) -> LaneRecorder {
-        let each = if plan.host_count() <= ALL_UP_TO { ALL_UP_TO } else { OF_EACH_ENTRY };
-        let servers = plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()]));
-        let groups = plan.by_group();
-        let firsts =
-            groups.flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostId));
-        let victims = occurrences.iter().flat_map(|one| one.hosts.iter().copied().take(each));
+    pub(crate) fn new(plan: &Plan, schedule: &Schedule, details: bool) -> LaneRecorder {
         let mut hosts = SortedMap::new();
-        let chosen = servers.chain(firsts).chain(victims).map(|host| (host, true));
-        let others = plan.host_refs().take_while(|_| details).map(|host| (host, false));
-        let hosts_max = if details { DETAILED_HOSTS_MAX } else { HOSTS_MAX };
-        for (host, is_chosen) in chosen.chain(others) {
-            if hosts.len() < hosts_max && !plan.hosts[host.index()].computer.is_empty() {
-                let mut lane = TimeLane::new(plan.name_of(host).into(), Some(ActorId(host.0)));
-                lane.set(SimTime::ZERO, LaneTone::Off, "off");
-                let (aspects, answers, lost_names) = Default::default();
-                let is_in_timeline = is_chosen && hosts.len() < HOSTS_MAX;
-                let own = HostLane { lane, is_in_timeline, aspects, answers, lost_names };
-                hosts.entry(host).or_insert(own);
-            }
+        for host in hosts_with_lanes(plan, schedule, details) {
+            let mut lane = TimeLane::new(plan.name_of(host).into(), Some(ActorId(host.0)));
+            lane.set(SimTime::ZERO, LaneTone::Off, "off");
+            let (aspects, answers, lost_names) = Default::default();
+            hosts.insert(host, HostLane { lane, aspects, answers, lost_names });
         }
-        let grain = Activity::grain(plan.duration);
-        let activity = Activity { lookup_log: details.then(Vec::new), ..Activity::default() };
-        LaneRecorder { hosts, activity, grain, outdated: Vec::new() }
+        LaneRecorder {
+            hosts,
+            details,
+            activity: Activity { lookup_log: details.then(Vec::new), ..Activity::default() },
+            grain: Activity::grain(plan.duration),
+            ..LaneRecorder::default()
+        }
+    }
+
+    /// Returns whether a run with `schedule` records the same lanes.
+    pub(crate) fn has_lanes_for(&self, plan: &Plan, schedule: &Schedule) -> bool {
+        !self.is_enabled()
+            || hosts_with_lanes(plan, schedule, self.details).iter().eq(self.hosts.keys())
+    }
+
+    /// Chooses the lanes that the timeline shows.
+    pub(crate) fn choose_timeline(&mut self, plan: &Plan, schedule: &Schedule) {
+        if self.details {
+            self.in_timeline = hosts_with_lanes(plan, schedule, false);
+        }
     }
 
     #[inline]
@@ -107,9 +121,15 @@ impl LaneRecorder {
             return;
         }
         let lookup = &ended.lookup;
-        self.activity.lookup_log.take_if(|log| log.len() == LOGGED_LOOKUPS_MAX);
+        if self.earlier_lookups.len() * LOG_BLOCK == LOGGED_LOOKUPS_MAX {
+            self.activity.lookup_log = None;
+            self.earlier_lookups.clear();
+        }
         if let Some(log) = &mut self.activity.lookup_log {
             log.push((lookup.ended, ended.into()));
+            if log.len() == LOG_BLOCK {
+                self.earlier_lookups.push(Arc::new(std::mem::take(log)));
+            }
         }
         count_lookup(&mut self.activity, lookup, self.grain);
         if let Some(loss) = loss {
@@ -182,6 +202,10 @@ impl LaneRecorder {
         for loss in histories.lookups.episodes.remaining_losses(&histories.hosts) {
             self.add_loss(loss);
         }
+        if let Some(log) = &mut activity.lookup_log {
+            let earlier = self.earlier_lookups.into_iter().flat_map(Arc::unwrap_or_clone);
+            *log = earlier.chain(std::mem::take(log)).collect();
+        }
         let subnets = subnet_lanes(plan, &histories.lookups.counts);
         let mut lanes = resources;
         for (all, what) in [(roles, "subnet roles"), (subnets, "subnets with failed lookups")] {
@@ -191,8 +215,8 @@ impl LaneRecorder {
             }
             lanes.extend(all.into_iter().take(SUBNETS_MAX));
         }
-        for own in self.hosts.into_values() {
-            let HostLane { mut lane, is_in_timeline, answers, mut lost_names, .. } = own;
+        for (host, HostLane { mut lane, answers, mut lost_names, .. }) in self.hosts {
+            let is_in_timeline = !self.details || self.in_timeline.contains(&host);
             sort_by_key(&mut lost_names, |loss| loss.from);
             mark_losses(&mut lane, &lost_names);
             activity.lost_names.append(&mut lost_names);
@@ -202,6 +226,28 @@ impl LaneRecorder {
         }
         (lanes, activity)
     }
+}
+
+/// Returns the servers, the first hosts of each entry, and the targets of faults. With `details`,
+/// the other hosts follow.
+fn hosts_with_lanes(plan: &Plan, schedule: &Schedule, details: bool) -> SortedSet<HostId> {
+    let each = if plan.host_count() <= ALL_UP_TO { ALL_UP_TO } else { OF_EACH_ENTRY };
+    let servers = plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()]));
+    let groups = plan.by_group();
+    let firsts = groups.flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostId));
+    let targets =
+        schedule.occurrences.iter().map(|one| &one.hosts).chain(&schedule.waiting_targets);
+    let victims = targets.flat_map(|hosts| hosts.iter().copied().take(each));
+    let others = plan.host_refs().take_while(|_| details);
+
+    let hosts_max = if details { DETAILED_HOSTS_MAX } else { HOSTS_MAX };
+    let mut hosts = SortedSet::new();
+    for host in servers.chain(firsts).chain(victims).chain(others) {
+        if hosts.len() < hosts_max && !plan.hosts[host.index()].computer.is_empty() {
+            hosts.insert(host);
+        }
+    }
+    hosts
 }
 
 /// Marks the host of `lane` as troubled whenever it runs and has one of the `losses`.

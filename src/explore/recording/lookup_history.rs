@@ -31,11 +31,11 @@ pub(crate) struct LookupHistory {
 }
 
 impl LookupHistory {
-    pub(crate) fn new(plan: &Arc<Plan>, occurrences: &[Occurrence]) -> LookupHistory {
+    pub(crate) fn new(plan: &Arc<Plan>) -> LookupHistory {
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
         LookupHistory {
             counts: LookupCounts::new(sites, window_of(plan.duration)),
-            episodes: Episodes::new(plan.clone(), occurrences),
+            episodes: Episodes::new(plan.clone()),
             losses: Losses::default(),
             impact: ImpactHistory::new(plan),
             detection_times: SortedMap::new(),

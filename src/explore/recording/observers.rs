@@ -9,6 +9,7 @@ use super::probes::Probes;
 use super::suspects::FaultView;
 use super::timeline::Timeline;
 use crate::execution::driver::Driver;
+use crate::execution::schedule::{Moments, Schedule};
 use crate::results::fault_metrics::EndedRun;
 use crate::results::investigation::Investigation;
 use crate::results::run_metrics::common_readings;
@@ -21,6 +22,7 @@ use winstorm_scenario::{
     CompletedLookup, Detail, History, HistorySink, HostHistory, Occurrence, Plan, Recording,
     RecordingOutputs, View,
 };
+use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::trace::Dispatched;
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
@@ -34,45 +36,97 @@ pub(crate) struct RunObservers {
     pub(crate) probes: Probes,
     /// The lane recorder; empty unless lanes were requested.
     pub(crate) lanes: LaneRecorder,
-    /// See [`Recording::draws_charts`].
-    pub(crate) draws_charts: bool,
+    pub(crate) recorded: Recorded,
     pub(crate) evaluator: Evaluator,
 }
 
-/// Inspects a run after each event. A monitor does not affect the events, but can end the run.
+/// What a run records; see [`crate::RunOptions`].
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) struct Recorded {
+    /// Whether the observers see the events. They need not if only the final world is wanted.
+    pub histories: bool,
+    pub detail: Detail,
+    pub lanes: bool,
+    pub charts: bool,
+    pub details: bool,
+    pub coverage: bool,
+    pub drawn: bool,
+    pub is_evaluated: bool,
+}
+
+impl Recorded {
+    /// Returns whether a run with these records can be continued by one that needs `wanted`.
+    pub(crate) fn includes(self, wanted: Recorded) -> bool {
+        let needs_no_result = !wanted.is_evaluated && !wanted.drawn;
+        self == wanted
+            || needs_no_result && (self.coverage, self.detail) == (wanted.coverage, wanted.detail)
+    }
+}
+
+/// Inspects a run after each event, without affecting it.
 pub(crate) trait EventMonitor {
     /// Called before the first event.
-    fn begin(&mut self, world: &mut World, observers: &mut RunObservers);
+    fn begin(&mut self, _world: &mut World) {}
 
-    /// Called after each event. Returns `false` to end the run.
+    /// Called after each event, with the disk writes that the event has submitted.
     fn after_event(
         &mut self,
         dispatched: &Dispatched,
+        writes: &[(HostId, DiskWrite)],
         world: &World,
         observers: &RunObservers,
-    ) -> bool;
-
-    /// Called when the run has ended at `now`.
-    fn end(&mut self, _now: SimTime, _observers: &RunObservers) {}
+    );
 }
 
 impl RunObservers {
-    pub(crate) fn new(
-        plan: Arc<Plan>,
-        occurrences: &[Occurrence],
-        evaluator: Evaluator,
-        detail: Detail,
-    ) -> RunObservers {
+    /// Creates the observers, which are complete after the first [`RunObservers::reschedule`].
+    pub(crate) fn new(plan: Arc<Plan>, schedule: &Schedule, recorded: Recorded) -> RunObservers {
+        let lanes = recorded.lanes.then(|| LaneRecorder::new(&plan, schedule, recorded.details));
         RunObservers {
-            histories: Histories::new(&plan, occurrences, detail),
+            histories: Histories::new(&plan, recorded.detail),
             investigation: None,
-            lanes: LaneRecorder::default(),
-            draws_charts: false,
+            lanes: lanes.unwrap_or_default(),
+            recorded,
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
-            evaluator,
+            evaluator: Evaluator::new(plan.clone(), schedule),
             plan,
         }
+    }
+
+    /// Copies the observers that `recorded` asks for, unless an investigation is among them.
+    pub(crate) fn try_clone(&self, recorded: Recorded) -> Option<RunObservers> {
+        self.investigation.is_none().then(|| RunObservers {
+            plan: self.plan.clone(),
+            histories: self.histories.clone(),
+            investigation: None,
+            timeline: self.timeline.clone(),
+            probes: self.probes.clone(),
+            lanes: if recorded.lanes { self.lanes.clone() } else { LaneRecorder::default() },
+            recorded,
+            evaluator: self.evaluator.clone(),
+        })
+    }
+
+    /// Returns whether all that `schedule` needs from before `now` has been recorded.
+    pub(crate) fn can_reschedule(&self, plan: &Plan, schedule: &Schedule, now: SimTime) -> bool {
+        self.lanes.has_lanes_for(plan, schedule)
+            && self.evaluator.can_reschedule(plan, &Moments::new(plan, schedule), now)
+    }
+
+    /// Adapts the observers to faults and steps that differ from the earlier ones from `now` on.
+    pub(crate) fn reschedule(
+        &mut self,
+        plan: &Arc<Plan>,
+        schedule: &Schedule,
+        occurrences: &[Occurrence],
+        now: SimTime,
+    ) {
+        self.plan = plan.clone();
+        self.timeline.plan = plan.clone();
+        self.histories.lookups.episodes.reschedule(plan, occurrences);
+        self.lanes.choose_timeline(plan, schedule);
+        self.evaluator.reschedule(plan, &Moments::new(plan, schedule), now);
     }
 
     /// Calls `act` with the evaluator and a view of the current state.
@@ -226,7 +280,7 @@ impl RunObservers {
         let Histories { hosts, lookups, protocols, invariants, deadlines, detail } = histories;
         let investigation = self.investigation.as_deref_mut();
         let draws_lanes = lanes.is_enabled();
-        let draws_charts = self.draws_charts;
+        let draws_charts = self.recorded.charts;
         let sink = &mut ObserverSink {
             at: now,
             plan,

@@ -11,6 +11,7 @@ use winstorm_scenario::{CompletedLookup, Plan, ProbePlan, ProbeSource, View};
 use winstorm_sim::{HostEvent, HostId, World};
 
 /// The series of one probe, and its lookup counts since the last sample.
+#[derive(Clone)]
 struct ProbeState {
     lines: Vec<(String, Vec<(f64, f64)>)>,
     right: u64,
@@ -29,6 +30,7 @@ impl ProbeState {
 }
 
 /// The state of all probes of a run.
+#[derive(Clone)]
 pub(crate) struct Probes {
     plan: Arc<Plan>,
     probes: Vec<ProbeState>,

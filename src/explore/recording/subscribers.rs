@@ -14,7 +14,7 @@ use winstorm_wire::NetbiosName;
 const LISTED_HOSTS_MAX: usize = 64;
 
 /// The indices of subscribers, by the hosts or names in which they are interested.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Subscribers {
     of_all_hosts: Vec<usize>,
     by_host: SortedMap<HostId, Vec<usize>>,

@@ -78,20 +78,28 @@ pub(crate) struct Suspects {
 }
 
 impl Suspects {
-    pub(crate) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Suspects {
-        let serves = |&host: &HostId| {
-            plan.hosts[host.index()].has_server || plan.has_role(host, ServiceRole::Resolver)
-        };
-        let servers = if occurrences.is_empty() {
-            Vec::new()
-        } else {
-            plan.host_refs().filter(serves).collect()
-        };
-        let first_end = occurrences
-            .iter()
-            .map(|occurrence| end_of(occurrence, &plan))
-            .fold(SimTime::MAX, Ord::min);
-        Suspects { plan, servers, begun: 0, recent: Vec::new(), first_end, answered: Vec::new() }
+    pub(crate) fn new(plan: Arc<Plan>) -> Suspects {
+        Suspects {
+            plan,
+            servers: Vec::new(),
+            begun: 0,
+            recent: Vec::new(),
+            first_end: SimTime::MAX,
+            answered: Vec::new(),
+        }
+    }
+
+    /// Adapts to a change among the `occurrences` that have not begun.
+    pub(crate) fn reschedule(&mut self, plan: &Arc<Plan>, occurrences: &[Occurrence]) {
+        self.plan = plan.clone();
+        if !occurrences.is_empty() && self.servers.is_empty() {
+            let serves = |&host: &HostId| {
+                plan.hosts[host.index()].has_server || plan.has_role(host, ServiceRole::Resolver)
+            };
+            self.servers = plan.host_refs().filter(serves).collect();
+        }
+        let ends = occurrences.iter().map(|occurrence| end_of(occurrence, plan));
+        self.first_end = ends.fold(SimTime::MAX, Ord::min);
     }
 
     /// Records that the network gave a prompt and correct answer to `lookup`.

@@ -21,8 +21,9 @@ const STEP_TEXT_MAX: usize = 400;
 
 /// A recorder of the notable events of a run. While tracing is on, it also collects the incidents
 /// of the event being processed.
+#[derive(Clone)]
 pub(crate) struct Timeline {
-    plan: Arc<Plan>,
+    pub(super) plan: Arc<Plan>,
     pub(crate) notable: Vec<NotableEvent>,
     pub(crate) notable_left_out: u64,
     /// The index of each step in `notable`, so that its outcome can be appended.

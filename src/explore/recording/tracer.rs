@@ -2,15 +2,18 @@
 //! run.
 
 use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::Occurrence;
 use winstorm_scenario::metrics::Incident;
 use winstorm_sim::net::PacketEvent;
 use winstorm_sim::trace::Dispatched;
 
 /// Receives the events of a run.
 pub trait Tracer {
-    /// Called before the run with the names of all actors (hosts first) and the start and end of
-    /// each fault occurrence.
-    fn begin(&mut self, _actors: &[String], _faults: &[(SimTime, Option<SimTime>)]) {}
+    /// Called before the run with the names of all actors, hosts first.
+    fn begin(&mut self, _actors: &[String]) {}
+
+    /// Called before the run, and again whenever a trigger has fired.
+    fn scheduled(&mut self, _timetable: &Timetable<'_>) {}
 
     /// Returns `true` if the tracer wants the events at the given time. Event descriptions are
     /// generated only while at least one tracer wants them.
@@ -26,6 +29,16 @@ impl<F: FnMut(&TraceLine<'_>)> Tracer for F {
     fn line(&mut self, line: &TraceLine<'_>) {
         self(line);
     }
+}
+
+/// The times of the faults and steps of a run, as far as they are known.
+pub struct Timetable<'a> {
+    /// The past and future occurrences of faults, in order of start time.
+    pub faults: &'a [Occurrence],
+    /// The time of each step, unless its trigger has not fired.
+    pub steps: &'a [Option<SimTime>],
+    /// The earliest time from which a trigger that has not fired waits, if there is one.
+    pub waits_from: Option<SimTime>,
 }
 
 /// A dispatched event, with its actors resolved to names.

@@ -1,11 +1,8 @@
-//! Observes the messages and disk writes of a run, for triggers and for the points of a search.
+//! Observes the messages of a run for the points of a search, and classifies disk writes.
 //! Observing does not affect the run.
 
 use super::formatting::describe_packet;
-use std::cell::RefCell;
-use std::rc::Rc;
-use std::sync::Arc;
-use winstorm_base::SortedMap;
+use std::sync::{Arc, Mutex, MutexGuard};
 use winstorm_scenario::{OTHER_WRITES, Plan, host_at};
 use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::net::{Capture, Carrier, Frame, FrameLocation, PacketHeader, Station};
@@ -17,8 +14,6 @@ pub(crate) enum WireEvent<'a> {
     Sent(&'a SentMessage),
     /// A router or link has begun to carry the message with this identification.
     Carried(Carrier, u16),
-    /// A host has submitted a write of this kind.
-    Written(HostId, &'static str, DiskWrite),
 }
 
 /// A message that a host has put on its subnet.
@@ -32,21 +27,21 @@ pub(crate) struct SentMessage {
     payload: Vec<u8>,
 }
 
-/// The source of a run's [`WireEvent`]s.
-pub(crate) struct WireWatch {
-    plan: Arc<Plan>,
-    frames: Frames,
-    /// The kind of each file that has been written.
-    write_kinds: SortedMap<String, &'static str>,
+/// The source of a run's [`WireEvent`]s. One clone is the network's capture, and another is drained.
+#[derive(Clone, Default)]
+pub(crate) struct WireWatch(Arc<Mutex<Frames>>);
+
+/// The frames of the current event.
+#[derive(Default)]
+struct Frames {
+    sent: Vec<SentMessage>,
+    carried: Vec<(Carrier, u16)>,
 }
 
-/// The frames of the current event. Clones refer to the same lists.
-#[derive(Clone, Default)]
-struct Frames(Rc<RefCell<(Vec<SentMessage>, Vec<(Carrier, u16)>)>>);
-
-impl Capture for Frames {
+impl Capture for WireWatch {
     fn frame(&mut self, frame: &Frame<'_>) {
-        let ((sent, carried), identification) = (&mut *self.0.borrow_mut(), frame.identification);
+        let Frames { sent, carried } = &mut *self.frames();
+        let identification = frame.identification;
         match frame.sender {
             // A duplicate that the network has made is not another message.
             Station::Host(_)
@@ -73,27 +68,9 @@ impl SentMessage {
 }
 
 impl WireWatch {
-    /// Starts watching `world`, whose capture is replaced.
-    pub(crate) fn start(plan: Arc<Plan>, world: &mut World) -> WireWatch {
-        let frames = Frames::default();
-        world.net.set_capture(Some(Box::new(frames.clone())));
-        world.watch_disks();
-        WireWatch { plan, frames, write_kinds: SortedMap::new() }
-    }
-
-    /// Passes to `take` what has happened since the last call, disk writes first.
-    pub(crate) fn drain(&mut self, world: &World, take: &mut dyn FnMut(WireEvent<'_>)) {
-        for (host, write) in world.take_disk_writes() {
-            let kind = *self.write_kinds.entry(write.file.clone()).or_insert_with(|| {
-                let mut kinds =
-                    self.plan.plugins.iter().flat_map(|plugin| plugin.reporting.write_kinds);
-                kinds
-                    .find(|kind| (kind.has_file)(&write.file))
-                    .map_or(OTHER_WRITES, |kind| kind.name)
-            });
-            take(WireEvent::Written(host, kind, write));
-        }
-        let (sent, carried) = &mut *self.frames.0.borrow_mut();
+    /// Passes to `take` what has happened since the last call.
+    pub(crate) fn drain(&self, world: &World, take: &mut dyn FnMut(WireEvent<'_>)) {
+        let Frames { sent, carried } = &mut *self.frames();
         for message in sent.drain(..) {
             let to = host_at(*message.header.destination.ip(), world);
             take(WireEvent::Sent(&SentMessage { to, ..message }));
@@ -102,4 +79,14 @@ impl WireWatch {
             take(WireEvent::Carried(carrier, message));
         }
     }
+
+    fn frames(&self) -> MutexGuard<'_, Frames> {
+        self.0.lock().expect("a panic ends the run")
+    }
+}
+
+/// Returns the kind of `write`, by which a trigger selects it.
+pub(crate) fn write_kind(plan: &Plan, write: &DiskWrite) -> &'static str {
+    let mut kinds = plan.plugins.iter().flat_map(|plugin| plugin.reporting.write_kinds);
+    kinds.find(|kind| (kind.has_file)(&write.file)).map_or(OTHER_WRITES, |kind| kind.name)
 }

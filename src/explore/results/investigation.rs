@@ -8,7 +8,7 @@ use winstorm_scenario::{CompletedLookup, FailedLookup, Inquiry, Occurrence, Plan
 
 /// Selects the lookups to investigate as they complete. It returns the number under which the
 /// findings are kept; later findings replace earlier ones with the same number.
-pub(crate) type LookupSelector = Box<dyn FnMut(&CompletedLookup<'_>) -> Option<usize>>;
+pub(crate) type LookupSelector = Box<dyn FnMut(&CompletedLookup<'_>) -> Option<usize> + Send>;
 
 /// The investigation of one run. The default value investigates nothing.
 #[derive(Default)]
@@ -23,7 +23,7 @@ pub struct Investigation {
     /// The findings about the selected lookups.
     pub(crate) of_lookups: SortedMap<usize, Findings>,
     /// Asks the questions at the end of the replay.
-    pub(crate) last_questions: Option<Box<dyn FnOnce(&mut Inquiry<'_>)>>,
+    pub(crate) last_questions: Option<Box<dyn FnOnce(&mut Inquiry<'_>) + Send>>,
     /// The answers to `last_questions`.
     pub(crate) at_end: Findings,
 }

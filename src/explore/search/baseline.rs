@@ -4,8 +4,8 @@
 //! An added fault must not move the scenario's own deadlines or be withheld by a swarm, so `heal`
 //! becomes a fixed time, and a swarm's faults are either removed or written out as they were drawn.
 
-use crate::pool::catch_panic;
-use crate::run::{RunOptions, run};
+use crate::run::RunOptions;
+use crate::runner::{TrialError, TrialRunner};
 use crate::shrink::{NodeForm, ScenarioNode, fault_entry, inline, time_form, toml_of};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -50,6 +50,15 @@ pub enum SearchError {
     /// A run could not be built, or a run without an added fault panicked or stalled.
     #[error("{0}")]
     Internal(String),
+}
+
+impl From<TrialError> for SearchError {
+    fn from(error: TrialError) -> SearchError {
+        match error {
+            TrialError::Stopped => SearchError::Stopped,
+            error => SearchError::Internal(error.to_string()),
+        }
+    }
 }
 
 /// A scenario to which faults can be added.
@@ -108,7 +117,7 @@ impl Document {
     pub(super) fn baselines(
         &self,
         notes: &mut Vec<String>,
-        stopped: &dyn Fn() -> bool,
+        runner: &TrialRunner<'_>,
     ) -> Result<Baselines, SearchError> {
         let original = self.changed("", |scenario| {
             if let Some(swarm) = scenario.get_mut(ScenarioKeys::SWARM) {
@@ -126,10 +135,7 @@ impl Document {
         }
         let plan = Arc::new(original.load(&[])?);
         let mut drawn = DrawnActions::default();
-        guarded(stopped, |progress| {
-            run("", &plan, RunOptions { drawn: Some(&mut drawn), ..polling(progress) })
-        })?
-        .map_err(SearchError::Internal)?;
+        runner.run("", &plan, RunOptions { drawn: Some(&mut drawn), ..RunOptions::default() })?;
         let own = drawn
             .faults
             .iter()
@@ -314,27 +320,4 @@ fn append(scenario: &mut ScenarioNode, key: &str, entry: &str) {
     let list = scenario.set(key, NodeForm::List);
     let entry = override_value(0, 0, &format!("[{entry}]"));
     list.children.extend(ScenarioNode::read(&list.vocabulary, "", &entry, list.kind).children);
-}
-
-/// Calls `run` with a progress callback that ends the run when `stopped` returns `true`. The inner
-/// error describes a panic or a run that could not finish.
-pub(super) fn guarded<T, E: ToString>(
-    stopped: &dyn Fn() -> bool,
-    run: impl FnOnce(&mut dyn FnMut(SimTime) -> bool) -> Result<T, E>,
-) -> Result<Result<T, String>, SearchError> {
-    let mut is_stopped = false;
-    let mut progress = |_| {
-        is_stopped |= stopped();
-        !is_stopped
-    };
-    let outcome = catch_panic(|| run(&mut progress));
-    if is_stopped {
-        return Err(SearchError::Stopped);
-    }
-    Ok(outcome.and_then(|result| result.map_err(|error| error.to_string())))
-}
-
-/// Returns the options of a run that calls `progress` and records its coverage.
-pub(super) fn polling(progress: &mut dyn FnMut(SimTime) -> bool) -> RunOptions<'_> {
-    RunOptions { progress: Some(progress), coverage: true, ..RunOptions::default() }
 }

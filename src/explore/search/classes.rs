@@ -92,6 +92,7 @@ pub(super) struct ChosenClass {
 }
 
 /// A bounded selection of evenly spaced items from a sequence of any length.
+#[derive(Clone)]
 pub(super) struct Sample<T> {
     pub items: Vec<T>,
     count: u64,
@@ -113,6 +114,14 @@ impl<T> Sample<T> {
             self.items.push(item);
         }
         self.count += 1;
+    }
+
+    /// Estimates how many items of an ascending sequence are less than `limit`.
+    pub(super) fn count_below(&self, limit: &T) -> u64
+    where
+        T: Ord,
+    {
+        self.items.partition_point(|item| item < limit) as u64 * self.stride
     }
 }
 

@@ -3,24 +3,27 @@
 //! [`Search::prepare`] runs the baselines, chooses points of each class, and numbers them. With `n`
 //! points, job `i < n` tries point `i` alone, and job `n + i` tries the same point with second
 //! faults. Each such run is a *trial*, and only the failures that its baseline lacks count.
+//! A trial branches off a snapshot of its baseline, and may end once the system has recovered. If it
+//! then looks like a finding, it is repeated in full, and only the repetition is judged.
 //!
 //! Jobs run on any thread and in any order, so the result of a job must depend on nothing but its
 //! number. Classes and findings refer to baselines by index, which `Search::baselines` and
 //! [`SearchOutline::baselines`] must therefore share. The digest of a search includes the `Debug`
 //! form of [`SearchOptions`].
 
-use super::baseline::{Baselines, Document, SearchError, guarded, polling};
-use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, bisecting};
+use super::baseline::{Baselines, Document, SearchError};
+use super::branch_times::{Branch, best_for_snapshots};
+use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, Sample, bisecting};
 use super::outages::{add_long_outages, add_repeated_steps, add_single_points, round_down};
 use super::point::{Part, Point, PointFault};
 use super::recorder::{Recorder, Scope};
-use super::trial::{
-    Finding, Stopped, Trial, distinct_titles, failures, first_of, reached, titles_of,
-};
+use super::trial::{Finding, Trial, distinct_titles, failures, first_of, reached, titles_of};
 use super::verdict::{has_changed_course, is_bug};
-use crate::execution::firing::Firings;
-use crate::run::run_watched;
+use crate::execution::early_end::EarlyEnd;
+use crate::run::{InternalOptions, RunOptions};
+use crate::runner::{TrialError, TrialRunner};
 use crate::shrink::{comment, pretty_toml_of};
+use crate::snapshots::Snapshots;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::{
@@ -55,11 +58,18 @@ pub struct SearchOptions {
     pub only_single_points: bool,
     /// How long a short outage lasts. It is limited to a quarter of the run.
     pub outage: SimDuration,
+    /// Whether a trial goes on after the system has recovered.
+    pub runs_to_end: bool,
 }
 
 impl SearchOptions {
     /// The default length of a short outage.
     pub const OUTAGE: SimDuration = SimDuration::from_secs(30);
+
+    /// Returns the largest number of added faults in one trial.
+    fn depth(self) -> u32 {
+        if self.tries_pairs { 2 } else { 1 }
+    }
 }
 
 /// A search whose jobs are ready to run, on any thread and in any order.
@@ -72,6 +82,8 @@ pub struct Search {
     reference: Option<ReferenceRun>,
     /// The single-fault jobs, by job number.
     jobs: Vec<Job>,
+    /// The snapshots of each *trunk*: of the baselines, and then of the reference run.
+    snapshots: Vec<Snapshots>,
     files: Vec<PathBuf>,
     /// The coverage of the runs without an added fault.
     coverage: Coverage,
@@ -116,6 +128,7 @@ impl Startup {
 struct ReferenceRun {
     /// The index of the baseline of the single points of failure.
     baseline: usize,
+    plan: Arc<Plan>,
     /// The run of that baseline, with an impact analysis that starts when the points fail.
     result: RunResult,
 }
@@ -127,6 +140,7 @@ struct BaselineRun {
     result: RunResult,
     /// The times at which a host sent or wrote anything, in order.
     instants: Vec<SimTime>,
+    event_times: Sample<SimTime>,
 }
 
 /// A failure of a trial that its baseline does not have.
@@ -137,7 +151,7 @@ struct NewFailure {
 }
 
 impl Search {
-    /// Runs the scenario and derives the jobs. `stopped` is polled to decide whether to give up.
+    /// Runs the scenario and derives the jobs.
     ///
     /// # Errors
     ///
@@ -145,12 +159,12 @@ impl Search {
     pub fn prepare(
         loaded: &SweepPlan,
         options: SearchOptions,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<Search, SearchError> {
         let mut search = Search::new(loaded, options)?;
         let original = Document::of(loaded, search.outline.seed);
         let Baselines { mut documents, runs } =
-            original.baselines(&mut search.outline.notes, stopped)?;
+            original.baselines(&mut search.outline.notes, runner)?;
         search.outline.preparation_runs = runs;
         if options.only_single_points {
             documents.truncate(1);
@@ -159,9 +173,9 @@ impl Search {
         let mut first_startup = None;
         for document in documents {
             let Recorder { classes: mut recorded, lookups, last_boot, .. } =
-                search.add_baseline(document, Scope::All, stopped)?;
+                search.add_baseline(document, Scope::All, runner)?;
             let index = search.baselines.len() - 1;
-            search.ensure_passes(index, stopped)?;
+            search.ensure_passes(index, runner)?;
             search.note_unchecked(index);
             let quarter_of_lookups = lookups.items.get(lookups.items.len() / 4).copied();
             first_startup.get_or_insert(Startup { quarter_of_lookups, last_boot });
@@ -173,7 +187,7 @@ impl Search {
             }
         }
         if loaded.plan.swarm.is_some() && !options.only_single_points {
-            classes.extend(search.further_seeds(&original, stopped)?);
+            classes.extend(search.further_seeds(&original, runner)?);
         }
         if !search.baselines[0].plan.faults.is_empty() && !options.only_single_points {
             let note =
@@ -186,7 +200,7 @@ impl Search {
             search.outline.notes.push(note.into());
         }
         let startup = first_startup.expect("there is a baseline");
-        classes.extend(search.single_points(startup, stopped)?);
+        classes.extend(search.single_points(startup, runner)?);
         if classes.is_empty() {
             let more =
                 if options.only_single_points { "" } else { ", and its hosts send no messages" };
@@ -194,6 +208,7 @@ impl Search {
         }
         search.plan_jobs(classes);
         search.complete_outline();
+        search.take_snapshots(runner)?;
         Ok(search)
     }
 
@@ -211,21 +226,25 @@ impl Search {
     ///
     /// # Errors
     ///
-    /// Fails if `stopped` returns `true`, or if a file that the scenario names has changed.
+    /// Fails if the runner is stopped, or if a file that the scenario names has changed.
     ///
     /// # Panics
     ///
     /// Panics if the search has no such job.
-    pub fn run_job(&self, job: u64, stopped: Stopped<'_>) -> Result<SearchResults, SearchError> {
+    pub fn run_job(
+        &self,
+        job: u64,
+        runner: &TrialRunner<'_>,
+    ) -> Result<SearchResults, SearchError> {
         assert!(job < self.outline.single_jobs + self.outline.pair_jobs, "no job {job}");
         let Job { class, point: first } = self.jobs[(job % self.outline.single_jobs) as usize];
         let baseline = self.outline.classes[class].baseline;
         let mut results = SearchResults { jobs: 1, ..SearchResults::default() };
         if job >= self.outline.single_jobs {
-            self.try_pairs(job, baseline, first, &mut results, stopped)?;
+            self.try_pairs(job, baseline, first, &mut results, runner)?;
             return Ok(results);
         }
-        let trial = self.run_trial(baseline, &[first], None, stopped)?;
+        let trial = self.run_trial(baseline, &[first], None, runner)?;
         if let PointFault::Outage(part, None) = first.fault
             && let Ok(failed) = &trial.outcome
             && let Some(ReferenceRun { result: reference, .. }) = &self.reference
@@ -234,7 +253,7 @@ impl Search {
             results.single_points.push(SinglePoint::between(job, (kind, &name), reference, failed));
         }
         results.tried.insert(class, 1);
-        results.merge(self.judge(job, baseline, &trial, stopped)?);
+        results.merge(self.judge(job, baseline, &trial, runner)?);
         Ok(results)
     }
 
@@ -291,8 +310,7 @@ impl Search {
         let seed = options.seed.unwrap_or(loaded.plan.seed);
         let mut notes =
             Vec::from_iter(loaded.plan.program_identities(None).iter().map(ToString::to_string));
-        let added_triggers = if options.tries_pairs { 2 } else { 1 };
-        if loaded.plan.triggers().count() + added_triggers > Trigger::COUNT_MAX {
+        if loaded.plan.triggers().count() + options.depth() as usize > Trigger::COUNT_MAX {
             return Err(SearchError::TooManyTriggers);
         }
         if seed >= SEED_END {
@@ -325,6 +343,7 @@ impl Search {
             baselines: Vec::new(),
             reference: None,
             jobs: Vec::new(),
+            snapshots: Vec::new(),
             files: files[1..].to_vec(),
             coverage: Coverage::default(),
         })
@@ -335,15 +354,14 @@ impl Search {
         &mut self,
         document: Document,
         scope: Scope,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<Recorder, SearchError> {
         let plan = Arc::new(document.load(&[])?);
         let mut recorder =
             Recorder::new(plan.clone(), self.options.is_exhaustive, self.options.outage, scope);
-        let result = guarded(stopped, |progress| {
-            run_watched(&plan, polling(progress), Firings::new(), Some(&mut recorder))
-        })?;
-        let result = result.map_err(SearchError::Internal)?;
+        let internal =
+            InternalOptions { monitor: Some(&mut recorder), ..InternalOptions::default() };
+        let result = runner.run("", &plan, RunOptions { internal, ..with_coverage() })?;
         let instants = std::mem::take(&mut recorder.instants);
         self.outline.preparation_runs += 1;
         self.outline
@@ -352,13 +370,19 @@ impl Search {
         self.coverage.merge(&result.coverage);
         let reached = SortedSet::from_iter(reached(&plan, &result));
         self.outline.unreached.retain(|title| !reached.contains(title));
-        self.baselines.push(BaselineRun { document, plan, result, instants });
+        self.baselines.push(BaselineRun {
+            document,
+            plan,
+            result,
+            instants,
+            event_times: recorder.event_times.clone(),
+        });
         Ok(recorder)
     }
 
     /// Fails if the baseline at `index` fails. A baseline that the search has derived from a swarm
     /// may miss expectations that are not about safety or recovery; those are then not checked.
-    fn ensure_passes(&self, index: usize, stopped: Stopped<'_>) -> Result<(), SearchError> {
+    fn ensure_passes(&self, index: usize, runner: &TrialRunner<'_>) -> Result<(), SearchError> {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
         let is_original = document.description.is_empty();
         let failures = failures(result).filter(|&failure| {
@@ -372,7 +396,7 @@ impl Search {
             plan: plan.clone(),
             outcome: Ok(result.clone()),
         };
-        let Finding { reproduction, .. } = trial.finding(0, index, failure, stopped)?;
+        let Finding { reproduction, .. } = trial.finding(0, index, failure, runner)?;
         let folder = plan.files[0].parent().unwrap_or(Path::new(""));
         let mut relative_name =
             |file: &Path| file.strip_prefix(folder).unwrap_or(file).display().to_string();
@@ -411,24 +435,24 @@ impl Search {
     fn further_seeds(
         &mut self,
         original: &Document,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<Vec<BaselineClass>, SearchError> {
         // The scenario as written yields no points, but must pass too.
-        self.add_baseline(original.clone(), Scope::WritesDuringFaults, stopped)?;
-        self.ensure_passes(self.baselines.len() - 1, stopped)?;
+        self.add_baseline(original.clone(), Scope::WritesDuringFaults, runner)?;
+        self.ensure_passes(self.baselines.len() - 1, runner)?;
         self.baselines.pop();
         self.outline.baselines.pop();
         let mut classes = Vec::new();
         for offset in 1..SWARM_SEEDS {
             let seed = (self.outline.seed + offset) % SEED_END;
             let Baselines { mut documents, runs } =
-                original.with_seed(seed).baselines(&mut Vec::new(), stopped)?;
+                original.with_seed(seed).baselines(&mut Vec::new(), runner)?;
             let mut document = documents.pop().expect("there is a baseline");
             document.description += &format!(", and with seed {seed}");
             self.outline.preparation_runs += runs;
-            let recorder = self.add_baseline(document, Scope::WritesDuringFaults, stopped)?;
+            let recorder = self.add_baseline(document, Scope::WritesDuringFaults, runner)?;
             let index = self.baselines.len() - 1;
-            self.ensure_passes(index, stopped)?;
+            self.ensure_passes(index, runner)?;
             classes.extend(in_baseline(index, recorder.classes.choose()));
         }
         let further = SWARM_SEEDS - 1;
@@ -443,7 +467,7 @@ impl Search {
     fn single_points(
         &mut self,
         startup: Startup,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<Vec<BaselineClass>, SearchError> {
         let plan = &self.baselines[0].plan;
         let at = startup.failure_time(plan.duration);
@@ -455,13 +479,10 @@ impl Search {
         if classes.is_empty() {
             return Ok(Vec::new());
         }
-        let index = self.baseline_of_single_points(startup, stopped)?;
+        let index = self.baseline_of_single_points(startup, runner)?;
         let plan = Arc::new(self.with_impact(self.baselines[index].document.load(&[])?, at));
-        let reference = guarded(stopped, |progress| {
-            run_watched(&plan, polling(progress), Firings::new(), None)
-        })?;
-        let result = reference.map_err(SearchError::Internal)?;
-        self.reference = Some(ReferenceRun { baseline: index, result });
+        let result = runner.run("", &plan, with_coverage())?;
+        self.reference = Some(ReferenceRun { baseline: index, plan, result });
         self.outline.preparation_runs += 1;
         self.outline.single_points_from_ns = at.0;
         Ok(in_baseline(index, classes).collect())
@@ -472,7 +493,7 @@ impl Search {
     fn baseline_of_single_points(
         &mut self,
         startup: Startup,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<usize, SearchError> {
         let BaselineRun { document, plan, .. } = &self.baselines[0];
         let mut changed = document.without_faults(plan);
@@ -484,7 +505,7 @@ impl Search {
             self.outline.assumes_lookups = true;
         }
         let Some(document) = changed else { return Ok(0) };
-        self.add_baseline(document, Scope::WritesDuringFaults, stopped)?;
+        self.add_baseline(document, Scope::WritesDuringFaults, runner)?;
         Ok(self.baselines.len() - 1)
     }
 
@@ -563,6 +584,51 @@ impl Search {
         outline.digest = digest.value();
     }
 
+    /// Returns the trunk from which a trial of `points` in the given baseline branches off.
+    fn trunk_of(&self, baseline: usize, points: &[Point]) -> usize {
+        match points {
+            [point] if point.is_single_point() => self.baselines.len(),
+            _ => baseline,
+        }
+    }
+
+    /// Repeats the trunks, to take the snapshots that save the jobs the most work.
+    fn take_snapshots(&mut self, runner: &TrialRunner<'_>) -> Result<(), SearchError> {
+        let mut branches = Vec::new();
+        for &Job { class, point } in &self.jobs {
+            // A running world accepts further faults, but no further steps.
+            if !matches!(point.fault, PointFault::RepeatedStep(_)) {
+                let baseline = self.outline.classes[class].baseline;
+                let events = self.baselines[baseline].event_times.count_below(&point.at);
+                branches.push(Branch {
+                    trunk: self.trunk_of(baseline, &[point]),
+                    at: point.at,
+                    events,
+                });
+            }
+        }
+        let mut plans = Vec::from_iter(self.baselines.iter().map(|baseline| &baseline.plan));
+        plans.extend(self.reference.iter().map(|reference| &reference.plan));
+        let count = runner.snapshots_max(plans[0]);
+        let chosen = best_for_snapshots(branches, count);
+
+        for (trunk, plan) in plans.into_iter().enumerate() {
+            let times =
+                chosen.iter().filter(|branch| branch.trunk == trunk).map(|branch| branch.at);
+            let until = times.clone().max();
+            let mut snapshots = Snapshots::at(times, self.options.depth());
+            if until.is_some() {
+                runner.run(
+                    "",
+                    plan,
+                    RunOptions { until, snapshots: Some(&mut snapshots), ..with_coverage() },
+                )?;
+            }
+            self.snapshots.push(snapshots);
+        }
+        Ok(())
+    }
+
     /// Runs the baseline at `index` with the faults of `points`, which are in order of time.
     /// `recorder` receives the record of the points that follow the first of them.
     fn run_trial(
@@ -570,34 +636,54 @@ impl Search {
         index: usize,
         points: &[Point],
         recorder: Option<&mut Option<Recorder>>,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<Trial, SearchError> {
         let BaselineRun { document, plan, .. } = &self.baselines[index];
         let outage = self.options.outage;
         let faults =
             Vec::from_iter(points.iter().map(|point| point.added_fault(document, plan, outage)));
-        // The added faults follow the scenario's own, and a repeated step is not a fault. The times
-        // of their triggers are known from the points, which saves the rehearsals.
+        // The added faults follow the scenario's own, and a repeated step is not a fault.
         let entries = (plan.faults.len() as u32..).map(FaultRef).map(EntryRef::Fault);
         let fault_points =
             points.iter().filter(|point| !matches!(point.fault, PointFault::RepeatedStep(_)));
-        let fired = entries
-            .zip(fault_points)
-            .filter_map(|(entry, point)| Some((entry, point.firing()?)))
-            .collect();
+        let counted =
+            entries.zip(fault_points).filter_map(|(entry, point)| point.counted(entry)).collect();
         let mut plan = document.load(&faults)?;
-        if let [Point { at, fault: PointFault::Outage(_, None) }] = *points {
-            plan = self.with_impact(plan, at);
+        if let [point] = points
+            && point.is_single_point()
+        {
+            plan = self.with_impact(plan, point.at);
         }
         let plan = Arc::new(plan);
-        let after = Scope::After(points[0].begins() + SimDuration(1));
-        let monitor = recorder
-            .map(|slot| slot.insert(Recorder::new(plan.clone(), false, outage, after)) as _);
-        let outcome =
-            guarded(stopped, |progress| run_watched(&plan, polling(progress), fired, monitor))?;
         let healed =
             points.iter().map(|point| point.healed(outage)).fold(SimTime::ZERO, SimTime::max);
-        Ok(Trial { faults, healed, plan, outcome })
+        let execute = |options| match runner.run("", &plan, options) {
+            Err(TrialError::Stopped) => Err(SearchError::Stopped),
+            outcome => Ok(outcome.map_err(|error| error.to_string())),
+        };
+
+        let mut options = with_coverage();
+        options.internal.counted = counted;
+        let takes_shortcuts = recorder.is_none();
+        if let Some(slot) = recorder {
+            let after = Scope::After(points[0].begins() + SimDuration(1));
+            options.internal.monitor =
+                Some(slot.insert(Recorder::new(plan.clone(), false, outage, after)));
+        } else {
+            let on_recovery_from =
+                (healed != SimTime::MAX && !self.options.runs_to_end).then_some(healed);
+            options.early_end = EarlyEnd { on_failure_of: None, on_recovery_from };
+            options.resumes_from = Some(&self.snapshots[self.trunk_of(index, points)]);
+        }
+        let mut trial = Trial { faults, healed, plan: plan.clone(), outcome: execute(options)? };
+        let is_complete = |result: &RunResult| result.inherited_events == 0 && !result.ends_early;
+        if takes_shortcuts
+            && !trial.outcome.as_ref().is_ok_and(is_complete)
+            && !self.survives(index, &trial)
+        {
+            trial.outcome = execute(with_coverage())?;
+        }
+        Ok(trial)
     }
 
     /// Tries `first` with second faults that lie in the lineage of the outcomes after it.
@@ -607,10 +693,10 @@ impl Search {
         baseline: usize,
         first: Point,
         results: &mut SearchResults,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<(), SearchError> {
         let mut recorder = None;
-        let alone = self.run_trial(baseline, &[first], Some(&mut recorder), stopped)?;
+        let alone = self.run_trial(baseline, &[first], Some(&mut recorder), runner)?;
         results.runs += 1;
         let Some(recorder) = recorder else { return Ok(()) };
         // A fault that is a finding by itself needs no second one.
@@ -623,9 +709,9 @@ impl Search {
             seconds = self.choose_second_faults(job, baseline, first, seconds);
         }
         for (_, second) in seconds {
-            let trial = self.run_trial(baseline, &[first, second], None, stopped)?;
+            let trial = self.run_trial(baseline, &[first, second], None, runner)?;
             results.pairs_tried += 1;
-            results.merge(self.judge(job, baseline, &trial, stopped)?);
+            results.merge(self.judge(job, baseline, &trial, runner)?);
         }
         Ok(())
     }
@@ -706,7 +792,7 @@ impl Search {
         job: u64,
         baseline: usize,
         trial: &Trial,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<SearchResults, SearchError> {
         let mut results = SearchResults { runs: 1, ..SearchResults::default() };
         let result = match &trial.outcome {
@@ -722,6 +808,7 @@ impl Search {
             }
         };
         results.digest = result.digest;
+        results.ended_early = result.ends_early.into();
         results.coverage = result.coverage.clone();
         let reached =
             reached(&trial.plan, result).filter(|title| self.outline.unreached.contains(title));
@@ -732,7 +819,7 @@ impl Search {
         // A documented failure must not hide a bug in the same run.
         while let Some(first) = first_of(suspects.iter().copied(), result) {
             let Finding { signature, reproduction, is_documented } =
-                trial.finding(job, baseline, first, stopped)?;
+                trial.finding(job, baseline, first, runner)?;
             if !is_documented {
                 results.failed_runs = 1;
                 results.findings.insert(signature, reproduction);
@@ -756,6 +843,11 @@ impl Search {
         }
         Ok(results)
     }
+}
+
+/// Returns the options that all runs of a search share.
+fn with_coverage<'a>() -> RunOptions<'a> {
+    RunOptions { coverage: true, ..RunOptions::default() }
 }
 
 fn in_baseline(baseline: usize, classes: Vec<ChosenClass>) -> impl Iterator<Item = BaselineClass> {

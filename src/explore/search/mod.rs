@@ -5,6 +5,7 @@
 //! from the exact text that a finding would have. The user guide is `docs/search.md`.
 
 mod baseline;
+mod branch_times;
 mod classes;
 mod jobs;
 mod lineage;

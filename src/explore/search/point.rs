@@ -1,13 +1,13 @@
 //! A point: one fault at one moment of a run, and its form as a scenario entry.
 
 use super::baseline::Document;
-use crate::execution::firing::Firing;
+use crate::execution::schedule::WaitingEntry;
 use crate::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::Equipment;
 use winstorm_scenario::metrics::studies::search::AddedFault;
-use winstorm_scenario::{Boots, FailureDomain, Plan, amounts, ordinal};
+use winstorm_scenario::{Boots, EntryRef, FailureDomain, Plan, amounts, ordinal};
 use winstorm_sim::HostId;
 use winstorm_sim::net::Carrier;
 
@@ -103,14 +103,23 @@ impl Point {
         self.lasts(outage).map_or(SimTime::MAX, |lasts| self.begins() + lasts)
     }
 
-    /// Returns the outcome of the fault's trigger, if it has one, which saves a rehearsal.
-    pub(super) fn firing(&self) -> Option<Firing> {
-        let preceding = match self.fault {
+    /// Returns the count with which the trigger of the fault, if it has one, can be armed at the
+    /// time of the point. `entry` is the fault in the trial's plan.
+    pub(super) fn counted(&self, entry: EntryRef) -> Option<WaitingEntry> {
+        let count = match self.fault {
             PointFault::Outage(..) | PointFault::RepeatedStep(_) => return None,
-            PointFault::Lost(message) => message.preceding.into(),
-            _ => 0,
+            PointFault::Lost(message)
+            | PointFault::AfterSend(_, message)
+            | PointFault::Down(_, message) => message.nth - 1 - message.preceding,
+            // The fault begins at the same time after any of the writes of one instant.
+            PointFault::DuringWrite { nth, .. } => nth - 1,
         };
-        Some(Firing::At { time: self.at, preceding })
+        Some(WaitingEntry { entry, since: self.at, count: count.into() })
+    }
+
+    /// Returns whether the point is the permanent failure of a part.
+    pub(super) fn is_single_point(&self) -> bool {
+        matches!(self.fault, PointFault::Outage(_, None))
     }
 
     /// Returns the scenario entry and the description of the fault.

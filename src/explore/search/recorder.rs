@@ -10,7 +10,7 @@ use super::lineage::Lineage;
 use super::outages::{actors, can_fail};
 use super::point::{INCOMPLETE, Message, Part, Point, PointFault, equipment};
 use crate::recording::observers::{EventMonitor, RunObservers};
-use crate::recording::wire_watch::{SentMessage, WireEvent, WireWatch};
+use crate::recording::wire_watch::{SentMessage, WireEvent, WireWatch, write_kind};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
@@ -30,6 +30,8 @@ const GLITCH: SimDuration = SimDuration::from_secs(5);
 
 /// The maximum number of lookup times that are sampled.
 const LOOKUP_SAMPLE_MAX: usize = 64;
+/// The maximum number of event times that are sampled.
+const EVENT_SAMPLE_MAX: usize = 1024;
 
 /// The points that a [`Recorder`] collects.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -44,7 +46,7 @@ pub(super) enum Scope {
 
 /// Watches a run and collects its points.
 pub(super) struct Recorder {
-    wire: Option<WireWatch>,
+    wire: WireWatch,
     deriver: Deriver,
     /// The number of lookups so far.
     lookup_count: u64,
@@ -53,6 +55,8 @@ pub(super) struct Recorder {
     pub classes: Classes,
     /// The times of the lookups.
     pub lookups: Sample<SimTime>,
+    /// The times of all events.
+    pub event_times: Sample<SimTime>,
     /// The times at which a host sent or wrote anything, in order.
     pub instants: Vec<SimTime>,
     /// The time at which the last host was first powered on.
@@ -140,7 +144,7 @@ impl Recorder {
             .collect();
         let actors = actors(&plan);
         Recorder {
-            wire: None,
+            wire: WireWatch::default(),
             deriver: Deriver {
                 equipment: equipment(&plan).len(),
                 outage,
@@ -161,6 +165,7 @@ impl Recorder {
             outcome_count: 0,
             classes: Classes::new(is_exhaustive),
             lookups: Sample::new(LOOKUP_SAMPLE_MAX),
+            event_times: Sample::new(EVENT_SAMPLE_MAX),
             instants: Vec::new(),
             last_boot: SimTime::ZERO,
             scope,
@@ -226,17 +231,19 @@ impl Recorder {
 }
 
 impl EventMonitor for Recorder {
-    fn begin(&mut self, world: &mut World, _: &mut RunObservers) {
-        self.wire = Some(WireWatch::start(self.deriver.plan.clone(), world));
+    fn begin(&mut self, world: &mut World) {
+        world.net.set_capture(Some(Box::new(self.wire.clone())));
     }
 
     fn after_event(
         &mut self,
         dispatched: &Dispatched,
+        writes: &[(HostId, DiskWrite)],
         world: &World,
         observers: &RunObservers,
-    ) -> bool {
+    ) {
         let now = dispatched.event.time;
+        self.event_times.push(now);
         let deriver = &mut self.deriver;
         let event_kind = dispatched.event.payload & !kind::INDEX;
         deriver.phase += u32::from([kind::BEGIN, kind::END, kind::STEP].contains(&event_kind));
@@ -247,14 +254,12 @@ impl EventMonitor for Recorder {
             _ => {}
         }
 
-        let mut has_written = false;
-        self.wire.as_mut().expect("the run has begun").drain(world, &mut |event| match event {
+        for (host, write) in writes {
+            deriver.written(*host, write_kind(&deriver.plan, write), write, now);
+        }
+        self.wire.drain(world, &mut |event| match event {
             WireEvent::Sent(message) => deriver.sent(message, now),
             WireEvent::Carried(carrier, identification) => deriver.carried(carrier, identification),
-            WireEvent::Written(host, kind, write) => {
-                has_written = true;
-                deriver.written(host, kind, &write, now);
-            }
         });
         deriver.timeline_changed(
             observers.timeline.notable.len(),
@@ -266,7 +271,7 @@ impl EventMonitor for Recorder {
 
         if let Scope::After(first_fault) = self.scope {
             let outcome_count = count_outcomes(observers);
-            let is_outcome = outcome_count != self.outcome_count || has_written;
+            let is_outcome = outcome_count != self.outcome_count || !writes.is_empty();
             self.outcome_count = outcome_count;
             self.add_candidates(dispatched, first_fault, is_outcome);
         } else {
@@ -274,7 +279,6 @@ impl EventMonitor for Recorder {
             self.sample_lookups(now, observers);
         }
         self.deriver.points.clear();
-        true
     }
 }
 

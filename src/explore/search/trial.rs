@@ -5,8 +5,9 @@
 
 use super::baseline::SearchError;
 use super::verdict::is_documented;
-use crate::diagnosis::{Diagnosis, DiagnosisError};
+use crate::diagnosis::Diagnosis;
 use crate::pool::catch_panic;
+use crate::runner::{TrialError, TrialRunner};
 use crate::sweep::summarize;
 use std::sync::Arc;
 use winstorm_base::SimTime;
@@ -14,9 +15,6 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::studies::search::{AddedFault, Reproduction};
 use winstorm_scenario::metrics::studies::sweep::distinct;
 use winstorm_scenario::metrics::{RunResult, Verdict};
-
-/// A callback that is polled to decide whether to give up.
-pub(super) type Stopped<'a> = &'a (dyn Fn() -> bool + Sync);
 
 /// A run with added faults.
 pub(super) struct Trial {
@@ -70,14 +68,14 @@ impl Trial {
         job: u64,
         baseline: usize,
         index: usize,
-        stopped: Stopped<'_>,
+        runner: &TrialRunner<'_>,
     ) -> Result<Finding, SearchError> {
         let result = self.outcome.as_ref().expect("only a finished run has failures");
         let failure = &result.expectations[index];
-        let diagnosis = Diagnosis::new(&self.plan, result, failure, stopped)
-            .expect("a failure has a violation");
+        let diagnosis =
+            Diagnosis::new(&self.plan, result, failure, runner).expect("a failure has a violation");
         let causes = match catch_panic(|| diagnosis.causes()) {
-            Ok(Err(DiagnosisError::Stopped)) => return Err(SearchError::Stopped),
+            Ok(Err(TrialError::Stopped)) => return Err(SearchError::Stopped),
             Ok(Ok(findings)) => findings.causes,
             // The failure is a finding even if its cause cannot be determined.
             _ => Vec::new(),

@@ -1,5 +1,6 @@
 //! Decides whether a failure after an added fault is a bug, or merely the fault's impact.
 
+use crate::execution::early_end::recovery_time;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{
     Cause, EventOrigin, ExpectationResult, FaultSpan, RunResult, Violation,
@@ -7,10 +8,6 @@ use winstorm_scenario::metrics::{
 use winstorm_scenario::{
     Condition, ConditionEvaluation, DependsOnHistory, ExpectKind, ExpectPlan, Plan, Selection,
 };
-
-/// The time that a system gets to recover after an added fault has ended, unless the run is shorter
-/// than four times as much or a goal allows more. Browse lists, the slowest state, need most of it.
-const RECOVERY_TIME: SimDuration = SimDuration::from_hours(1);
 
 /// Returns `true` if the added faults, which had ended at `healed`, do not excuse `failure`.
 /// `expect` is `None` for an invariant that is checked in every run.
@@ -39,8 +36,7 @@ pub(super) fn is_bug(
         ExpectKind::Always(_) | ExpectKind::Never(_) => SimDuration::ZERO,
         ExpectKind::Goal { within, stays, .. } => within + stays.unwrap_or(SimDuration::ZERO),
     };
-    let recovery = RECOVERY_TIME.min(SimDuration(plan.duration.0 / 4));
-    healed < violation.at && violation.at.since(healed) >= allowed.max(recovery)
+    healed < violation.at && violation.at.since(healed) >= allowed.max(recovery_time(plan))
 }
 
 /// Returns `true` if the simulated product is known to behave as in `violation`, or promises nothing

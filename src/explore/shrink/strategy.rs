@@ -28,7 +28,6 @@ use crate::diagnosis::Diagnosis;
 use crate::runner::TrialRunner;
 use std::cell::LazyCell;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Cause, ExpectationResult, RunResult};
@@ -100,13 +99,12 @@ pub fn shrink(
     let budget = &Budget { spent, limit: TIDY_UNTIL.into() };
     let is_over = || budget.is_over();
     let runner = &TrialRunner::new(threads, &is_over);
-    let (controls, findings, witnesses, replays) = Default::default();
-    let mut trial =
-        Trial { original: plan, controls, findings, witnesses, budget, runner, replays };
+    let (controls, findings, witnesses) = Default::default();
+    let mut trial = Trial { original: plan, controls, findings, witnesses, budget, runner };
     let mut first = original(&trial, plan, result, failure)?;
     trial.findings = trial.investigate(&first)?;
 
-    let diagnosis = Diagnosis::new(plan, result, failure, &is_over);
+    let diagnosis = Diagnosis::new(plan, result, failure, runner);
     // `why` takes many runs, so it is asked only if its findings are needed.
     let explained = LazyCell::new(|| Some(diagnosis?.why().ok()?.findings));
     let fix = || explained.as_ref().map_or(Vec::new(), |findings| findings.fix.clone());
@@ -336,7 +334,7 @@ fn untested_result(
         before: ScenarioSize::of(first),
         after: ScenarioSize::of(best),
         passes: trial.controls.iter().map(ControlRun::describe).collect(),
-        runs: trial.runner.counts().runs + trial.replays.load(Ordering::Relaxed),
+        runs: trial.runner.counts().runs,
         files: best.plan.files.iter().skip(1).cloned().collect(),
         origin: (trial.original.loader().path, first.seed),
         fingerprint: best.fingerprint.clone(),

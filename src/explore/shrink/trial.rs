@@ -18,7 +18,7 @@ use crate::fingerprint::Fingerprint;
 use crate::run::RunOptions;
 use crate::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::{ExpectKeys, ScenarioKeys};
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, Findings, RunResult, Verdict};
@@ -93,8 +93,6 @@ pub(super) struct Trial<'a> {
     pub budget: &'a Budget<'a>,
     /// Stops when `budget` is over.
     pub runner: &'a TrialRunner<'a>,
-    /// The number of replays for [`Trial::investigate`], which `runner` does not count.
-    pub replays: AtomicU64,
 }
 
 /// The time that shrinking may take.
@@ -257,9 +255,7 @@ impl Trial<'_> {
     /// Returns `Rejection::Stopped` if the budget runs out.
     pub(super) fn investigate(&self, example: &Counterexample) -> Result<Findings, Rejection> {
         let (result, failure) = example.failure();
-        let is_over = || self.is_over();
-        let diagnosis = Diagnosis::new(&example.plan, result, failure, &is_over);
-        self.replays.fetch_add(1, Ordering::Relaxed);
+        let diagnosis = Diagnosis::new(&example.plan, result, failure, self.runner);
         let Some(diagnosis) = diagnosis else { return Ok(Findings::default()) };
         diagnosis.causes().map_err(|_| Rejection::Stopped)
     }
@@ -268,8 +264,7 @@ impl Trial<'_> {
     /// out.
     pub(super) fn explain(&self, example: &Counterexample) -> Option<Findings> {
         let (result, failure) = example.failure();
-        let is_over = || self.is_over();
-        let diagnosis = Diagnosis::new(&example.plan, result, failure, &is_over);
+        let diagnosis = Diagnosis::new(&example.plan, result, failure, self.runner);
         Some(diagnosis?.why().ok()?.findings)
     }
 

@@ -11,25 +11,28 @@
 //! 3. At the end: [`Evaluator::observe`] and [`Evaluator::lookup_overdue`], and then
 //!    [`Evaluator::verdicts`].
 //!
-//! Expectations are identified by their index, and keep the order of the plan.
+//! Expectations are identified by their index, and keep the order of the plan. The conditions that
+//! triggers wait for follow them.
 
 use super::caveats::add_caveats;
+use super::checked::Checked;
 use super::expectation::{Expectation, OBSERVATIONS_MAX};
 use super::outcome::FinishedRun;
 use super::signal::{Mode, Signal, Truth};
 use super::tracking::Tracking;
-use crate::execution::faults::Moments;
+use crate::execution::schedule::{Moments, Schedule};
 use crate::recording::subscribers::Subscribers;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, Metric};
 use winstorm_scenario::{
-    Assumption, CompletedLookup, ConditionEvaluation, Confirmation, ExpectKind, ExpectPlan, Moment,
-    Plan, StepRef, View,
+    Assumption, CompletedLookup, ConditionEvaluation, Confirmation, ExpectKind, Moment, Plan,
+    StepRef, View,
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
 /// Tracks and evaluates the expectations of a run.
+#[derive(Clone)]
 pub(crate) struct Evaluator {
     plan: Arc<Plan>,
     expectations: Vec<Expectation>,
@@ -51,30 +54,65 @@ pub(crate) struct Evaluator {
 }
 
 impl Evaluator {
-    pub(crate) fn new(plan: Arc<Plan>, moments: &Moments<'_>) -> Evaluator {
-        let expectations =
-            plan.expects.iter().map(|expect| Expectation::new(expect, moments)).collect();
+    pub(crate) fn new(plan: Arc<Plan>, schedule: &Schedule) -> Evaluator {
+        let moments = &Moments::new(&plan, schedule);
+        let mut expectations =
+            Vec::from_iter(plan.expects.iter().map(|expect| Expectation::new(expect, moments)));
+        let end = SimTime::ZERO + plan.duration;
+        for (index, expect) in plan.awaited.iter().enumerate() {
+            // Nothing waits for the condition if a swarm has left its fault out.
+            let waiting =
+                schedule.waiting.iter().find(|waiting| waiting.condition(&plan) == Some(index));
+            let intervals = Vec::from_iter(waiting.map(|waiting| (waiting.since, end)));
+            expectations.push(Expectation::over(expect, Mode::Reach, Checked::exactly(intervals)));
+        }
         Evaluator::of(plan, expectations)
     }
 
-    /// Creates an evaluator that tracks the conditions of triggers, each from the given time on.
-    pub(crate) fn of_triggers<'a>(
-        plan: Arc<Plan>,
-        conditions: impl Iterator<Item = (&'a Arc<ExpectPlan>, SimTime)>,
-    ) -> Evaluator {
-        let end = SimTime::ZERO + plan.duration;
-        let tracked = conditions
-            .map(|(expect, since)| Expectation::over(expect, Mode::Reach, vec![(since, end)]));
-        Evaluator::of(plan, tracked.collect())
+    /// Returns whether the expectations of `plan` need nothing from before `now` that is missing.
+    pub(crate) fn can_reschedule(&self, plan: &Plan, moments: &Moments<'_>, now: SimTime) -> bool {
+        let mut all = self.expectations.iter().zip(&plan.expects);
+        all.all(|(expectation, expect)| expectation.can_reschedule(expect, moments, now))
     }
 
-    /// Returns how often the condition of the trigger at `index` has become true by `now`, and when it
-    /// last did.
-    pub(crate) fn times_true(&self, index: usize, now: SimTime) -> (u64, SimTime) {
-        let Tracking::Signal(signal) = &self.expectations[index].tracking else {
+    /// Adapts the expectations to `moments` that have been added or moved.
+    pub(crate) fn reschedule(&mut self, plan: &Arc<Plan>, moments: &Moments<'_>, now: SimTime) {
+        self.plan = plan.clone();
+        for (index, (expectation, expect)) in
+            self.expectations.iter_mut().zip(&plan.expects).enumerate()
+        {
+            if expectation.reschedule(expect, moments, now) {
+                self.observations.retain(|&(at, of)| of != index || at < now);
+                let edges = expectation.tracking.edges().into_iter().take(OBSERVATIONS_MAX);
+                self.observations.extend(edges.filter(|&at| at >= now).map(|at| (at, index)));
+            }
+        }
+    }
+
+    /// Returns how often the condition at `index` in [`Plan::awaited`] has become true by `now`.
+    pub(crate) fn times_true(&self, index: usize, now: SimTime) -> u64 {
+        let Tracking::Signal(signal) = &self.expectations[self.plan.expects.len() + index].tracking
+        else {
             unreachable!("the loader accepts only such conditions in triggers")
         };
         signal.times_true(now)
+    }
+
+    /// Returns whether the expectation at `index` has failed, whatever happens after `now`.
+    pub(crate) fn has_failed(&self, index: usize, now: SimTime, view: &View<'_>) -> bool {
+        let run = FinishedRun { end: now, metrics: &[], view };
+        self.of_plan().get(index).is_some_and(|expectation| expectation.has_failed(run))
+    }
+
+    /// Returns whether no verdict would change if the system stayed as it is at `now`.
+    pub(crate) fn is_at_rest(&self, now: SimTime, view: &View<'_>) -> bool {
+        let run = FinishedRun { end: now, metrics: &[], view };
+        self.of_plan().iter().all(|expectation| expectation.is_at_rest(run))
+    }
+
+    /// Returns the expectations without the conditions of triggers.
+    fn of_plan(&self) -> &[Expectation] {
+        &self.expectations[..self.plan.expects.len()]
     }
 
     /// Returns a number that increases whenever a state that an expectation tests changes.
@@ -83,7 +121,7 @@ impl Evaluator {
             Tracking::Signal(Signal { truth: Truth::Level(changes), .. }) => changes.len(),
             _ => 0,
         };
-        self.expectations.iter().map(changes).sum()
+        self.of_plan().iter().map(changes).sum()
     }
 
     fn of(plan: Arc<Plan>, expectations: Vec<Expectation>) -> Evaluator {
@@ -260,7 +298,7 @@ impl Evaluator {
     ) -> Vec<ExpectationResult> {
         let run = FinishedRun { end, metrics, view };
         let mut results = Vec::new();
-        for expectation in &self.expectations {
+        for expectation in self.of_plan() {
             let mut result = expectation.result(run);
             add_caveats(&mut result, &expectation.plan, &self.plan, metric_caveats, assumptions);
             results.push(result);

@@ -4,9 +4,10 @@
 //! has moved on. The states and lookups that a failure report may cite are therefore kept as they
 //! occur, and are later found by their time.
 
+use super::checked::Checked;
 use super::signal::{Mode, Observation};
 use super::tracking::{Members, Tracking};
-use crate::execution::faults::Moments;
+use crate::execution::schedule::Moments;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
@@ -14,7 +15,7 @@ use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::observation::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, Level, Offenders,
-    View,
+    Period, View,
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 
@@ -23,9 +24,12 @@ use winstorm_sim::{HostEvent, HostEventKind, HostId};
 pub(super) const OBSERVATIONS_MAX: usize = 1000;
 
 /// An expectation, and what has been recorded about its condition so far.
+#[derive(Clone)]
 pub(super) struct Expectation {
     pub plan: Arc<ExpectPlan>,
     pub mode: Mode,
+    /// The intervals that follow from the schedule. A goal that waits for a step starts later.
+    pub checked: Checked,
     /// The state that [`Tracking::new`] has chosen for the condition of `plan`.
     pub tracking: Tracking,
     /// The condition's current value on each host, if the condition is evaluated per host.
@@ -42,6 +46,7 @@ pub(super) struct Expectation {
 }
 
 /// A lookup that may have violated an expectation.
+#[derive(Clone)]
 pub(super) struct SuspectLookup {
     /// The lookup without its addresses, which it can only borrow.
     pub ended: CompletedLookup<'static>,
@@ -68,29 +73,56 @@ impl Bearing {
 impl Expectation {
     /// Starts to track an expectation of the scenario.
     pub(super) fn new(expect: &Arc<ExpectPlan>, moments: &Moments<'_>) -> Expectation {
-        let (mode, intervals) = intervals_of(expect, moments);
-        let mut expectation = Expectation::over(expect, mode, intervals);
+        let (mode, checked) = intervals_of(expect, moments);
+        let mut expectation = Expectation::over(expect, mode, checked);
         if let Tracking::Signal(signal) = &mut expectation.tracking {
             signal.must_last = expect.condition.must_last;
         }
         expectation
     }
 
-    /// Starts to track the condition of `expect` over `intervals`, however briefly it is true.
-    pub(super) fn over(
-        expect: &Arc<ExpectPlan>,
-        mode: Mode,
-        intervals: Vec<(SimTime, SimTime)>,
-    ) -> Expectation {
+    /// Starts to track the condition of `expect` in the `checked` intervals, however briefly it is true.
+    pub(super) fn over(expect: &Arc<ExpectPlan>, mode: Mode, checked: Checked) -> Expectation {
         Expectation {
             plan: expect.clone(),
             mode,
-            tracking: Tracking::new(&expect.condition.evaluation, mode, intervals),
+            tracking: Tracking::new(&expect.condition.evaluation, mode, &checked),
+            checked,
             members: Members::default(),
             awaits: Vec::new(),
             suspect_lookups: Vec::new(),
             overdue: 0,
         }
+    }
+
+    /// Returns whether [`Expectation::reschedule`] would find all that it needs.
+    pub(super) fn can_reschedule(
+        &self,
+        expect: &ExpectPlan,
+        moments: &Moments<'_>,
+        now: SimTime,
+    ) -> bool {
+        let (_, checked) = intervals_of(expect, moments);
+        checked == self.checked || self.tracking.rescheduled(&checked, now).is_some()
+    }
+
+    /// Adapts the intervals to `moments`, and returns whether they have changed.
+    pub(super) fn reschedule(
+        &mut self,
+        expect: &Arc<ExpectPlan>,
+        moments: &Moments<'_>,
+        now: SimTime,
+    ) -> bool {
+        self.plan = expect.clone();
+        let (_, checked) = intervals_of(expect, moments);
+        if checked == self.checked {
+            return false;
+        }
+        let tracking = self.tracking.rescheduled(&checked, now);
+        self.tracking =
+            tracking.expect("triggers are provided for, and branches are checked first");
+        self.checked = checked;
+        true
     }
 
     /// Records the initial value of the condition, if it has a value at each instant.
@@ -276,18 +308,22 @@ fn observed_state(expect: &ExpectPlan, changed_by: Option<HostId>, view: &View<'
 }
 
 /// Returns the mode of `expect`, and the intervals in which its condition is checked.
-fn intervals_of(expect: &ExpectPlan, moments: &Moments<'_>) -> (Mode, Vec<(SimTime, SimTime)>) {
+fn intervals_of(expect: &ExpectPlan, moments: &Moments<'_>) -> (Mode, Checked) {
+    let during = |period: &Period| Checked {
+        intervals: moments.intervals_of(period),
+        may_last_until: moments.is_provisional(period.until).then(|| moments.end()),
+    };
     match &expect.kind {
-        ExpectKind::Never(period) => (Mode::Never, moments.intervals_of(period)),
-        ExpectKind::Always(period) => (Mode::Always, moments.intervals_of(period)),
+        ExpectKind::Never(period) => (Mode::Never, during(period)),
+        ExpectKind::Always(period) => (Mode::Always, during(period)),
         ExpectKind::Reach(period) | ExpectKind::ReachInSomeRun(period) => {
-            (Mode::Reach, moments.intervals_of(period))
+            (Mode::Reach, during(period))
         }
         ExpectKind::Goal { after, within, stays } => {
             let stays = stays.unwrap_or(SimDuration::ZERO);
             let starts = moments.times_of(*after);
             let intervals = starts.into_iter().map(|at| (at, at + *within)).collect();
-            (Mode::Goal { stays }, intervals)
+            (Mode::Goal { stays }, Checked::exactly(intervals))
         }
     }
 }

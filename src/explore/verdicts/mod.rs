@@ -1,6 +1,7 @@
 //! Decides whether the expectations of a run hold.
 
 pub(crate) mod caveats;
+mod checked;
 pub(crate) mod evaluator;
 mod expectation;
 mod outcome;

@@ -68,6 +68,58 @@ impl Expectation {
         }
     }
 
+    /// Returns whether the expectation has failed in `run`, and would fail however the run went on.
+    pub(super) fn has_failed(&self, run: FinishedRun<'_>) -> bool {
+        self.final_verdict(run) == Some(Verdict::Fail)
+    }
+
+    /// Returns whether the condition is as it should be at the end of `run`, and time alone cannot
+    /// make the expectation fail.
+    pub(super) fn is_at_rest(&self, run: FinishedRun<'_>) -> bool {
+        let now = run.end;
+        let verdict = self.final_verdict(run);
+        if verdict == Some(Verdict::Pass) {
+            return true;
+        }
+        if matches!(self.evidence(), Evidence::Signal(signal) if signal.is_wrong_now()) {
+            return false;
+        }
+        if verdict == Some(Verdict::Fail) {
+            return true;
+        }
+        let must_only_continue = matches!(self.mode, Mode::Always | Mode::Never);
+        let has_begun = self.checked.intervals.iter().all(|&(from, _)| from < now);
+        let holds_so_far = match self.evidence() {
+            Evidence::Signal(signal) => signal.is_past_final(now),
+            // Metrics are computed only at the end, and most depend on the length of the run.
+            Evidence::Aggregate(Aggregate::Metric(_)) => false,
+            Evidence::Aggregate(aggregate) => {
+                self.evaluate(aggregate, Counted::All, run).0 != Verdict::Fail
+            }
+        };
+        must_only_continue && has_begun && holds_so_far
+    }
+
+    /// Returns the verdict if the rest of the run cannot change it.
+    fn final_verdict(&self, run: FinishedRun<'_>) -> Option<Verdict> {
+        let is_final = match self.evidence() {
+            Evidence::Signal(signal) => signal.is_past_final(run.end),
+            Evidence::Aggregate(aggregate) => !matches!(aggregate, Aggregate::Metric(_)),
+        };
+        if !is_final || !self.awaits.is_empty() {
+            return None;
+        }
+        let (verdict, _) = self.verdict(run);
+        // A signal passes if some of its intervals do, although others are still open.
+        let is_open =
+            matches!(self.evidence(), Evidence::Signal(signal) if signal.may_still_fail(run.end));
+        match verdict {
+            Verdict::Pass if is_open => None,
+            Verdict::Inconclusive => None,
+            verdict => Some(verdict),
+        }
+    }
+
     fn evidence(&self) -> Evidence<'_> {
         self.tracking.evidence(&self.plan.condition.evaluation)
     }

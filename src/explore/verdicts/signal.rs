@@ -11,6 +11,7 @@
 //! [`Signal::evaluate`] words a failure and [`Signal::first_violation`] dates it, so a new way to
 //! fail needs a case in both.
 
+use super::checked::{Checked, CountsSoFar, Interval};
 use crate::recording::active_intervals::ActiveIntervals;
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -60,7 +61,8 @@ pub(crate) enum Truth {
     /// The history of a condition that is true or false at every instant.
     Level(Vec<Change>),
     /// The history of a condition that is tested only on individual events, such as lookups. Holds
-    /// a summary of the results for each interval of [`Signal::intervals`].
+    /// a summary of the results for each interval of [`Signal::intervals`], and then of
+    /// [`Signal::reserve`].
     Pulses(Vec<Pulses>),
 }
 
@@ -127,6 +129,8 @@ pub(crate) struct FailedPeriod {
 pub(crate) struct Signal {
     pub mode: Mode,
     pub intervals: Vec<(SimTime, SimTime)>,
+    /// The intervals that are recorded only because a trigger may extend the checked ones.
+    reserve: Vec<Interval>,
     pub truth: Truth,
     /// The intervals in which a pulse currently counts. Unused for a level.
     active: ActiveIntervals,
@@ -176,6 +180,7 @@ impl Signal {
         Signal {
             mode,
             intervals,
+            reserve: Vec::new(),
             truth,
             active: ActiveIntervals::default(),
             no_subject: Vec::new(),
@@ -241,7 +246,7 @@ impl Signal {
     /// expected value.
     pub(crate) fn note(&mut self, at: SimTime, observe: impl FnOnce() -> Observation) {
         let is_broken = match &self.truth {
-            Truth::Level(changes) => value_after(changes) != self.mode.wanted_value(),
+            Truth::Level(_) => self.is_wrong_now(),
             Truth::Pulses(_) => self.may_cite(at),
         };
         // The state at an instant is its last one, but the first event has made the change.
@@ -305,6 +310,40 @@ impl Signal {
             self.active = ActiveIntervals::new(&[interval], self.mode.stays());
         }
         self.intervals = vec![interval];
+    }
+
+    /// Returns the signal as it would be at `now` if it had always had the `checked` intervals, or
+    /// `None` if a part of them has passed unrecorded.
+    pub(crate) fn rescheduled(&self, checked: &Checked, now: SimTime) -> Option<Signal> {
+        let old = self.intervals.iter().chain(&self.reserve).copied();
+        let so_far = match &self.truth {
+            Truth::Pulses(pulses) => CountsSoFar::new(old.zip(pulses.iter().copied()), now),
+            // A level has no counts, but its state is observed at the edges of the intervals.
+            Truth::Level(_) => CountsSoFar::new(old.map(|old| (old, Pulses::default())), now),
+        };
+        let reserve = Vec::from_iter(checked.longest());
+        let all = [&checked.intervals[..], &reserve].concat();
+        let counts = all.iter().map(|&interval| so_far.of(interval)).collect::<Option<_>>()?;
+
+        let mut signal = Signal { intervals: checked.intervals.clone(), reserve, ..self.clone() };
+        if let Truth::Pulses(pulses) = &mut signal.truth {
+            *pulses = counts;
+            signal.active = ActiveIntervals::new(&all, self.mode.stays());
+        }
+        Some(signal)
+    }
+
+    /// Returns whether the condition is a level that has the value which it must not have.
+    pub(crate) fn is_wrong_now(&self) -> bool {
+        matches!(&self.truth, Truth::Level(changes) if value_after(changes) != self.mode.wanted_value())
+    }
+
+    /// Returns whether the recorded past cannot be reinterpreted: the condition has a subject, and
+    /// has not just become true for what may prove too short a time.
+    pub(crate) fn is_past_final(&self, now: SimTime) -> bool {
+        let Truth::Level(changes) = &self.truth else { return true };
+        self.without_subject_at(now).is_none()
+            && changes.last().is_none_or(|last| !last.value || now.since(last.at) >= self.must_last)
     }
 
     /// Returns `true` if the event recorded at time `now` is the one that would be reported if the
@@ -379,6 +418,16 @@ impl Signal {
         }
     }
 
+    /// Returns whether an interval that has not ended by `now` can still fail.
+    pub(crate) fn may_still_fail(&self, now: SimTime) -> bool {
+        // One bad pulse undoes a goal that was reached.
+        let can_relapse = matches!((&self.truth, self.mode), (Truth::Pulses(_), Mode::Goal { .. }));
+        self.intervals.iter().enumerate().any(|(index, &(_, until))| {
+            now < until + self.mode.stays()
+                && (can_relapse || self.evaluate_interval(index, now).0 != Pass)
+        })
+    }
+
     /// Returns the first violation, or `None` if the condition did not fail.
     pub(crate) fn first_violation(&self, end: SimTime) -> Option<FailedPeriod> {
         let index = (0..self.intervals.len())
@@ -415,14 +464,12 @@ impl Signal {
     }
 
     /// Returns how often the condition has become true between the start of its first interval and
-    /// `now`, and when it last did. A level that is true at that start counts once.
-    pub(crate) fn times_true(&self, now: SimTime) -> (u64, SimTime) {
-        let since = self.intervals[0].0;
+    /// `now`. A level that is true at that start counts once.
+    pub(crate) fn times_true(&self, now: SimTime) -> u64 {
+        let (since, _) = self.intervals[0];
         match &self.truth {
-            Truth::Level(_) if now < since => (0, now),
-            Truth::Level(changes) => held(changes, true, since, now)
-                .fold((0, now), |(count, _), (start, _)| (count + 1, start)),
-            Truth::Pulses(pulses) => (pulses[0].good, now),
+            Truth::Level(changes) => held(changes, true, since, now).count() as u64,
+            Truth::Pulses(pulses) => pulses[0].good,
         }
     }
 

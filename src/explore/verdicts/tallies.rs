@@ -5,6 +5,7 @@
 //! inconclusive. A condition that must always hold is inconclusive unless more than half of its
 //! windows could be evaluated.
 
+use super::checked::{Checked, CountsSoFar};
 use super::signal::{Mode, VerdictWithDetail};
 use crate::recording::active_intervals::ActiveIntervals;
 use winstorm_base::figures::{grouped, metric_value, pluralize, value as with_unit};
@@ -55,31 +56,51 @@ fn windows_of((from, until): (SimTime, SimTime), window: SimDuration) -> Vec<(Si
 }
 
 /// The windows in which a [`Tally`] counts lookups, and the counts so far.
+#[derive(Clone)]
 pub(crate) struct TallyWindows {
     /// The length of a window, or `None` if each checked interval is a single window.
     pub(crate) length: Option<SimDuration>,
-    /// The windows in order of time.
+    /// The checked windows in order of time, and then those that a trigger may yet call for.
     windows: Vec<CountedInterval>,
+    /// The number of checked windows.
+    checked: usize,
     /// The indices of the `windows` that are in progress.
     active: ActiveIntervals,
 }
 
 impl TallyWindows {
-    /// Divides `intervals` into windows of the given `length`, which are counted separately.
-    pub(crate) fn new(length: Option<SimDuration>, intervals: &[(SimTime, SimTime)]) -> Self {
-        let mut spans: Vec<_> = match length {
-            Some(length) => intervals.iter().flat_map(|&span| windows_of(span, length)).collect(),
-            None => intervals.to_vec(),
-        };
+    /// Divides the `checked` intervals into windows of the given `length`, which are counted
+    /// separately.
+    pub(crate) fn new(length: Option<SimDuration>, checked: &Checked) -> Self {
+        let divide =
+            |interval| length.map_or(vec![interval], |length| windows_of(interval, length));
+        let mut spans = Vec::from_iter(checked.intervals.iter().copied().flat_map(divide));
         spans.sort();
+        let checked_count = spans.len();
+        for possible in checked.longest().map(divide) {
+            // Whichever window turns out to be the last also includes a part of the next.
+            spans.extend(possible.windows(2).map(|pair| (pair[0].0, pair[1].1)));
+            spans.extend(possible);
+        }
         let active = ActiveIntervals::new(&spans, SimDuration::ZERO);
         let windows = spans.into_iter().map(|span| (span, CountedLookups::default())).collect();
-        TallyWindows { length, windows, active }
+        TallyWindows { length, windows, checked: checked_count, active }
+    }
+
+    /// Returns the windows of the `checked` intervals with their counts at `now`, or `None` if one
+    /// of them has not been counted.
+    pub(crate) fn rescheduled(&self, checked: &Checked, now: SimTime) -> Option<Self> {
+        let so_far = CountsSoFar::new(self.windows.iter().copied(), now);
+        let mut new = TallyWindows::new(self.length, checked);
+        for (span, counted) in &mut new.windows {
+            *counted = so_far.of(*span)?;
+        }
+        Some(new)
     }
 
     /// Returns each window with its counts, in order of time.
     pub(crate) fn iter(&self) -> impl Iterator<Item = CountedInterval> {
-        self.windows.iter().copied()
+        self.windows[..self.checked].iter().copied()
     }
 
     /// Counts a completed lookup in every window that contains its end time.

@@ -4,6 +4,7 @@
 //! the state for each kind of condition, and [`Tracking::evidence`] pairs the two again, so that
 //! verdicts match on one enum. A new kind of condition needs an arm in both functions.
 
+use super::checked::Checked;
 use super::signal::{Mode, Signal, Truth};
 use super::tallies::{TallyWindows, metric_is_final};
 use winstorm_base::SimTime;
@@ -14,6 +15,7 @@ use winstorm_scenario::{
 use winstorm_sim::{HostEvent, HostId};
 
 /// The way in which a condition is tracked during a run.
+#[derive(Clone)]
 pub(crate) enum Tracking {
     /// The value of the condition is recorded as host events and lookups occur.
     Signal(Signal),
@@ -53,21 +55,29 @@ impl Aggregate<'_> {
 }
 
 impl Tracking {
-    /// Creates the state for a `condition` that is checked in `intervals`.
-    pub(crate) fn new(
-        condition: &ConditionEvaluation,
-        mode: Mode,
-        intervals: Vec<(SimTime, SimTime)>,
-    ) -> Tracking {
+    /// Creates the state for a `condition` in the `checked` intervals.
+    pub(crate) fn new(condition: &ConditionEvaluation, mode: Mode, checked: &Checked) -> Tracking {
         use ConditionEvaluation::{Each, Event, Interval, Level, Lookup, Metric, Tally};
-        match condition {
-            Level(_) | Each(_) => Tracking::Signal(Signal::level(mode, intervals)),
-            Lookup(..) => Tracking::Signal(Signal::pulses(mode, intervals)),
-            Event(..) => Tracking::Signal(Signal::events(mode, intervals)),
-            Tally(tally) => Tracking::Tally(TallyWindows::new(tally.window, &intervals)),
+        let without_intervals = match condition {
+            Level(_) | Each(_) => Tracking::Signal(Signal::level(mode, Vec::new())),
+            Lookup(..) => Tracking::Signal(Signal::pulses(mode, Vec::new())),
+            Event(..) => Tracking::Signal(Signal::events(mode, Vec::new())),
+            Tally(tally) => return Tracking::Tally(TallyWindows::new(tally.window, checked)),
             Metric(_) => Tracking::Metric,
-            Interval(_) => Tracking::Intervals(intervals),
-        }
+            Interval(_) => Tracking::Intervals(Vec::new()),
+        };
+        without_intervals.rescheduled(checked, SimTime::ZERO).expect("no interval has begun")
+    }
+
+    /// Returns the state that the `checked` intervals would have at `now`, or `None` if that needs
+    /// something which was not recorded.
+    pub(crate) fn rescheduled(&self, checked: &Checked, now: SimTime) -> Option<Tracking> {
+        Some(match self {
+            Tracking::Signal(signal) => Tracking::Signal(signal.rescheduled(checked, now)?),
+            Tracking::Tally(windows) => Tracking::Tally(windows.rescheduled(checked, now)?),
+            Tracking::Metric => Tracking::Metric,
+            Tracking::Intervals(_) => Tracking::Intervals(checked.intervals.clone()),
+        })
     }
 
     /// Pairs the state with `condition`, which must be the one given to [`Tracking::new`].
@@ -128,7 +138,9 @@ impl Tracking {
     pub(crate) fn restart(&mut self, interval: (SimTime, SimTime)) {
         match self {
             Tracking::Signal(signal) => signal.restart(interval),
-            Tracking::Tally(windows) => *windows = TallyWindows::new(windows.length, &[interval]),
+            Tracking::Tally(windows) => {
+                *windows = TallyWindows::new(windows.length, &Checked::exactly(vec![interval]))
+            }
             // Such conditions are observed while the step takes effect, so they count from the
             // start.
             Tracking::Metric | Tracking::Intervals(_) => {}
@@ -139,7 +151,10 @@ impl Tracking {
     pub(crate) fn lookups(&self) -> u64 {
         match self {
             Tracking::Signal(signal) => match &signal.truth {
-                Truth::Pulses(pulses) => pulses.iter().map(|p| p.good + p.bad).sum(),
+                Truth::Pulses(pulses) => pulses[..signal.intervals.len()]
+                    .iter()
+                    .map(|counted| counted.good + counted.bad)
+                    .sum(),
                 Truth::Level(_) => 0,
             },
             Tracking::Tally(windows) => windows.iter().map(|(_, counted)| counted.all).sum(),
@@ -149,7 +164,7 @@ impl Tracking {
 }
 
 /// The current values of a condition that is evaluated per host.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Members {
     /// The index of the first host to which the condition applies.
     first: usize,

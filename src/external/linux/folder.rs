@@ -19,7 +19,7 @@ use std::fs::{self, File, Metadata, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 use winstorm_base::{SortedMap, WallTime};
 
 /// The modification time of the first initial file: one second after 1970 began.
@@ -36,7 +36,7 @@ const PATH_BYTES_MAX: usize = 70;
 pub(super) type Image = SortedMap<PathBuf, Entry>;
 
 /// The bytes of a file. In an image, only the hard links to one file share a value.
-type Contents = Rc<Vec<u8>>;
+type Contents = Arc<Vec<u8>>;
 
 #[derive(Clone)]
 pub(super) struct Entry {
@@ -285,7 +285,7 @@ impl Folder {
             match &entry.kind {
                 EntryKind::Link(target) => symlink(target, &path)?,
                 EntryKind::Folder => fs::create_dir_all(&path)?,
-                EntryKind::File(bytes) => match written.insert(Rc::as_ptr(bytes), path.clone()) {
+                EntryKind::File(bytes) => match written.insert(Arc::as_ptr(bytes), path.clone()) {
                     Some(other) => fs::hard_link(other, &path)?,
                     None => fs::write(&path, &**bytes)?,
                 },
@@ -350,7 +350,7 @@ impl Folder {
 
     fn is_initial(&self, path: &Path, bytes: &Contents) -> bool {
         contents(&self.initial, path)
-            .is_some_and(|initial| Rc::ptr_eq(&initial, bytes) || initial == *bytes)
+            .is_some_and(|initial| Arc::ptr_eq(&initial, bytes) || initial == *bytes)
     }
 }
 

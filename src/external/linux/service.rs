@@ -246,7 +246,7 @@ impl Service for ProgramService {
         }
     }
 
-    fn save_image(&self) -> Option<Box<dyn Any>> {
+    fn save_image(&self) -> Option<Box<dyn Any + Send + Sync>> {
         let current = || Some(self.folder.as_ref()?.image().map_err(|error| error.to_string()));
         Some(Box::new(self.restored.clone().or_else(current)))
     }

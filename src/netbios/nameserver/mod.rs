@@ -114,21 +114,21 @@ pub struct RecordTransition {
 }
 
 /// Reusable output buffers for the two state machines.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Scratch {
     netbt: SpareOutbox<NbtOutput>,
     wins: SpareOutbox<WinsOutput>,
 }
 
 /// A buffer of responses that are held back until the same database commit completes.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct HeldAnswers {
     answers: Vec<HeldAnswer>,
     /// The packets of all `answers`, one after another.
     bytes: Vec<u8>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct HeldAnswer {
     to: SocketAddrV4,
     /// The offset in [`HeldAnswers::bytes`] at which the response ends.
@@ -151,14 +151,14 @@ enum DigestTag {
 }
 
 /// The NetBT client and the WINS server behind port 137 of one address. Either may be absent.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct NameHost {
     netbt: Option<NbtClient>,
     server: Option<Box<HostedWins>>,
 }
 
 /// A WINS server with its commit state and its pending packets.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct HostedWins {
     wins: WinsServer,
     /// The server's address.
@@ -184,7 +184,7 @@ struct HostedWins {
     digest: Option<Digest>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum LoopbackPacket {
     ToServer(Vec<u8>),
     ToHost(Vec<u8>),

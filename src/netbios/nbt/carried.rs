@@ -11,7 +11,7 @@ use super::types::NameUse;
 use winstorm_wire::NetbiosName;
 
 /// The part of a client's state that the host's programs and users have set up.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct CarriedState {
     /// The names in use, each as an entry whose claim has not started.
     names: Vec<LocalName>,

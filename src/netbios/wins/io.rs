@@ -20,7 +20,7 @@ use winstorm_wire::{NetbiosName, ScopeId};
 pub struct StreamId(pub u32);
 
 /// An input to a WINS server.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum WinsInput<'a> {
     /// The service starts. The store's contents must already have been passed to
     /// `WinsServer::load`.

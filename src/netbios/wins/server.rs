@@ -440,6 +440,11 @@ impl WinsServer {
         self.core.reserve_versions(out);
         self.background_deadline = self.find_background_deadline();
     }
+
+    /// Returns the source of random numbers, which a copy for another run must replace.
+    pub fn rng_mut(&mut self) -> &mut RngStream {
+        &mut self.rng
+    }
 }
 
 impl Machine for WinsServer {

@@ -47,7 +47,9 @@ struct SearchSummary<'a> {
     /// The worst first.
     single_points: Vec<&'a SinglePoint>,
     coverage: serde_json::Value,
-    notes: &'a [String],
+    /// The number of runs that were ended once the system had recovered.
+    ended_early: u64,
+    notes: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -159,7 +161,8 @@ fn summary<'a>(
         single_points_from_ns: outline.single_points_from_ns,
         assumes_lookups: outline.assumes_lookups,
         single_points: report.single_points(),
-        notes: &outline.notes,
+        ended_early: report.results.ended_early,
+        notes: report.notes(),
     }
 }
 

@@ -4,6 +4,7 @@ use super::single_points::{caveats, conditions, effects, part};
 use crate::command::{command_line, path_argument};
 use crate::format::{grouped, pluralize, sorted_by_key};
 use crate::sections::coverage::coverage_violations;
+use crate::sections::diagnosis::early_end_note;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -237,6 +238,12 @@ impl SearchReport {
 
     pub(super) fn has_only_single_points(&self) -> bool {
         self.outline.classes.iter().all(|class| class.kind == PointKind::SinglePoint)
+    }
+
+    /// Returns the limits of the search, each as a sentence.
+    pub fn notes(&self) -> Vec<String> {
+        let early = early_end_note(self.results.ended_early);
+        early.into_iter().chain(self.outline.notes.iter().cloned()).collect()
     }
 
     /// Returns the statements that summarize the search, starting with the most important one.

@@ -220,7 +220,7 @@ fn tried(out: &mut Document, report: &SearchReport, limits: Limits) {
     let kinds = report.counts_by_kind().into_iter();
     let rows = kinds.map(|(kind, counts)| row(kind.title(), counts.tried, counts.points));
     out.table(Column::all(&["kind of fault"], &["tried", "left out"]), rows.collect());
-    for note in &report.outline.notes {
+    for note in report.notes() {
         out.paragraph(format!("note: {note}"));
     }
     if limits.verbose {

@@ -15,6 +15,7 @@ use crate::format::{metric_label_in, title_of};
 use crate::style::{Paint, Style};
 use serde_json::{Value, json};
 use winstorm_base::SimTime;
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::text::columns;
 use winstorm_scenario::metrics::{
     ComparisonRun, ExpectationResult, Explanation, Likelihood, Metric, Reason, RunDivergence,
@@ -150,6 +151,12 @@ pub fn diff_text(
     let mut out = opening(result, &divergence.failure);
     out.gap();
     out.item(row![divergence.verdict, describe_other_run(result, &divergence.other)]);
+    if !divergence.unmet.is_empty() {
+        let titles = abbreviate_list(divergence.unmet.iter().map(|title| format!("`{title}`")));
+        out.paragraph(format!(
+            "The failure does not occur in that run, but it does not meet {titles}."
+        ));
+    }
     out.gap();
     if divergence.rows.is_empty() {
         out.paragraph("The two runs do not differ in any relevant event before the failure.");
@@ -244,8 +251,20 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
             "without_step": without_step,
             "set": sets,
             "verdict": divergence.verdict,
+            "unmet": divergence.unmet,
         },
         "rows": rows.collect::<Vec<_>>(),
+    })
+}
+
+/// Returns the caveat of a result in which `runs` were ended after the recovery, if any were.
+pub(crate) fn early_end_note(runs: u64) -> Option<String> {
+    (runs > 0).then(|| {
+        format!(
+            "{} ended early, once the system had recovered. This heuristic can miss damage that \
+             shows only later; `--run-to-end` disables it.",
+            pluralize(runs, "run")
+        )
     })
 }
 
@@ -282,6 +301,10 @@ pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String
         out.gap();
         out.paragraph(format!("inevitable after {at}"));
     }
+    if let Some(note) = early_end_note(curve.ended_early) {
+        out.gap();
+        out.paragraph(note);
+    }
     out.terminal(style)
 }
 
@@ -306,6 +329,7 @@ pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
         "seed": result.seed,
         "failure": curve.failure,
         "tries": curve.tries,
+        "ended_early": curve.ended_early,
         "points": Value::from_iter(points),
         "born_ns": curve.step().map(|step| step.map(|(at, _)| at.0)),
         "certain_from_ns": curve.certain_from().map(|at| at.0),

@@ -4,14 +4,13 @@ use crate::explain::amounts;
 use crate::plan::trigger::{AwaitedEvent, Trigger, ordinal};
 use crate::plugin::keyword::{Keyword, table_keyword};
 use crate::{AffectedPart, Fault, PlanBuilder, Undo};
-use std::sync::Arc;
 use winstorm_base::DurationRange;
 use winstorm_language::Keys;
 use winstorm_language::grammar::Kind::Table;
 use winstorm_language::grammar::key;
 use winstorm_language::tables::{MessageKeys, POSITION};
 use winstorm_sim::HostId;
-use winstorm_sim::net::{ContentTest, MessageEffect, MessageRule, RuleEffect};
+use winstorm_sim::net::{MessageEffect, MessageRule, RuleEffect};
 
 #[derive(Keys)]
 #[keys(table = "a message fault")]
@@ -107,13 +106,9 @@ fn fault(
     let ends = selector.ends.from.iter().chain(&selector.ends.to).flatten();
     let parts = vec![AffectedPart::Hosts(ends.map(|actor| HostId(actor.0)).collect())];
     let fault = Fault::new(description, move |hit, context| {
-        let kind_of = context.state.message_kind.clone();
-        let content = selector.kind.map(|kind| -> ContentTest {
-            Arc::new(move |header, payload| kind_of(header, payload) == kind)
-        });
+        let content = selector.kind.map(|kind| context.state.is_of_kind(kind));
         let ends = selector.ends.clone();
-        let positions = hit.message_positions.clone();
-        let rule = MessageRule { ends, content, positions, effect };
+        let rule = MessageRule { ends, content, acts_once: hit.hits_one_message, effect };
         hit.add_rule("", RuleEffect::Messages(rule), context);
         Undo::NOTHING
     });

@@ -3,8 +3,9 @@
 use std::sync::OnceLock;
 use winstorm_base::SortedMap;
 use winstorm_language::diagnose::Diagnostics;
-use winstorm_language::document::Table;
+use winstorm_language::document::{Entry, Item, Table, Toml};
 use winstorm_language::host_templates::HostTemplates;
+use winstorm_language::tables::ScenarioKeys;
 
 /// The place from which the files that a scenario refers to are read.
 #[derive(Copy, Clone, Default)]
@@ -17,7 +18,7 @@ pub enum FileSource {
 }
 
 /// A file that a scenario refers to.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub struct InputFile {
     pub bytes: Vec<u8>,
     /// The Unix permission bits, or `0o644` if the file has none.
@@ -49,6 +50,41 @@ pub struct ScenarioSource {
     pub(crate) file_source: FileSource,
     /// The index of the `host` table in `root`, which is built when it is first needed.
     pub(crate) templates: OnceLock<HostTemplates>,
+}
+
+impl ScenarioSource {
+    /// Returns whether the two sources say the same, apart from their faults.
+    pub(crate) fn differs_only_in_faults(&self, other: &ScenarioSource) -> bool {
+        let [ours, theirs] = [self, other].map(|source| {
+            let entries = source.root.entries.iter();
+            Vec::from_iter(entries.filter(|entry| entry.key != ScenarioKeys::FAULT))
+        });
+        // A plan that was not loaded from a document has nothing to compare.
+        !ours.is_empty()
+            && are_pairwise(&ours, &theirs, |a, b| is_same_entry(a, b))
+            && self.picks == other.picks
+            && self.files == other.files
+    }
+}
+
+fn is_same_entry(a: &Entry, b: &Entry) -> bool {
+    a.key == b.key && is_same_value(&a.node, &b.node)
+}
+
+/// Compares two values, regardless of where they are written.
+fn is_same_value(a: &Item, b: &Item) -> bool {
+    match (&a.value, &b.value) {
+        (Toml::Text(a), Toml::Text(b)) => a == b,
+        (Toml::Integer(a), Toml::Integer(b)) => a == b,
+        (Toml::Switch(a), Toml::Switch(b)) => a == b,
+        (Toml::List(a), Toml::List(b)) => are_pairwise(a, b, is_same_value),
+        (Toml::Table(a), Toml::Table(b)) => are_pairwise(&a.entries, &b.entries, is_same_entry),
+        _ => false,
+    }
+}
+
+fn are_pairwise<T>(ours: &[T], theirs: &[T], is_same: fn(&T, &T) -> bool) -> bool {
+    ours.len() == theirs.len() && ours.iter().zip(theirs).all(|(a, b)| is_same(a, b))
 }
 
 /// Omits the contents. A sweep identifies a plan by its `Debug` text, which must not depend on the

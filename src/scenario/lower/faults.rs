@@ -14,7 +14,7 @@ use crate::{Fault, Trigger};
 use winstorm_base::SimTime;
 use winstorm_language::check::has_key_or_misspelling;
 use winstorm_language::diagnose::{Basis, Diagnostic};
-use winstorm_language::document::{Item, Table, Toml};
+use winstorm_language::document::{Item, Table, Toml, write_value};
 use winstorm_language::grammar::{Kind, Vocabulary};
 use winstorm_language::tables::{FaultEntryKeys, FaultKeys, TriggerKeys, WhenKey, tables_of};
 use winstorm_language::{Keys, Spanned, values};
@@ -56,6 +56,7 @@ impl PlanBuilder<'_> {
             if what.trigger.is_some() && lasts.is_some() {
                 what.description += ", as is each later one";
             }
+            what.source = write_value(&node);
             self.check_image_time(what.image_at, &schedule, table);
             let label = self.unique_label(label, keys.label.item());
             self.plain_labels.insert(slug(&label), label.clone());

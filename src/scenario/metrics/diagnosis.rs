@@ -39,8 +39,10 @@ pub struct RunDivergence {
     pub at: SimTime,
     /// The run that the failing one is compared with.
     pub other: ComparisonRun,
-    /// The verdict of the comparison run.
+    /// The verdict of the comparison run, apart from the `unmet` expectations.
     pub verdict: Verdict,
+    /// The titles of the other expectations that do not pass without the removed fault or step.
+    pub unmet: Vec<String>,
     /// The events of both runs, side by side in chronological order. In each row, the first element
     /// is from the failing run and the second is from the comparison run. An event that occurs in
     /// both runs fills both elements.
@@ -55,6 +57,8 @@ pub struct Likelihood {
     pub failure: ExpectationResult,
     /// The number of times that the run was continued from each of the times in `points`.
     pub tries: u32,
+    /// The number of runs that count as passing because they had recovered before their end.
+    pub ended_early: u64,
     /// The times from which the run was continued, in chronological order. Each time is paired with
     /// the number of continued runs that failed in the same way as the original run.
     pub points: Vec<(SimTime, u32)>,

@@ -34,6 +34,8 @@ pub struct RunResult {
     pub programs: Vec<ProgramIdentity>,
     /// The number of events dispatched.
     pub events: u64,
+    /// The part of `events` that was not repeated, because the run resumed from a snapshot.
+    pub inherited_events: u64,
     /// The number of events dispatched by the end of each of a few hundred slices of the run.
     pub events_by_time: Vec<(SimTime, u64)>,
     /// The number of lookups of names whose owner was running.

@@ -33,7 +33,7 @@ impl AdapterState {
 }
 
 /// The states of the tracked adapters. Only observers read them.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct AdapterStates(SortedMap<(HostId, SubnetId), AdapterState>);
 
 /// Returns `true` if faults separate the adapter of `node` on `subnet` from every client.

@@ -12,6 +12,7 @@ use crate::investigation::inquiry::Inquiry;
 use crate::metrics::distribution::Period;
 use crate::metrics::{LaneTone, Metric, Readings, Violation};
 use crate::plan::scenario_plan::Plan;
+use dyn_clone::DynClone;
 use std::any::Any;
 use std::fmt::Display;
 use winstorm_base::{SimTime, SortedSet};
@@ -21,8 +22,11 @@ use winstorm_sim::{HostEvent, HostId, World};
 ///
 /// A history never affects the run. Keep periods and counts rather than a log of all events, and
 /// keep what only [`History::describe`] and [`History::answer`] need only at their [`Detail`].
+///
+/// A running world can be cloned and given further faults. A history must therefore derive `Clone`,
+/// and must not look at the faults of the plan until the run has ended.
 #[allow(unused_variables)]
-pub trait History: Any + CloneHistory {
+pub trait History: Any + DynClone + Send {
     /// Records a host event. The world already shows the whole effect of the kernel event that
     /// produced it, which may have produced further host events.
     fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>);
@@ -39,6 +43,12 @@ pub trait History: Any + CloneHistory {
 
     /// Called after a fault has ended. No host reports the repair of a part of the network.
     fn on_fault_end(&mut self, run: &mut Recording<'_>) {}
+
+    /// Returns `true` while the protocol has not recovered from a disturbance. A search does not end
+    /// such a run early.
+    fn is_recovering(&self, now: SimTime, view: &View<'_>) -> bool {
+        false
+    }
 
     /// Called once at the end of the run, before [`History::metrics`].
     fn end(&mut self, run: &mut Recording<'_>) {}
@@ -70,23 +80,7 @@ pub trait History: Any + CloneHistory {
     fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {}
 }
 
-/// Copies a boxed [`History`]. Deriving `Clone` implements this trait.
-pub trait CloneHistory {
-    /// Returns an independent copy of the history.
-    fn clone_boxed(&self) -> Box<dyn History>;
-}
-
-impl<T: History + Clone> CloneHistory for T {
-    fn clone_boxed(&self) -> Box<dyn History> {
-        Box::new(self.clone())
-    }
-}
-
-impl Clone for Box<dyn History> {
-    fn clone(&self) -> Box<dyn History> {
-        (**self).clone_boxed()
-    }
-}
+dyn_clone::clone_trait_object!(History);
 
 /// How much the histories of a run retain. No metric or verdict may depend on it.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

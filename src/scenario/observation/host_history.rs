@@ -9,6 +9,8 @@ use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, LogEntry, StopKi
 /// The history of the hosts of a run, apart from their protocols.
 #[derive(Clone, Debug)]
 pub struct HostHistory {
+    /// Whether any fault has begun.
+    pub has_had_fault: bool,
     /// The record of each host, by index.
     hosts: Vec<HostRecord>,
     /// The periods in which servers were unreachable, in order.
@@ -78,6 +80,7 @@ impl HostHistory {
         let record =
             HostRecord { first_up: never, outage_from: never, outage_until: never, stop: None };
         HostHistory {
+            has_had_fault: false,
             hosts: vec![record; count],
             unreachable: SortedMap::new(),
             disk_losses: SortedMap::new(),

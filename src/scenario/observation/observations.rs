@@ -31,6 +31,7 @@ impl Annotation {
 }
 
 /// A completed name lookup.
+#[derive(Clone)]
 pub struct CompletedLookup<'a> {
     /// The client, start time and outcome of the lookup.
     pub lookup: Lookup,

@@ -17,6 +17,7 @@
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
 use crate::plan::facts::{PartitionedHosts, PerformsLookups};
+use crate::plan::fault::Fault;
 use crate::plan::scenario_plan::Plan;
 use crate::plan::workload::{ProbeSource, WorkloadPlan};
 use crate::plan::world_plan::{Boot, HostPlan, WorldPlan};
@@ -60,6 +61,7 @@ impl ProtocolEvent for BootAborted {}
 const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
 
 /// Determines which servers their clients can reach.
+#[derive(Clone)]
 pub struct Reachability {
     destinations: SortedMap<Destination, Tracked>,
     clients: Clients,
@@ -73,6 +75,7 @@ struct Destination {
 }
 
 /// The state of a [`Destination`] at the latest update.
+#[derive(Clone)]
 struct Tracked {
     /// The best that any client of the scenario could do. Assumed clients do not count.
     by_clients: Reach,
@@ -83,7 +86,7 @@ struct Tracked {
 }
 
 /// The clients of a scenario, and their substitutes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Clients {
     /// The clients, in order.
     hosts: Vec<HostId>,
@@ -106,8 +109,9 @@ enum Reach {
 }
 
 impl Reachability {
-    /// Finds the servers and clients of `plan`.
-    pub fn new(plan: &Plan) -> Reachability {
+    /// Finds the servers and clients of `plan`. Unless a fault or step `can_change` the network,
+    /// the clients are not needed.
+    pub fn new(plan: &Plan, can_change: bool) -> Reachability {
         let mut destinations = SortedMap::new();
         let mut track = |host, subnet| {
             let tracked = Tracked { by_clients: Reach::Reached, is_cut_off: false, search_from: 0 };
@@ -124,7 +128,6 @@ impl Reachability {
                 }
             }
         }
-        let can_change = !plan.faults.is_empty() || !plan.steps.is_empty();
         let clients = if can_change { Clients::new(plan, &has_server) } else { Clients::default() };
         Reachability { destinations, clients }
     }
@@ -152,6 +155,15 @@ impl Reachability {
             world.events.emit(now, server, Reachable(!is_cut_off));
         }
         lost
+    }
+
+    /// Records that `fault` begins. The hosts that a partition names may stand in for clients.
+    pub fn add_fault(&mut self, fault: &Fault, plan: &Plan) {
+        for PartitionedHosts(named) in fault.facts.of() {
+            let mut named = named.clone();
+            named.retain(|host| !is_server(&plan.hosts[host.index()]));
+            self.clients.partitioned.insert(named);
+        }
     }
 
     /// Records that `host` has booted, or begun to. Returns `true` if it is a new client.
@@ -221,12 +233,7 @@ impl Clients {
     /// Finds the clients of `plan`. `has_server` has an entry for each subnet.
     fn new(plan: &Plan, has_server: &[bool]) -> Clients {
         let hosts = clients_of(plan);
-        let mut partitioned = SortedSet::new();
-        for PartitionedHosts(named) in plan.faults.iter().flat_map(|fault| fault.what.facts.of()) {
-            let mut named = named.clone();
-            named.retain(|host| !is_server(&plan.hosts[host.index()]));
-            partitioned.insert(named);
-        }
+        let partitioned = SortedSet::new();
         let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
         let subnets = subnets.filter(|subnet| !has_server[subnet.index()]).collect();
         Clients { has_booted: vec![false; hosts.len()], hosts, partitioned, subnets }
@@ -294,11 +301,11 @@ impl Reach {
 }
 
 /// The servers that are currently unreachable. Only observers read this set.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct UnreachableServers(SortedSet<HostId>);
 
 /// The hosts that are currently isolated. Only observers read this set.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct IsolatedHosts(SortedSet<HostId>);
 
 /// Returns `true` if `host` runs a server or a program, or is a cluster node.

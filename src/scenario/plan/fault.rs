@@ -125,6 +125,9 @@ pub struct Fault {
     pub no_effect_check: NoEffectCheck,
     /// Typed metadata that plugins can look up, such as the disks that the fault affects.
     pub facts: Facts,
+    /// The fault's entry in the scenario, as an inline table. The loader sets this field, by which
+    /// the faults of two plans are compared.
+    pub source: String,
 }
 
 /// A function that checks whether a fault would have no effect on any of its target hosts. If so,
@@ -159,6 +162,7 @@ impl Fault {
             begin: Box::new(begin),
             no_effect_check: Box::new(|_, _| None),
             facts: Facts::default(),
+            source: String::new(),
         }
     }
 

@@ -12,6 +12,8 @@ use winstorm_base::SimTime;
 
 /// The memory of the program itself and of a small run.
 const FIXED_BYTES: u64 = 14 << 20;
+/// The part of [`FIXED_BYTES`] that belongs to the run.
+const SMALL_RUN_BYTES: u64 = 256 << 10;
 
 /// The estimated peak memory of one run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -20,6 +22,13 @@ pub struct MemoryEstimate {
     pub bytes: u64,
     /// The items that contribute most to the total.
     pub largest: MemoryUse,
+}
+
+impl MemoryEstimate {
+    /// Returns the bytes that each further copy of the run needs, without those of the program.
+    pub fn bytes_per_snapshot(self) -> u64 {
+        self.bytes - FIXED_BYTES + SMALL_RUN_BYTES
+    }
 }
 
 impl Plan {

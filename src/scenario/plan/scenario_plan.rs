@@ -109,6 +109,20 @@ impl Plan {
         }
     }
 
+    /// Returns whether the two plans are the same, apart from their faults.
+    pub fn differs_only_in_faults(&self, other: &Plan) -> bool {
+        // These values do not follow from the rest of the source: commands change them after
+        // loading, and the families of a swarm are those of its faults.
+        let derived = |plan: &Plan| {
+            let step_times = Vec::from_iter(plan.steps.iter().map(|step| step.at));
+            let families = plan.swarm.iter().flat_map(|swarm| &swarm.families);
+            let families = Vec::from_iter(families.map(|family| family.name.clone()));
+            (plan.duration, plan.impact_since, plan.impact_includes_owners, step_times, families)
+        };
+        std::ptr::eq(self, other)
+            || derived(self) == derived(other) && self.source.differs_only_in_faults(&other.source)
+    }
+
     /// Returns `true` if any workload, step or probe performs lookups.
     pub fn has_lookups(&self) -> bool {
         self.facts::<PerformsLookups>().next().is_some()

@@ -59,7 +59,7 @@ pub struct WriteKind {
 pub const OTHER_WRITES: &str = "other file";
 
 impl Trigger {
-    /// The maximum number of triggers in a scenario. Each costs a partial repetition of the run.
+    /// The maximum number of triggers in a scenario. Each is tested after every event while it waits.
     pub const COUNT_MAX: usize = 100;
 
     /// Describes the trigger as an adverbial phrase, such as `5 ms after the 1st query`.

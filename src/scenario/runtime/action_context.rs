@@ -6,10 +6,11 @@ use crate::explain::describe_hosts;
 use crate::plan::target::{HostTarget, Selection};
 use crate::plan::types::StepRef;
 use crate::plan::world_plan::WorldPlan;
+use dyn_clone::DynClone;
 use std::sync::Arc;
 use winstorm_base::{ActorId, RngFactory, RngStream, Scheduler, SimTime, SortedMap, SortedSet};
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::net::{Carrier, PacketHeader};
+use winstorm_sim::net::{Carrier, ContentTest, PacketHeader};
 use winstorm_sim::{HostId, HostState, StopKind, World, kind};
 
 /// The key under which [`ActionContext::hold`] records that a fault is keeping a host powered off.
@@ -32,6 +33,7 @@ pub struct PlanActors {
 pub type MessageKindFn = Arc<dyn Fn(&PacketHeader, &[u8]) -> String + Send + Sync>;
 
 /// The state that persists between the actions of faults, steps and workloads.
+#[derive(Clone)]
 pub struct ActionState {
     /// The actors that run the parts of the plan.
     pub actors: PlanActors,
@@ -39,7 +41,7 @@ pub struct ActionState {
     pub rng_factory: RngFactory,
     /// The record of randomly drawn actions, or `None` if recording is off.
     pub drawn: Option<DrawnActions>,
-    pub(crate) message_kind: MessageKindFn,
+    message_kind: MessageKindFn,
     next_request: u32,
     /// The scenario step that is being executed, if any. Responses to the requests that the step
     /// sends are later attributed to the step.
@@ -48,7 +50,7 @@ pub struct ActionState {
     /// Notes on the outcome of the current step.
     notes: Vec<String>,
     /// Deferred actions, by due time and host.
-    deferred: SortedMap<(SimTime, HostId), Vec<DeferredAction>>,
+    deferred: SortedMap<(SimTime, HostId), Vec<Box<dyn DeferredAction>>>,
     /// The number of active faults that keep a host in a given state, such as powered off; see
     /// `ActionContext::hold`.
     ///
@@ -69,7 +71,9 @@ pub struct ActionState {
     broken: SortedMap<Carrier, CarrierOutages>,
 }
 
-type DeferredAction = Box<dyn FnOnce(&mut ActionContext<'_>)>;
+trait DeferredAction: FnOnce(&mut ActionContext<'_>) + DynClone + Send {}
+impl<F: FnOnce(&mut ActionContext<'_>) + Clone + Send> DeferredAction for F {}
+dyn_clone::clone_trait_object!(DeferredAction);
 
 /// The context through which a fault, step or workload acts on the world.
 pub struct ActionContext<'a> {
@@ -270,7 +274,7 @@ impl ActionContext<'_> {
         &mut self,
         at: SimTime,
         host: HostId,
-        act: impl FnOnce(&mut ActionContext<'_>) + 'static,
+        act: impl FnOnce(&mut ActionContext<'_>) + Clone + Send + 'static,
     ) {
         self.state.deferred.entry((at, host)).or_default().push(Box::new(act));
         self.sched.schedule(at, ActorId(host.0), kind::LATER);
@@ -338,6 +342,12 @@ impl ActionState {
             to_pause: SortedSet::new(),
             broken: SortedMap::new(),
         }
+    }
+
+    /// Returns a test for the messages of this `kind`.
+    pub fn is_of_kind(&self, kind: &'static str) -> ContentTest {
+        let kind_of = self.message_kind.clone();
+        Arc::new(move |header, payload| kind_of(header, payload) == kind)
     }
 
     /// Returns `true` if `host` is paused, or if a fault has stopped it or kept it from booting and

@@ -9,14 +9,14 @@ use crate::metrics::PacketEffect;
 use crate::metrics::PacketsHit;
 use crate::plan::types::FaultRef;
 use crate::plan::world_plan::WorldPlan;
-use std::ops::Range;
+use dyn_clone::DynClone;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedSet};
 use winstorm_sim::disk::Disk;
 use winstorm_sim::net::{
     Carrier, Endpoint, Impairment, MessageEffect, MessageRule, Rule, RuleEffect, RuleId, RuleScope,
     SubnetId,
 };
-use winstorm_sim::{HostId, World};
+use winstorm_sim::{Cloner, Handle, HostId, World};
 
 /// The shortest packet delay that is assumed to be able to interrupt a service. With it, a round
 /// trip takes about as long as the shortest timeouts of the protocols.
@@ -41,6 +41,7 @@ impl CounterSpan {
 }
 
 /// The run-time state of one occurrence of a fault.
+#[derive(Clone)]
 pub struct Occurrence {
     /// The index among all occurrences of the run.
     pub index: usize,
@@ -73,9 +74,8 @@ pub struct Occurrence {
     pub repaired_at: Option<SimTime>,
     /// The time at which the occurrence took effect, if that was after its start.
     pub effective_from: Option<SimTime>,
-    /// For a fault on selected messages, the positions of the affected ones among those that match
-    /// after the start of the occurrence, counted from 0.
-    pub message_positions: Range<u64>,
+    /// Whether a fault on selected messages affects only the first that matches.
+    pub hits_one_message: bool,
     /// The count of all packets sent on the network; `None` until the occurrence begins.
     pub(crate) sent: Option<CounterSpan>,
     pub(crate) rules: Vec<RuleId>,
@@ -92,16 +92,30 @@ pub struct Occurrence {
 
 /// The action that reverts an occurrence when it ends. Network rules and broken links are reverted
 /// automatically.
-#[derive(Default)]
-pub struct Undo(Option<Box<dyn FnOnce(&mut Occurrence, &mut ActionContext<'_>)>>);
+#[derive(Clone, Default)]
+pub struct Undo(Option<Box<dyn UndoAction>>);
+
+trait UndoAction: FnOnce(&mut Occurrence, &mut ActionContext<'_>) + DynClone + Send {}
+impl<F: FnOnce(&mut Occurrence, &mut ActionContext<'_>) + Clone + Send> UndoAction for F {}
+dyn_clone::clone_trait_object!(UndoAction);
 
 impl Undo {
     /// An undo action that does nothing.
     pub const NOTHING: Undo = Undo(None);
 
     /// Creates an undo action from a closure.
-    pub fn by(undo: impl FnOnce(&mut Occurrence, &mut ActionContext<'_>) + 'static) -> Undo {
+    pub fn by(
+        undo: impl FnOnce(&mut Occurrence, &mut ActionContext<'_>) + Clone + Send + 'static,
+    ) -> Undo {
         Undo(Some(Box::new(undo)))
+    }
+}
+
+impl Handle for Occurrence {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        for (disk, _) in &mut self.disks {
+            disk.rebind(cloner);
+        }
     }
 }
 
@@ -128,7 +142,7 @@ impl Occurrence {
             slows_hosts: false,
             repaired_at: None,
             effective_from: None,
-            message_positions: 0..u64::MAX,
+            hits_one_message: false,
             sent: None,
             rules: Vec::new(),
             broken: Vec::new(),
@@ -285,7 +299,7 @@ impl Occurrence {
     pub fn for_each_host(
         &self,
         context: &mut ActionContext<'_>,
-        act: impl Fn(HostId, bool, &mut ActionContext<'_>) + 'static,
+        act: impl Fn(HostId, bool, &mut ActionContext<'_>) + Clone + Send + 'static,
     ) -> Undo {
         for &host in &self.hosts {
             act(host, true, context);

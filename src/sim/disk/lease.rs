@@ -5,6 +5,7 @@
 //! on them fails, regardless of which node now owns the disk.
 
 use super::{Disk, DiskChange, DiskFile, DiskState};
+use crate::cloning::{Cloner, Handle};
 use std::io;
 use winstorm_base::{SimDuration, SimTime};
 
@@ -13,6 +14,12 @@ use winstorm_base::{SimDuration, SimTime};
 pub struct DiskLease {
     disk: Disk,
     number: u32,
+}
+
+impl Handle for DiskLease {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        self.disk.rebind(cloner);
+    }
 }
 
 impl DiskLease {

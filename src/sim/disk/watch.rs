@@ -54,9 +54,9 @@ impl WriteLog {
 }
 
 impl Disk {
-    /// Appends every write that is submitted from now on to `log`.
-    pub(crate) fn watch(&self, place: DiskPlace, log: &WriteLog) {
-        self.state().watcher = Some((place, log.clone()));
+    /// Appends every write that is submitted from now on to `log`, or stops doing so.
+    pub(crate) fn watch(&self, place: DiskPlace, log: Option<&WriteLog>) {
+        self.state().watcher = log.map(|log| (place, log.clone()));
     }
 
     /// Sets what a fault does to the pending writes. With `None`, it decides at random.

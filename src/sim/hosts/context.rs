@@ -10,7 +10,7 @@ use crate::disk::Drive;
 use crate::kernel::Kernel;
 use crate::net::{InterfaceId, PacketHeader, Station, SubnetId};
 use crate::ports::{Sniffer, Subscription, Topic};
-use crate::world::{PendingNotification, World};
+use crate::world::{PendingNotification, SharedValue, World};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::{
@@ -204,7 +204,7 @@ impl HostContext<'_> {
     /// Queues `notice` for the host's other services, which receive it when the current callback
     /// returns. The notice is a [`HostNotice`](crate::HostNotice) or a value of any type that the
     /// sender and the recipients agree on.
-    pub fn notify(&mut self, notice: impl Any) {
+    pub fn notify(&mut self, notice: impl Any + Send) {
         self.world.queue_notice(self.h, self.slot, notice);
     }
 
@@ -229,7 +229,7 @@ impl HostContext<'_> {
     /// Returns a value of type `T` that all services in the simulation share, such as a scratch
     /// buffer. There is one value of each type.
     #[inline]
-    pub fn shared<T: Any + Default>(&mut self) -> &mut T {
+    pub fn shared<T: SharedValue + Default>(&mut self) -> &mut T {
         self.world.shared_mut()
     }
 
@@ -242,7 +242,7 @@ impl HostContext<'_> {
     /// Like [`HostContext::new_outbox`], but reuses the outbox in the [shared](HostContext::shared)
     /// `SpareOutbox<T>`. Put the outbox back there after use.
     #[inline]
-    pub fn take_outbox<T: Any>(&mut self) -> Box<Outbox<T>> {
+    pub fn take_outbox<T: Any + Send>(&mut self) -> Box<Outbox<T>> {
         self.shared::<SpareOutbox<T>>().try_take().unwrap_or_else(|| self.new_outbox())
     }
 

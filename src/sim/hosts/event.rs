@@ -65,7 +65,7 @@ pub enum HostEventKind<'a> {
 }
 
 /// A protocol-specific event, emitted to the observers of that protocol.
-pub trait ProtocolEvent: Any + Debug + Send {
+pub trait ProtocolEvent: Any + Debug + Send + Sync {
     /// Returns `true` if the event may have moved a role to another host.
     ///
     /// A role is a function by which a scenario can select a host, such as being the owner of a

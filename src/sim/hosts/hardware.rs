@@ -25,7 +25,7 @@ pub struct QueuedPacket {
 }
 
 /// The run-time state of a server's processor.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Hardware {
     pub(crate) cpu: Cpu<QueuedPacket>,
     pub(crate) cpu_timer: TimerId,
@@ -44,7 +44,7 @@ impl Hardware {
 }
 
 /// The one local disk of a host, which holds its registry and the files of all its services.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct LocalDisk {
     pub(crate) disk: Disk,
     /// The source of the fate of unfinished writes when the host stops.

@@ -9,6 +9,7 @@ use super::sockets::StreamSockets;
 use super::state::HostState;
 use super::system::SystemPart;
 use crate::clock::Clock;
+use crate::cloning::{Cloner, Handle};
 use crate::disk::Disk;
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
@@ -79,6 +80,33 @@ impl Host {
             system: None,
             parked: Vec::new(),
         }
+    }
+
+    /// Copies the host, unless one of its services cannot be cloned.
+    pub(crate) fn try_clone(&self, cloner: &mut Cloner) -> Option<Host> {
+        let mut services = Vec::with_capacity(self.services.len());
+        for slot in &self.services {
+            let service = slot.service.as_ref().expect("no callback is running");
+            services
+                .push(ServiceSlot { service: Some(service.try_clone(cloner)?), next: slot.next });
+        }
+        let mut copy = Host {
+            services,
+            clock: self.clock.clone(),
+            hardware: self.hardware.clone(),
+            local_disk: self.local_disk.clone(),
+            sockets: self.sockets.clone(),
+            system: self.system.clone(),
+            parked: self.parked.clone(),
+            ..*self
+        };
+        if let Some(local) = &mut copy.local_disk {
+            local.disk.rebind(cloner);
+        }
+        if let Some(system) = &mut copy.system {
+            system.hives.disk.rebind(cloner);
+        }
+        Some(copy)
     }
 
     /// Returns `true` if the host has booted and not yet stopped, even if it is paused or shutting

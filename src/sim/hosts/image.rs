@@ -10,6 +10,7 @@ use crate::disk::{Disk, DiskSnapshot};
 use crate::kernel::Kernel;
 use crate::world::World;
 use std::any::Any;
+use std::sync::Arc;
 use winstorm_base::{Scheduler, SimTime, SortedMap};
 
 /// The contents of one host's local disk.
@@ -18,12 +19,12 @@ struct HostImage {
     /// The names of the registry hives on the disk.
     hives: Vec<String>,
     /// The result of [`Service::save_image`](crate::Service::save_image) for each service.
-    services: Vec<Option<Box<dyn Any>>>,
+    services: Vec<Option<Box<dyn Any + Send + Sync>>>,
 }
 
 /// The images of a run, by host and time.
-#[derive(Default)]
-struct Images(SortedMap<(HostId, SimTime), HostImage>);
+#[derive(Clone, Default)]
+struct Images(SortedMap<(HostId, SimTime), Arc<HostImage>>);
 
 impl World {
     /// Takes an image of the local disk of a host, in any power state. This takes no simulated
@@ -35,7 +36,7 @@ impl World {
             hives: host.system().map_or(Vec::new(), |system| system.hives.names.clone()),
             services: host.services().map(|service| service.save_image()).collect(),
         };
-        self.shared_mut::<Images>().0.insert((id, sched.now()), image);
+        self.shared_mut::<Images>().0.insert((id, sched.now()), Arc::new(image));
     }
 
     /// Returns `true` if [`World::take_image`] was called for the host at the time `taken`.
@@ -51,7 +52,7 @@ impl World {
     /// Panics unless the host is off.
     pub fn restore_image(&mut self, id: HostId, taken: SimTime, sched: &Kernel) {
         assert_eq!(self.host(id).state, HostState::Off, "a running host cannot be restored");
-        let Some(image) = self.shared_mut::<Images>().0.remove(&(id, taken)) else { return };
+        let Some(image) = self.shared_mut::<Images>().0.get(&(id, taken)).cloned() else { return };
         let host = &mut self.hosts[id.0 as usize];
         if let Some((disk, files)) = host.disk().zip(image.disk.as_ref()) {
             disk.restore(files);
@@ -64,8 +65,6 @@ impl World {
                 service.restore_image(saved);
             }
         }
-        // A repeating fault restores the same image again.
-        self.shared_mut::<Images>().0.insert((id, taken), image);
         self.events.emit(sched.now(), id, DiskRestored { taken });
     }
 }

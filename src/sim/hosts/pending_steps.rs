@@ -35,7 +35,7 @@ pub(crate) enum ProgramStep {
 ///
 /// The collection needs no size limit, because the programs' configuration determines how many
 /// steps can be pending.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct PendingProgramSteps {
     next: u32,
     pub(crate) list: SortedMap<u32, PendingProgramStep>,

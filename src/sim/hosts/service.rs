@@ -7,6 +7,7 @@
 use super::host::Host;
 use super::state::StopKind;
 use crate::HostContext;
+use crate::cloning::{Cloner, Handle};
 use crate::cpu::CpuWork;
 use crate::disk::DiskLease;
 use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
@@ -18,7 +19,15 @@ use winstorm_base::SimTime;
 use winstorm_registry::{KeyPath, Value};
 
 /// A program on a host that receives packets from the network.
-pub trait Service: Any + Debug {
+pub trait Service: Any + Debug + Send {
+    /// Returns an independent copy of the service, in which every [`Handle`] has been rebound.
+    ///
+    /// If a service returns `None`, its world has no snapshots. Every rerun then starts at time
+    /// zero, which takes longer but gives the same results.
+    fn try_clone(&self, _cloner: &mut Cloner) -> Option<Box<dyn Service>> {
+        None
+    }
+
     /// Returns `true` if the service receives datagrams sent to `port`.
     fn listens_on(&self, port: u16) -> bool;
 
@@ -132,7 +141,7 @@ pub trait Service: Any + Debug {
     ///
     /// Files on the host's disks and the registry are part of every image. Implement this method
     /// and [`Service::restore_image`] only for persistent data that the service holds itself.
-    fn save_image(&self) -> Option<Box<dyn Any>> {
+    fn save_image(&self) -> Option<Box<dyn Any + Send + Sync>> {
         None
     }
 
@@ -199,6 +208,12 @@ pub struct ServicePlacement {
     pub lease: DiskLease,
     /// The path of the service's file on the shared disk.
     pub file: String,
+}
+
+impl Handle for ServicePlacement {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        self.lease.rebind(cloner);
+    }
 }
 
 /// The notices that the simulator itself sends or acts on. Protocols define notice types of their

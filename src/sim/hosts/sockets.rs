@@ -5,7 +5,7 @@ use winstorm_base::SortedMap;
 
 /// A TCP stack with the owners of its ports and streams. Services are identified by their index on
 /// the host.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct StreamSockets {
     pub(crate) tcp: TcpStack,
     /// The listening ports, each with the index of its service.

@@ -117,7 +117,7 @@ pub enum ProgramState {
 }
 
 /// An installed program and its run-time state.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Program {
     pub(crate) spec: ProgramSpec,
     /// The full path of the key of each of the program's writes, or `None` if the key from the
@@ -132,7 +132,7 @@ pub(crate) struct Program {
 
 /// The run-time state of a host's installed system: registry, disk, programs and additional
 /// adapters.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct SystemPart {
     pub(crate) interfaces: Vec<InterfaceId>,
     /// The subset of `interfaces` to which services are bound.
@@ -149,7 +149,7 @@ pub struct SystemPart {
 }
 
 /// A registry together with its hive files on disk.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct StoredRegistry {
     pub(crate) registry: Registry,
     pub(crate) disk: Disk,

@@ -88,7 +88,16 @@ pub struct Frame<'a> {
 }
 
 /// An observer of all frames on the network.
-pub trait Capture {
+pub trait Capture: Send {
     /// Called for each frame, in the order of sending.
     fn frame(&mut self, frame: &Frame<'_>);
+}
+
+/// The capture of a network, if it has one. A clone of the network has none.
+pub(super) struct CaptureSlot(pub Option<Box<dyn Capture>>);
+
+impl Clone for CaptureSlot {
+    fn clone(&self) -> CaptureSlot {
+        CaptureSlot(None)
+    }
 }

@@ -8,6 +8,7 @@
 use super::capture::FrameLocation;
 use super::counters::{DropCause, MediumCounters};
 use super::topology::MediumConfig;
+use crate::cloning::{Cloner, Handle};
 use winstorm_base::{ChannelId, RngFactory, RngStream, SimDuration, SimTime};
 
 /// A carrier of packets: either a subnet or one direction of a link.
@@ -73,6 +74,18 @@ pub(super) enum Arrival {
     At(SimTime),
     /// The packet is dropped because the queue is full.
     QueueFull,
+}
+
+impl Handle for Medium {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        if let Some(MediumRngs { loss, duplicate, reorder, delay, jitter }) =
+            self.rngs.as_deref_mut()
+        {
+            for stream in [loss, duplicate, reorder, delay, jitter] {
+                stream.rebind(cloner);
+            }
+        }
+    }
 }
 
 impl Medium {

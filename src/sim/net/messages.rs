@@ -1,11 +1,10 @@
-//! Rules that act on individual messages, selected by sender, receiver, content and position.
+//! Rules that act on individual messages, selected by sender, receiver and content.
 //!
 //! Such a rule sees each packet once, when its sender puts it on a subnet. It does not see packets
 //! that a host sends to itself, or that have no route or no receiver on the sender's own subnet.
 
 use super::packet::PacketHeader;
 use std::fmt;
-use std::ops::Range;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimDuration, SortedSet};
 
@@ -28,8 +27,8 @@ pub struct MessageRule {
     pub ends: MessageEnds,
     /// The test that a message must pass; `None` matches any content.
     pub content: Option<ContentTest>,
-    /// The positions of the affected messages among those that match, counted from 0.
-    pub positions: Range<u64>,
+    /// Whether only the first matching message is affected.
+    pub acts_once: bool,
     /// The effect on a matching message.
     pub effect: MessageEffect,
 }
@@ -59,9 +58,7 @@ impl MessageEnds {
 impl MessageRule {
     /// Returns `true` if the rule drops every message between its ends until it expires.
     pub(super) fn drops_everything(&self) -> bool {
-        self.effect == MessageEffect::Drop
-            && self.content.is_none()
-            && self.positions.end == u64::MAX
+        self.effect == MessageEffect::Drop && self.content.is_none() && !self.acts_once
     }
 }
 
@@ -70,8 +67,8 @@ impl PartialEq for MessageRule {
     fn eq(&self, other: &MessageRule) -> bool {
         let address = |test: &ContentTest| Arc::as_ptr(test).addr();
         self.content.as_ref().map(address) == other.content.as_ref().map(address)
-            && (&self.ends, &self.positions, self.effect)
-                == (&other.ends, &other.positions, other.effect)
+            && (&self.ends, self.acts_once, self.effect)
+                == (&other.ends, other.acts_once, other.effect)
     }
 }
 
@@ -79,7 +76,7 @@ impl Eq for MessageRule {}
 
 impl fmt::Debug for MessageRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let MessageRule { ends, positions, effect, .. } = self;
-        f.debug_tuple("MessageRule").field(ends).field(positions).field(effect).finish()
+        let MessageRule { ends, acts_once, effect, .. } = self;
+        f.debug_tuple("MessageRule").field(ends).field(acts_once).field(effect).finish()
     }
 }

@@ -27,9 +27,12 @@
 
 mod routing;
 mod unrouted;
+mod watches;
+
+pub use watches::MessageWatch;
 
 use super::address::PrefixTable;
-use super::capture::{Capture, Frame, FrameLocation, Identifications, Station};
+use super::capture::{Capture, CaptureSlot, Frame, FrameLocation, Identifications, Station};
 use super::counters::{DropCause, MediumCounters};
 use super::medium::{Arrival, Medium, PacketFate};
 use super::outage::{Carrier, Outages};
@@ -43,8 +46,10 @@ use super::topology::{
     Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
     Subnet, SubnetId, TopologyError,
 };
+use crate::cloning::{Cloner, Handle};
 use std::net::Ipv4Addr;
 use thiserror::Error;
+use watches::{Departure, Watches};
 use winstorm_base::{
     ActorId, ChannelId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime, SortedMap,
     SortedSet, prefetch,
@@ -109,6 +114,7 @@ enum Transmission {
 }
 
 /// A simulated network of subnets, routers, links and interfaces, and the packets in flight on it.
+#[derive(Clone)]
 pub struct Network {
     rng_factory: RngFactory,
     packets: Packets,
@@ -125,7 +131,8 @@ pub struct Network {
     outages: Outages,
     /// The event channel for each distinct fixed delay.
     channels: SortedMap<SimDuration, ChannelId>,
-    capture: Option<Box<dyn Capture>>,
+    capture: CaptureSlot,
+    watches: Watches,
     identifications: Identifications,
     packet_events: PacketEventLog,
     /// The number of packets dropped for each host because its interface was down.
@@ -138,6 +145,16 @@ pub struct Network {
     first_multihomed: ActorId,
     started: bool,
     prefetch_history: PrefetchHistory,
+}
+
+impl Handle for Network {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        self.rng_factory.rebind(cloner);
+        self.rules.rebind(cloner);
+        for medium in &mut self.media {
+            medium.rebind(cloner);
+        }
+    }
 }
 
 /// Building the topology.
@@ -161,7 +178,8 @@ impl Network {
             rules: Rules::default(),
             outages: Outages::default(),
             channels: SortedMap::new(),
-            capture: None,
+            capture: CaptureSlot(None),
+            watches: Watches::default(),
             identifications: Identifications::default(),
             packet_events: PacketEventLog::default(),
             missed: SortedMap::new(),
@@ -833,7 +851,8 @@ impl Network {
         (slot.medium, slot.epoch, slot.target_kind, slot.target) =
             (medium_index, medium.epoch, kind, target);
         let now = sched.now();
-        if medium.plain && medium.up && !self.rules.any_active(now) && self.capture.is_none() {
+        let is_observed = self.capture.0.is_some() || !self.watches.is_empty();
+        if medium.plain && medium.up && !self.rules.any_active(now) && !is_observed {
             self.sent += 1;
             medium.counters.sent += 1;
             medium.counters.bytes += u64::from(slot.wire_bytes());
@@ -844,8 +863,15 @@ impl Network {
             };
             return;
         }
-        if forwarder.is_none() && self.capture.is_some() {
+        if forwarder.is_none() && self.capture.0.is_some() {
             self.identifications.assign(index);
+        }
+        if !self.watches.is_empty()
+            && forwarder.is_none()
+            && medium_index != LOOPBACK
+            && self.count_or_hold(Departure { medium: medium_index, packet: index, actor })
+        {
+            return;
         }
         self.transmit_slow_path(
             medium_index,
@@ -890,7 +916,7 @@ impl Network {
                 fate.dropped = Some(DropCause::QueueFull);
             }
         }
-        if let Some(capture) = self.capture.as_mut().filter(|_| medium_index != LOOPBACK) {
+        if let Some(capture) = self.capture.0.as_mut().filter(|_| medium_index != LOOPBACK) {
             let slot = self.packets.slot(index);
             let host = |interface: u32| Station::Host(self.interfaces[interface as usize].host);
             capture.frame(&Frame {
@@ -969,8 +995,7 @@ impl Network {
     #[cold]
     fn apply_message_rules(&mut self, index: u32, now: SimTime, fate: &mut PacketFate) {
         let slot = self.packets.slot(index);
-        let host = |interface: u32| self.interfaces[interface as usize].host;
-        let ends = (host(slot.from.0), self.holder_anywhere(slot.destination).map(host));
+        let ends = self.ends_of(index);
         let (header, payload) = (self.packets.header(index), self.packets.payload(index));
         let message = PacketView { header, payload, from: slot.from };
         for bit in self.rules.apply_to_message(ends, message, now, fate) {
@@ -978,11 +1003,18 @@ impl Network {
         }
     }
 
+    /// Returns the sender of a packet, and the host that has its destination address.
+    fn ends_of(&self, index: u32) -> (ActorId, Option<ActorId>) {
+        let slot = self.packets.slot(index);
+        let host = |interface: u32| self.interfaces[interface as usize].host;
+        (host(slot.from.0), self.holder_anywhere(slot.destination).map(host))
+    }
+
     /// Copies a packet and returns the slot of the copy, which is tracked as the same message.
     fn duplicate(&mut self, index: u32) -> u32 {
         let copy = self.packets.duplicate(index);
         self.packet_events.copied(index, copy);
-        if self.capture.is_some() {
+        if self.capture.0.is_some() {
             self.identifications.set(copy, self.identifications.get(index));
         }
         copy
@@ -1111,7 +1143,7 @@ impl Network {
 impl Network {
     /// Installs or removes the frame capture, and returns the previous one.
     pub fn set_capture(&mut self, capture: Option<Box<dyn Capture>>) -> Option<Box<dyn Capture>> {
-        std::mem::replace(&mut self.capture, capture)
+        std::mem::replace(&mut self.capture.0, capture)
     }
 
     /// Enables or disables the recording of a `PacketEvent` whenever a message is sent, processed

@@ -18,7 +18,7 @@ pub enum Carrier {
 }
 
 /// The links and routers that are down, and the number of packets lost because of each.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct Outages {
     /// The link or router of every failure so far, in order.
     history: Vec<Carrier>,

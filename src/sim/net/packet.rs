@@ -367,7 +367,7 @@ impl Packets {
 /// initially zero.
 ///
 /// The entries are `Cell`s because prefetching has only a shared reference to the network.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct PrefetchHistory {
     last: [Cell<u32>; 16],
     count: Cell<usize>,

@@ -48,7 +48,7 @@ pub enum PacketEvent {
 }
 
 /// The packet events recorded since they were last fetched.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct PacketEventLog {
     pub is_on: bool,
     pub list: Vec<PacketEvent>,

@@ -66,7 +66,7 @@ impl Path {
 }
 
 /// A graph that finds the cheapest path between two nodes.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct Paths {
     places: Vec<Place>,
     /// Each edge with the index of its region. The ends are indices within that region.
@@ -89,7 +89,7 @@ enum Place {
 
 /// Nodes that are connected without passing a hub, together with the adjacent hubs. An edge between
 /// two hubs is a region of its own.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 struct Region {
     node_count: usize,
     /// The number of each adjacent hub, with its index in this region.
@@ -99,7 +99,7 @@ struct Region {
 }
 
 /// A fixed graph with the cheapest paths to each destination that has been asked for.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 struct Tables {
     /// Every edge is stored in both directions.
     graph: DiGraph<(), Path>,

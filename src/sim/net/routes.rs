@@ -45,7 +45,7 @@ pub(super) struct Topology<'a> {
 }
 
 /// The routes of the whole network.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct Routes {
     paths: Paths,
     subnet_count: usize,

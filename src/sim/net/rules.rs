@@ -15,6 +15,7 @@ use super::medium::PacketFate;
 use super::messages::{MessageEffect, MessageRule};
 use super::packet::PacketView;
 use super::topology::{Interface, LinkId, SubnetId};
+use crate::cloning::{Cloner, Handle};
 use index::RuleIndex;
 use winstorm_base::{ActorId, Odds, RngFactory, RngStream, SimDuration, SimTime, SortedSet};
 
@@ -174,6 +175,14 @@ pub(super) struct Rules {
     impairs_receivers: bool,
     /// The next time at which a rule begins or ends, when the two flags must be recomputed.
     next_change: SimTime,
+}
+
+impl Handle for Rules {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        for entry in &mut self.entries {
+            entry.rng.rebind(cloner);
+        }
+    }
 }
 
 impl PacketAttributes {
@@ -356,7 +365,7 @@ impl Rules {
             }
             *matched += 1;
             match messages.effect {
-                _ if fate.dropped.is_some() || !messages.positions.contains(&(*matched - 1)) => {
+                _ if fate.dropped.is_some() || messages.acts_once && *matched > 1 => {
                     continue;
                 }
                 MessageEffect::Drop => fate.dropped = Some(DropCause::RuleLoss),

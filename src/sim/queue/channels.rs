@@ -32,7 +32,7 @@ type OrderKey = (u64, u64);
 const EMPTY_KEY: OrderKey = (u64::MAX, u64::MAX);
 
 /// All channels of an event queue.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct Channels {
     channels: Vec<QueueChannel>,
     /// A tournament tree that finds the channel with the earliest event. Each node holds the sort
@@ -55,7 +55,7 @@ pub(super) enum PushOutcome {
     OutOfOrder,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct QueueChannel {
     delay: SimDuration,
     events: EventFifo,

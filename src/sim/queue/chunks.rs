@@ -26,7 +26,7 @@ pub(super) const EMPTY: Event =
     Event { time: SimTime::ZERO, id: EventId(0), target: ActorId(0), payload: 0 };
 
 /// The storage of an event queue: a pool of reusable chunks, each with room for sixteen events.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Chunks {
     chunks: Vec<[Event; CHUNK]>,
     links: Vec<u32>,

@@ -8,7 +8,7 @@ use super::chunks::EMPTY;
 use winstorm_base::{Event, reserve_in_large_pages};
 
 /// A first-in, first-out queue of events. The capacity never shrinks.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct EventFifo {
     /// The ring buffer, whose length is a power of two.
     buffer: Vec<Event>,

@@ -68,7 +68,7 @@ const ENTRY_BITS: u32 = u32::BITS;
 ///
 /// Events and timers are grouped into buckets by time, and a bucket is sorted only when its turn
 /// comes. Events on channels are kept separately. The queue merges all sources into one order.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Merged {
     /// The sorted keys of the events and timers in the bucket that is being dispatched.
     ///

@@ -40,7 +40,7 @@ pub(super) type Strands = [u32; STRANDS];
 pub(crate) const NO_STRANDS: Strands = [NONE; STRANDS];
 
 /// A ring of buckets of equal width, with a bitmap of the non-empty ones.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct RingLevel {
     bags: Box<[u32; BUCKETS as usize]>,
     lists: Box<[Strands; BUCKETS as usize]>,
@@ -55,7 +55,7 @@ pub(crate) struct RingLevel {
 /// timers by time.
 ///
 /// The wheel also tracks the time up to which buckets have been opened for dispatch.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Rings {
     /// The base-2 logarithm of the finest bucket width in nanoseconds.
     shift: u32,

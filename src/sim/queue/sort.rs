@@ -17,7 +17,7 @@ const KEYS_MAX: usize = 1 << 14;
 const CLUMP_MAX: u16 = 32;
 
 /// Scratch buffers for sorting, reused across buckets.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct KeySorter {
     bins: Vec<u16>,
     dealt: Vec<u64>,

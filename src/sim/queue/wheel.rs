@@ -21,14 +21,14 @@ const FIRST: u32 = 1 << 31;
 const TIMERS_MAX: usize = FIRST as usize;
 
 /// All timers of an event queue.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct TimerWheel {
     slots: Vec<WheelSlot>,
     armed: usize,
     late: Vec<LateTimer>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct WheelSlot {
     time: u64,
     id: u64,

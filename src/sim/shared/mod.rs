@@ -47,6 +47,7 @@ pub use types::{
 };
 
 use super::disk::{Disk, DiskParams};
+use crate::cloning::{Cloner, Handle};
 use volume::{Mount, Volume};
 use winstorm_base::SimTime;
 
@@ -54,7 +55,7 @@ use winstorm_base::SimTime;
 type FileAnswer<T = ()> = BusAnswer<T, FileError>;
 
 /// A SCSI bus with its attached nodes and disks.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct SharedBus {
     params: BusParams,
     nodes: Vec<BusNode>,
@@ -102,7 +103,7 @@ pub enum BusChangeError {
     NoSuchSector,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct BusNode {
     state: BusNodeState,
     powered: bool,
@@ -122,7 +123,15 @@ enum BusNodeState {
     Down,
 }
 
-#[derive(Debug)]
+impl Handle for SharedBus {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        for disk in &mut self.disks {
+            disk.platter.rebind(cloner);
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
 struct SharedDisk {
     signature: Signature,
     platter: Disk,
@@ -138,7 +147,7 @@ struct SharedDisk {
 }
 
 /// A node's state for one disk.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct NodeDiskState {
     mount: Option<Mount>,
     /// The number of boots at which the node found the disk reserved by another node.

@@ -20,7 +20,7 @@ use crate::disk::SECTOR_BYTES;
 use winstorm_base::{SimTime, SortedMap};
 
 /// The file system state stored on the platter.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Volume {
     pub(super) formatted: bool,
     pub(super) raw: bool,
@@ -47,7 +47,7 @@ pub(super) enum VolumeDamage {
 }
 
 /// A node's mount of a volume, including its write cache.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Mount {
     rule: MountRule,
     /// The time at which mounting completes, excluding any check.

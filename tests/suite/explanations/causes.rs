@@ -74,7 +74,7 @@ fn findings_of(plan: &Arc<Plan>) -> Findings {
     let result = run_default(plan);
     let failure = result.first_failure();
     let failure = failure.unwrap_or_else(|| panic!("{:?} does not fail", plan.source.overrides()));
-    Diagnosis::new(plan, &result, failure, &|| false).unwrap().why().unwrap().findings
+    Diagnosis::new(plan, &result, failure, &TrialRunner::default()).unwrap().why().unwrap().findings
 }
 
 fn codes(findings: &Findings) -> Vec<&str> {

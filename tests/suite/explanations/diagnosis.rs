@@ -183,6 +183,35 @@ fn the_failure_rate_jumps_when_the_target_of_the_fault_is_drawn() {
 }
 
 #[test]
+fn onset_says_that_it_ended_runs_early_and_has_the_same_answer_without() {
+    let seed = failing_seed(&[OFFICE, RANDOM_OUTAGE, FINDS].join("\n"));
+    let quick =
+        ["why", "--onset", "--seed", &seed, "--moments=3", "--tries=6", "--set=duration=1h"];
+    let more = [RANDOM_OUTAGE, FINDS];
+    assert!(ask(0, &quick, &more).contains("--run-to-end"));
+    let complete = json(&[&quick[..], &["--run-to-end", "--jobs=1"]].concat(), &more);
+    assert_eq!(complete["ended_early"], 0);
+    assert_eq!(json(&quick, &more)["points"], complete["points"]);
+}
+
+#[test]
+fn an_expectation_that_needs_the_fault_does_not_disqualify_the_run_without_it() {
+    for needs_fault in [
+        "{ reach = 'slow', lookup_time.at_least = '1s' }",
+        "{ always = 'slow', metric = { name = 'lookup.failed', at_least = 1 } }",
+        "{ never = 'slow', lookup_time.at_most = '1s' }",
+    ] {
+        let expects = FINDS.replace("}]", &format!("}}, {needs_fault}]"));
+        let other = &json(&["why", "--diff"], &[OUTAGE, &expects])["other"];
+        assert_eq!(
+            other["without"],
+            json(&["why", "--diff"], &[OUTAGE, FINDS])["other"]["without"]
+        );
+        assert_eq!(other["unmet"].as_array().map(Vec::len), Some(1), "{other}");
+    }
+}
+
+#[test]
 fn a_fork_keeps_the_past_and_draws_the_future_anew() {
     let fault =
         "[[fault]]\nevery = \"1min..9min\"\nlasts = \"1min..9min\"\nreboot = \"one of client-*\"";

@@ -4,7 +4,7 @@
 use crate::lab::{run_default, try_load};
 use serde::Deserialize;
 use std::collections::BTreeMap;
-use winstorm_explore::Diagnosis;
+use winstorm_explore::{Diagnosis, TrialRunner};
 use winstorm_scenario::metrics::{Findings, Origin, Verdict};
 
 #[derive(Deserialize)]
@@ -33,7 +33,8 @@ pub(crate) fn findings(scenario: &str, overrides: &[&str]) -> Findings {
     let plan = try_load(scenario, overrides).unwrap_or_else(|errors| panic!("{errors}"));
     let result = run_default(&plan);
     let failure = result.first_failure().unwrap_or_else(|| panic!("{overrides:?} passes"));
-    let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has failed");
     diagnosis.why().expect("the run can be repeated").findings
 }
 

@@ -3,7 +3,7 @@
 
 use crate::lab::{plan_of, run_default};
 use crate::support::files::read_file;
-use winstorm_explore::Diagnosis;
+use winstorm_explore::{Diagnosis, TrialRunner};
 use winstorm_scenario::metrics::Cause;
 
 /// Each scenario with the code of its first cause and words of that cause's summary.
@@ -32,7 +32,8 @@ fn causes(name: &str) -> Vec<Cause> {
     let plan = plan_of(&file, &Vec::from_iter(harm.iter().filter_map(|setting| setting.as_str())));
     let result = run_default(&plan);
     let failure = result.first_failure().expect("the harm makes the run fail");
-    let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has failed");
     diagnosis.causes().expect("a replay").causes
 }
 

@@ -6,7 +6,7 @@ use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::expect_code;
 use serde::Deserialize;
 use std::collections::BTreeMap;
-use winstorm_explore::Diagnosis;
+use winstorm_explore::{Diagnosis, TrialRunner};
 use winstorm_scenario::metrics::{Findings, Origin};
 
 #[derive(Deserialize)]
@@ -38,7 +38,8 @@ fn findings(text: &str, overrides: &[&str]) -> Findings {
     let plan = try_load(text, overrides).expect("a valid scenario");
     let result = run_default(&plan);
     let failure = result.first_failure().unwrap_or_else(|| panic!("passes:\n{text}"));
-    let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has failed");
     diagnosis.why().expect("a replay").findings
 }
 

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use winstorm_explore::Diagnosis;
+use winstorm_explore::{Diagnosis, TrialRunner};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, schema};
 use winstorm_test_support::digests::on_two_threads;
@@ -114,7 +114,8 @@ fn why_names_three_quarters_in_its_three_lines() {
     let missed = on_two_threads(&all, |(name, entry)| {
         let (plan, result) = run_with(name, &entry.scenario, entry.seed);
         let failure = result.first_failure().unwrap_or_else(|| panic!("{name} is not found"));
-        let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
+        let runner = TrialRunner::default();
+        let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has failed");
         let brief = diagnosis.why().expect("the run can be repeated").brief;
         let lines = String::from_iter(
             brief.iter().take(3).map(|step| format!("  {} {}\n", step.who, step.description)),

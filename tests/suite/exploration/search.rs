@@ -4,7 +4,7 @@ use crate::lab::{figure, run};
 use crate::support::files::read_file;
 use std::path::Path;
 use winstorm_base::{SimDuration, SortedSet};
-use winstorm_explore::{Search, SearchError, SearchOptions};
+use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner};
 use winstorm_scenario::load_text;
 use winstorm_scenario::metrics::studies::search::{PointKind, Reproduction, SearchResults};
 
@@ -14,6 +14,7 @@ const DEFAULT: SearchOptions = SearchOptions {
     is_exhaustive: false,
     only_single_points: false,
     outage: SimDuration::from_secs(30),
+    runs_to_end: false,
 };
 
 /// A server with strict commits, and a client behind a router.
@@ -29,14 +30,18 @@ host.client = { on = "south", boot = "1min", nbt.servers = ["wins"] }
 fn prepare(text: &str, sets: &[&str], options: SearchOptions) -> Result<Search, SearchError> {
     let sets = Vec::from_iter(sets.iter().map(|setting| setting.to_string()));
     let loaded = load_text(&winstorm::plugins(), Path::new("x.toml"), text.into(), &sets, &[]);
-    Search::prepare(&loaded.unwrap_or_else(|errors| panic!("{errors}")), options, &|| false)
+    Search::prepare(
+        &loaded.unwrap_or_else(|errors| panic!("{errors}")),
+        options,
+        &TrialRunner::default(),
+    )
 }
 
 /// Runs the jobs in order, until they end or `is_enough` accepts the results.
 fn results_until(search: &Search, is_enough: impl Fn(&SearchResults) -> bool) -> SearchResults {
     let mut results = SearchResults::default();
     for job in 0..search.outline().single_jobs + search.outline().pair_jobs {
-        results.merge(search.run_job(job, &|| false).expect("a job"));
+        results.merge(search.run_job(job, &TrialRunner::default()).expect("a job"));
         if is_enough(&results) {
             break;
         }
@@ -120,7 +125,7 @@ fn the_file_of_every_trial_repeats_its_run() {
                 .unwrap();
         let mut kinds = SortedSet::new();
         for job in 0..search.outline().single_jobs {
-            let results = search.run_job(job, &|| false).unwrap();
+            let results = search.run_job(job, &TrialRunner::default()).unwrap();
             let Some(reproduction) = results.impact.get("unchanged") else { continue };
             assert_eq!(
                 run(&scenario_of(&search, reproduction)).digest,
@@ -132,6 +137,36 @@ fn the_file_of_every_trial_repeats_its_run() {
         }
         assert_eq!(kinds.len(), 6, "{kinds:?}");
     }
+}
+
+#[test]
+fn shortcuts_apply_to_most_trials_and_change_no_finding() {
+    let busy = "workload.day.lookups = { hosts = 'client', names = 'client', every = '20s' }";
+    let text = OFFICE
+        .replace("wins.commit", "wins.injected_bugs = ['answers-before-commit'], wins.commit")
+        + busy;
+    let [quick, complete] = [false, true]
+        .map(|runs_to_end| prepare(&text, &[], SearchOptions { runs_to_end, ..DEFAULT }).unwrap());
+    let (mut ended_early, mut resumed, mut findings) = (0, 0, 0);
+    let jobs = quick.outline().single_jobs;
+    for job in 0..jobs {
+        let runner = TrialRunner::default();
+        let whole = complete.run_job(job, &runner).unwrap();
+        let short = quick.run_job(job, &TrialRunner::default()).unwrap();
+        let from_zero = run(&complete.job_text(job));
+        assert_eq!((whole.digest, whole.ended_early), (from_zero.digest, 0));
+        assert_eq!(short.findings, whole.findings);
+        if !short.findings.is_empty() {
+            assert_eq!(short.digest, from_zero.digest, "a finding is confirmed by a complete run");
+            findings += 1;
+        }
+        ended_early += short.ended_early;
+        resumed += u64::from(runner.counts().events < from_zero.events);
+    }
+    assert!(
+        findings > 0 && 2 * ended_early > jobs && 2 * resumed > jobs,
+        "{ended_early} and {resumed} of {jobs}"
+    );
 }
 
 #[test]
@@ -226,7 +261,8 @@ fn second_faults_leave_out_what_no_success_depends_on() {
                  workload.w.lookups = { hosts = 'noisy', names = 'absent', every = '5s', from = '1min' }";
     let options = SearchOptions { tries_pairs: true, ..DEFAULT };
     let search = prepare(&format!("{OFFICE}{noise}"), &[], options).unwrap();
-    let pairs = search.run_job(search.outline().single_jobs, &|| false).unwrap().pairs;
+    let pairs =
+        search.run_job(search.outline().single_jobs, &TrialRunner::default()).unwrap().pairs;
     let messages = points(&search, PointKind::LostMessage);
     assert!(messages > 400 && pairs < messages / 10, "{pairs} of {messages}");
 }
@@ -265,15 +301,17 @@ expect = [{ always = "two losses", metric = { name = "lookup.time", at_most = "2
             .iter()
             .position(|class| class.description == description)
             .expect(description);
-        let is_it = |job: &u64| search.run_job(*job, &|| false).unwrap().tried.contains_key(&class);
+        let is_it = |job: &u64| {
+            search.run_job(*job, &TrialRunner::default()).unwrap().tried.contains_key(&class)
+        };
         (0..outline.single_jobs).find(is_it).expect("a job")
     };
     let job = job_of("a message of kind \"query\" from a client is lost");
     assert!(
-        search.run_job(job, &|| false).unwrap().impact.is_empty(),
+        search.run_job(job, &TrialRunner::default()).unwrap().impact.is_empty(),
         "one retransmission takes 1.5 s"
     );
-    let pairs = search.run_job(outline.single_jobs + job, &|| false).unwrap();
+    let pairs = search.run_job(outline.single_jobs + job, &TrialRunner::default()).unwrap();
     let reproduction = &pairs.impact["two losses"];
     assert!(
         reproduction.faults.len() == 2

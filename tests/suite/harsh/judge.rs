@@ -6,7 +6,9 @@ use super::scenario::Scenario;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_cluster::model::{ClusterWorld, current};
-use winstorm_explore::{Diagnosis, RunOptions, catch_panic, is_documented, run_keeping_world};
+use winstorm_explore::{
+    Diagnosis, RunOptions, TrialRunner, catch_panic, is_documented, run_keeping_world,
+};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Excuse, ExpectationResult, RunResult, Verdict};
 use winstorm_sim::World;
@@ -185,7 +187,8 @@ fn explain(
         None if violation.invariant.is_some() => return Err(Vec::new()),
         None => {}
     }
-    let diagnosis = Diagnosis::new(plan, result, failure, &|| false).expect("it has a violation");
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(plan, result, failure, &runner).expect("it has a violation");
     let mut causes = diagnosis.causes().expect("the run repeats").causes;
     let codes = Vec::from_iter(causes.iter().map(|cause| cause.code));
     // The repairs restart every service and group that the cluster has given up on.

@@ -7,9 +7,9 @@
 
 mod exemptions;
 mod judge;
-mod network;
+pub(crate) mod network;
 mod random;
-mod scenario;
+pub(crate) mod scenario;
 mod values;
 
 use judge::{Outcome, judge, shrink};

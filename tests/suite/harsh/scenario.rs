@@ -191,7 +191,6 @@ fn draw_incidents(
             if is_fault && !INSTANTANEOUS.contains(&key.name) {
                 timing += &format!(", lasts = {}", values.duration());
             }
-            // Each trigger costs a rehearsal of the run.
             if values.random.one_in(16 * incidents) {
                 timing += &format!(", when = {}", values.trigger());
             }

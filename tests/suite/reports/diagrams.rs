@@ -6,8 +6,7 @@ use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::expect_code;
 use pcap_file::pcapng::{Block, PcapNgReader};
-use std::cell::RefCell;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex};
 use winstorm_explore::RunOptions;
 use winstorm_scenario::metrics::{LaneTone, RunResult};
 use winstorm_sim::net::{Capture, Frame, FrameLocation, Station};
@@ -227,21 +226,21 @@ fn the_diagrams_show_links_servers_nodes_and_partners() {
 /// The sender, receiver and IP identification of a frame, and whether the frame was on a link.
 type Hop = (Station, Option<Station>, u16, bool);
 
-struct Hops(Rc<RefCell<Vec<Hop>>>);
+struct Hops(Arc<Mutex<Vec<Hop>>>);
 
 impl Capture for Hops {
     fn frame(&mut self, frame: &Frame<'_>) {
         let is_link = matches!(frame.place, FrameLocation::Link { .. });
-        self.0.borrow_mut().push((frame.sender, frame.receiver, frame.identification, is_link));
+        self.0.lock().unwrap().push((frame.sender, frame.receiver, frame.identification, is_link));
     }
 }
 
 #[test]
 fn a_routed_packet_keeps_its_identification_and_passes_from_station_to_station() {
-    let hops = Rc::new(RefCell::new(Vec::new()));
+    let hops = Arc::new(Mutex::new(Vec::new()));
     let capture: Option<Box<dyn Capture>> = Some(Box::new(Hops(hops.clone())));
     run_plan(&lab::plan(SPLIT), RunOptions { capture, ..stop_at(time_at("00:15")) });
-    let hops = hops.borrow();
+    let hops = hops.lock().unwrap();
     let id = hops.iter().find(|hop| hop.3).expect("a frame on the link").2;
     let path = Vec::from_iter(hops.iter().filter(|hop| hop.2 == id).map(|hop| (hop.0, hop.1)));
     let [(Station::Host(_), Some(first)), (from, Some(to)), (last, Some(Station::Host(_)))] =

@@ -1,5 +1,6 @@
 //! Tests of faults, steps and workloads across protocols, and of the determinism and cost of runs.
 
+mod branches;
 mod clock_drift;
 mod determinism;
 mod failure_domains;

@@ -4,7 +4,7 @@
 use crate::lab::{self, errors_of, holds, run_default};
 use crate::support::assert_contains;
 use crate::support::files::read_file;
-use winstorm_explore::Diagnosis;
+use winstorm_explore::{Diagnosis, TrialRunner};
 
 const WINS: &str = "scenarios/wins/restored-image.toml";
 const CLUSTER: &str = "scenarios/cluster/restored-node.toml";
@@ -39,8 +39,11 @@ fn cause(text: &str) -> String {
     let plan = lab::plan(text);
     let result = run_default(&plan);
     let failure = result.first_failure().expect("an expectation fails");
-    let findings =
-        Diagnosis::new(&plan, &result, failure, &|| false).unwrap().why().unwrap().findings;
+    let findings = Diagnosis::new(&plan, &result, failure, &TrialRunner::default())
+        .unwrap()
+        .why()
+        .unwrap()
+        .findings;
     let cause = findings.causes.first().unwrap_or_else(|| panic!("{findings:?}"));
     format!("{} by {:?}: {}", cause.code, cause.fault, cause.summary)
 }

@@ -271,6 +271,53 @@ fn triggers_do_not_depend_on_tracing_or_on_the_end_of_the_run() {
 }
 
 #[test]
+fn a_run_with_triggers_passes_through_each_time_once() {
+    let fault = "[[fault]]\nat = '1min'\nwhen.message = {}\nlasts = '1s'\npause = 'client-*'\n";
+    let mut times = Vec::new();
+    let mut progress = |at| {
+        times.push(at);
+        true
+    };
+    let options = RunOptions { progress: Some(&mut progress), ..RunOptions::default() };
+    let result = crate::lab::run_plan(&plan(&format!("{BUSY}{fault}")), options);
+    assert!(result.faults.len() == 1 && times.is_sorted());
+}
+
+/// Three clients that look each other up for an hour.
+const BUSY: &str = r#"
+title = "busy"
+duration = "1h"
+subnet.lan = "10.1.0.0/24"
+host.wins = { on = "lan", wins = true }
+host."client-{1..3}" = { on = "lan", boot = "1min", nbt.servers = ["wins"] }
+workload.day.lookups = { hosts = "client-*", names = "client-*", every = "20s", from = "2min" }
+"#;
+
+#[test]
+fn expectations_treat_a_triggered_fault_like_one_at_a_fixed_time() {
+    let mut text = format!("{BUSY}[[fault]]\nat = '5min'\nlasts = '1min'\npause = 'client-1'\n");
+    let periods =
+        ["until = 'heal'", "until = 'cut'", "from = 'heal'", "from = 'cut'\nuntil = 'heal of cut'"];
+    let conditions = [
+        "lookup_success = { at_least = '100%', window = '7min' }",
+        "lookup_success = { at_least = '1%', window = '7min' }",
+        "lookup_success.at_least = '100%'",
+        "lookup_time.at_most = '1s'",
+        "registered.hosts = 'client-*'",
+    ];
+    for (number, condition) in conditions.iter().enumerate() {
+        for (letter, period) in ('a'..).zip(periods) {
+            text += &format!("[[expect]]\nalways = '{number}{letter}'\n{period}\n{condition}\n");
+        }
+    }
+    text += "[[fault]]\nlabel = 'cut'\nlasts = '10min'\npower_cut = 'client-2'\n";
+    let triggered = run(&format!("{text}at = '23min'\nwhen.message.kind = 'query'"));
+    let at = start_of(&triggered, 1).since(SimTime::ZERO).to_exact_string();
+    let fixed = run(&format!("{text}at = '{at}'"));
+    assert_eq!((triggered.digest, triggered.expectations), (fixed.digest, fixed.expectations));
+}
+
+#[test]
 fn invalid_triggers_get_pointed_errors() {
     for (entry, message) in [
         ("when.message.kind = 'regstration'\ncrash = 'wins'", "did you mean `registration`"),

@@ -21,6 +21,7 @@ topics (see results/README.md):
   browsers                     time and memory of the large browser scenarios
   build COMMIT                 build and test times of HEAD against COMMIT
   cluster [SEEDS]              what the cluster swarms find, and what they cover
+  early-end bugs | SEED COUNT  the findings of searches with and without --run-to-end
   engines [ENGINE..]           one sweep on GNU parallel, HyperQueue and Slurm
   failure                      the cost of a large run that fails, beside one that passes
   import [RECORDS]             an import from a live WINS server
@@ -46,12 +47,14 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
             cmd!(sh, "unshare --net python3 xtask/measure/admin.py {args...}").run()?;
         }
         [
-            topic @ ("audit" | "engines" | "models" | "page" | "programs" | "search" | "view"),
+            topic @ ("audit" | "early-end" | "engines" | "models" | "page" | "programs" | "search"
+            | "view"),
             ref args @ ..,
         ] => {
             let profile = if topic == "audit" { "dist" } else { "release" };
             sh.set_var("WINSTORM", winstorm(sh, profile)?);
-            let script = cmd!(sh, "python3 xtask/measure/{topic}.py {args...}");
+            let name = topic.replace('-', "_");
+            let script = cmd!(sh, "python3 xtask/measure/{name}.py {args...}");
             script.env("PYTHONPATH", target_dir(sh).join("playwright")).run()?;
         }
         ["browsers"] => cost::browsers(sh)?,

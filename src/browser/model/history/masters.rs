@@ -118,4 +118,9 @@ impl Mastership {
         self.electing_until = at + ELECTION_GAP;
         is_new
     }
+
+    /// Returns whether an election is in progress, or the members do not have exactly one master.
+    pub(super) fn is_unsettled(&self, now: SimTime) -> bool {
+        now < self.electing_until || self.members > 0 && self.claimants.len() != 1
+    }
 }

@@ -113,6 +113,12 @@ impl History for BrowserHistory {
         self.checks.on_deadline(&self.census, run);
     }
 
+    fn is_recovering(&self, now: SimTime, _: &View<'_>) -> bool {
+        let mut electorates = self.census.electorates.iter();
+        electorates.any(|electorate| electorate.mastership.is_unsettled(now))
+            || self.checks.awaits_expiry(now)
+    }
+
     fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
         metrics::add(self, end, view, out);
     }

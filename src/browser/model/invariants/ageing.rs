@@ -128,6 +128,12 @@ impl ListAges {
         }
     }
 
+    /// Returns whether a master has missed the latest announcement of a server.
+    pub(super) fn has_silent_server(&self, now: SimTime) -> bool {
+        let mut all = self.last_announced.values().flat_map(|master| &master.last).flatten();
+        all.any(|last| last.received + last.period < now)
+    }
+
     /// Ensures that the next check is no later than `at`.
     fn check_by(&mut self, at: SimTime, run: &mut Recording<'_>) {
         if self.due.is_none_or(|due| at < due) {

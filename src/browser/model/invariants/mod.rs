@@ -12,6 +12,7 @@ use super::history::census::BrowserCensus;
 use super::metrics::VIOLATIONS;
 use super::plan::BrowserPlanExt;
 use crate::ListKind;
+use winstorm_base::SimTime;
 use winstorm_scenario::metrics::Violation;
 use winstorm_scenario::{Checking, Invariant, InvariantSet, Recording};
 use winstorm_sim::HostId;
@@ -82,6 +83,11 @@ impl InvariantChecks {
     pub(super) fn on_deadline(&mut self, census: &BrowserCensus, run: &mut Recording<'_>) {
         self.masters.on_deadline(census, run);
         self.ages.on_deadline(run);
+    }
+
+    /// Returns whether a server has fallen silent, and has yet to leave a browse list.
+    pub(super) fn awaits_expiry(&self, now: SimTime) -> bool {
+        self.ages.has_silent_server(now)
     }
 }
 

@@ -13,7 +13,9 @@ use winstorm_base::{Machine, Outbox, SimTime};
 use winstorm_netbios::nbt::NbtProfile;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{InterfaceId, PacketHeader, SubnetId};
-use winstorm_sim::{Addressees, HostContext, Received, Service, StopKind, Subscription, Topic};
+use winstorm_sim::{
+    Addressees, Cloner, HostContext, Received, Service, StopKind, Subscription, Topic,
+};
 use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::name_notices::NetbiosSwitched;
 use winstorm_wire::name_service::NodeType;
@@ -32,7 +34,7 @@ const TOPIC: Topic = *b"\0mailslot reader";
 /// The value is high so that it cannot collide with the request IDs of a browser on the same host.
 const FIRST_REQUEST: u32 = u32::MAX - u8::MAX as u32;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct MailslotProgram {
     computer: NetbiosName,
     profile: DatagramProfile,
@@ -43,14 +45,14 @@ pub(super) struct MailslotProgram {
     arrived: Option<DatagramEvent>,
 }
 
-#[derive(PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 struct NbtSettings {
     scope: ScopeId,
     node_type: NodeType,
 }
 
 /// An adapter with its datagram service.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Endpoint {
     interface: InterfaceId,
     subnet: SubnetId,
@@ -161,6 +163,10 @@ impl MailslotProgram {
 }
 
 impl Service for MailslotProgram {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn listens_on(&self, port: u16) -> bool {
         port == PORT
     }

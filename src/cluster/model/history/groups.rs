@@ -270,20 +270,26 @@ impl GroupHistory {
         }
     }
 
+    /// Returns `true` if the group is meant to be online, but is in an outage.
+    pub(super) fn is_recovering(&self, site: &ClusterSite, world: &World) -> bool {
+        self.outages.last().is_some_and(|outage| outage.until.is_none())
+            && self.is_wanted(site, world)
+    }
+
     fn open_outage_mut(&mut self) -> Option<&mut Outage> {
         self.outages.last_mut().filter(|outage| outage.until.is_none())
     }
 
-    /// Returns `true` if the group, which has never served, is now kept from serving in a run with
-    /// faults: `event` is the failure of one of its resources, its owner is unreachable, or every
+    /// Returns `true` if the group, which has never served, is now kept from serving after a
+    /// fault: `event` is the failure of one of its resources, its owner is unreachable, or every
     /// node is `stopped` or off.
     fn is_start_prevented(
         &self,
         event: HostEventKind,
         stopped: NodeSet,
-        &ClusterStateView { scenario, site, world, .. }: &ClusterStateView,
+        &ClusterStateView { hosts, site, world, .. }: &ClusterStateView,
     ) -> bool {
-        if scenario.faults.is_empty() {
+        if !hosts.has_had_fault {
             return false;
         }
         let has_failed = matches!(

@@ -110,6 +110,12 @@ impl History for ClusterHistory {
         }
     }
 
+    fn is_recovering(&self, _: SimTime, view: &View<'_>) -> bool {
+        self.clusters.iter().zip(view.world.clusters()).any(|(observed, site)| {
+            observed.groups.iter().any(|group| group.is_recovering(site, view.world))
+        })
+    }
+
     fn end(&mut self, run: &mut Recording<'_>) {
         for cluster in (0..self.clusters.len() as u32).map(ClusterRef) {
             self.check(cluster, run, Invariants::end);

@@ -74,7 +74,7 @@ enum DllPhase {
 }
 
 /// The state of one resource's DLL on one node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Dll {
     phase: DllPhase,
     /// The sequence number of the latest call into the DLL, used to recognize and discard work

@@ -3,7 +3,7 @@
 use crate::lab;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_explore::{Diagnosis, RunOptions};
+use winstorm_explore::{Diagnosis, RunOptions, TrialRunner};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Cause, Excuse, RunResult, Verdict, Violation};
 
@@ -42,7 +42,8 @@ impl Case {
 
     pub(crate) fn causes(&self) -> Vec<Cause> {
         let failure = self.result.first_failure().expect("the run fails");
-        let diagnosis = Diagnosis::new(&self.plan, &self.result, failure, &|| false).unwrap();
+        let runner = TrialRunner::default();
+        let diagnosis = Diagnosis::new(&self.plan, &self.result, failure, &runner).unwrap();
         diagnosis.causes().unwrap().causes
     }
 

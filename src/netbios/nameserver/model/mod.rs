@@ -46,7 +46,8 @@ use winstorm_registry::services::wins::SERVICE as WINS;
 use winstorm_sim::cpu::{CpuWork, NAME_CHANGES};
 use winstorm_sim::net::{InterfaceId, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    Host, HostContext, HostNotice, HostState, Received, Service, ServiceProcess, StopKind,
+    Cloner, Handle, Host, HostContext, HostNotice, HostState, Received, Service, ServiceProcess,
+    StopKind,
 };
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_notices::{NetworkSettings, VirtualNameRequest};
@@ -77,7 +78,7 @@ pub(crate) struct NetbiosNameService {
 
 /// The NetBIOS options of a host's DHCP lease. Each applies only if the host has no such setting of
 /// its own.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct LeaseOptions {
     name_servers: Arc<[Ipv4Addr]>,
     node_type: Option<NodeType>,
@@ -85,23 +86,24 @@ struct LeaseOptions {
 }
 
 /// A cache that lets hosts with the same DHCP options share one NetBT configuration.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct LeaseConfigCache {
     entries: Vec<LeaseConfig>,
 }
 
 /// An installed configuration, and the result of applying a lease's options to it.
+#[derive(Clone)]
 struct LeaseConfig {
     installed: Arc<NbtConfig>,
     derived: Arc<NbtConfig>,
 }
 
 /// A marker that the world shares from the moment that any host has a NetBIOS scope.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ScopesInUse;
 
 /// An additional address of the host, with its own NetBT.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct ExtraAddress {
     number: u16,
     interface: InterfaceId,
@@ -468,6 +470,27 @@ fn listen(host: &NameHost, on: SubnetId, listens: bool, cx: &mut HostContext<'_>
 }
 
 impl Service for NetbiosNameService {
+    fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<dyn Service>> {
+        let wins = match &self.wins {
+            Some(wins) => Some(wins.try_clone(cloner)?),
+            None => None,
+        };
+        let mut copy = Box::new(NetbiosNameService {
+            install: self.install.clone(),
+            keys: self.keys.clone(),
+            lease: self.lease.clone(),
+            carried: self.carried.clone(),
+            switch: self.switch.clone(),
+            own: self.own.clone(),
+            extra_addresses: self.extra_addresses.clone(),
+            wins,
+        });
+        if let Some(server) = copy.own.wins_mut() {
+            server.rng_mut().rebind(cloner);
+        }
+        Some(copy)
+    }
+
     fn prefetch(&self) {
         if let Some(netbt) = self.own.netbt() {
             netbt.prefetch();
@@ -633,7 +656,7 @@ impl Service for NetbiosNameService {
         self.own = NameHost::default();
     }
 
-    fn save_image(&self) -> Option<Box<dyn Any>> {
+    fn save_image(&self) -> Option<Box<dyn Any + Send + Sync>> {
         // The other kind of store keeps everything in its file.
         let SimulatedStore::Table(store) = &self.wins.as_ref()?.store else { return None };
         Some(Box::new(store.closed_copy(self.wins().map(|wins| &wins.core().names))))

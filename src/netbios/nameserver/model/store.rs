@@ -7,6 +7,7 @@ use super::table_store::TableStore;
 use crate::wins::{LoadedStore, NameTable, StoreError, StoreOp, WinsOutput, WinsStore};
 use winstorm_base::Outbox;
 use winstorm_sim::disk::DiskFile;
+use winstorm_sim::{Cloner, Handle};
 
 /// A server's database, which may be open or closed.
 #[derive(Debug)]
@@ -24,6 +25,19 @@ impl SimulatedStore {
     /// Creates a store that has never been opened.
     pub fn new(has_file: bool) -> SimulatedStore {
         if has_file { SimulatedStore::File(None) } else { SimulatedStore::Table(Box::default()) }
+    }
+
+    /// Copies the store for another world. An open `redb` file cannot be copied.
+    pub fn try_clone(&self, cloner: &mut Cloner) -> Option<SimulatedStore> {
+        match self {
+            SimulatedStore::Table(table) => {
+                let mut copy = table.clone();
+                copy.rebind(cloner);
+                Some(SimulatedStore::Table(copy))
+            }
+            SimulatedStore::File(None) => Some(SimulatedStore::File(None)),
+            SimulatedStore::File(Some(_)) => None,
+        }
     }
 
     /// Opens the store and loads the data that survived on the disk.

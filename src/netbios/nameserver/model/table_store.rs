@@ -15,6 +15,7 @@ use redb::StorageBackend;
 use std::collections::VecDeque;
 use winstorm_base::{Outbox, SortedMap};
 use winstorm_sim::disk::{DiskFile, PAGE_BYTES};
+use winstorm_sim::{Cloner, Handle};
 
 /// The number of pages to which each commit writes its commit number.
 ///
@@ -50,6 +51,12 @@ pub struct TableStore {
     spare: Outbox<StoreOp>,
     commits: u64,
     file: Option<DiskFile>,
+}
+
+impl Handle for TableStore {
+    fn rebind(&mut self, cloner: &mut Cloner) {
+        self.file.rebind(cloner);
+    }
 }
 
 impl TableStore {

@@ -21,7 +21,8 @@ use winstorm_registry::services::wins::SERVICE as WINS;
 use winstorm_sim::disk::Drive;
 use winstorm_sim::net::TcpStreamId;
 use winstorm_sim::{
-    Adapter, HostContext, HostEventKind, HostNotice, LogEntry, ServicePlacement, StopKind,
+    Adapter, Cloner, Handle, HostContext, HostEventKind, HostNotice, LogEntry, ServicePlacement,
+    StopKind,
 };
 use winstorm_wire::NetbiosName;
 
@@ -38,7 +39,7 @@ pub(super) enum WinsFailure {
 }
 
 /// A name whose record may have changed.
-#[derive(PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 struct TouchedName {
     name: NetbiosName,
     /// Whether the change created the record.
@@ -105,6 +106,24 @@ impl WinsPart {
             profile: install.config.profile.clone(),
             install,
         })
+    }
+
+    pub(super) fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<WinsPart>> {
+        let mut copy = Box::new(WinsPart {
+            store: self.store.try_clone(cloner)?,
+            install: self.install.clone(),
+            path: self.path.clone(),
+            place: self.place.clone(),
+            outgoing: self.outgoing.clone(),
+            reply_adapters: self.reply_adapters.clone(),
+            follow_ups: self.follow_ups.clone(),
+            fingerprint: self.fingerprint.clone(),
+            touched: self.touched.clone(),
+            profile: self.profile.clone(),
+            ..*self
+        });
+        copy.place.rebind(cloner);
+        Some(copy)
     }
 
     #[inline]

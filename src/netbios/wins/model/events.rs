@@ -147,7 +147,7 @@ impl DatabaseFingerprint {
 ///
 /// The tracker reads records from the operations, because looking each one up in the database would
 /// cost as much as storing it.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct FingerprintTracker {
     /// The state of the record that is about to be written, as it was before the write.
     before: Option<RecordView>,

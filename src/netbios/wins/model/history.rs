@@ -200,6 +200,10 @@ impl History for WinsHistory {
         }
     }
 
+    fn is_recovering(&self, _: SimTime, _: &View<'_>) -> bool {
+        !self.convergence.all_agree()
+    }
+
     fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
         self.lag.metrics(&self.servers, out);
         out.under(Heading::NAMES).extend(self.convergence.divergence_time(end));

@@ -169,6 +169,8 @@ pub struct SearchResults {
     pub failed_runs: u64,
     /// The number of runs without a finding in which an expectation failed as a matter of impact.
     pub impact_runs: u64,
+    /// The number of runs that were ended once the system had recovered.
+    pub ended_early: u64,
     /// The findings, by a signature of their cause. A finding is a violated invariant, an internal
     /// error, or a failed expectation that the added faults do not excuse.
     pub findings: BTreeMap<String, Reproduction>,
@@ -203,6 +205,7 @@ impl SearchResults {
         self.pairs_tried += other.pairs_tried;
         self.failed_runs += other.failed_runs;
         self.impact_runs += other.impact_runs;
+        self.ended_early += other.ended_early;
         for (class, count) in other.tried {
             *self.tried.entry(class).or_default() += count;
         }

@@ -1,9 +1,8 @@
 //! A network-only test world: hosts that record what they receive, and a script of sends and
 //! faults.
 
-use std::cell::RefCell;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::rc::Rc;
+use std::sync::{Arc, Mutex};
 use winstorm_base::{ActorId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_sim::kernel::{Actors, Kernel};
 use winstorm_sim::net::{
@@ -232,11 +231,11 @@ pub(crate) fn datagram(
 
 /// A capture that counts frames and adds up their bytes.
 #[derive(Clone, Default)]
-pub(crate) struct Counter(pub Rc<RefCell<(u64, u64)>>);
+pub(crate) struct Counter(pub Arc<Mutex<(u64, u64)>>);
 
 impl Capture for Counter {
     fn frame(&mut self, frame: &Frame<'_>) {
-        let mut counts = self.0.borrow_mut();
+        let mut counts = self.0.lock().unwrap();
         counts.0 += 1;
         counts.1 += (frame.payload.len() + frame.header.header_bytes()) as u64;
     }

@@ -243,7 +243,7 @@ fn busy(seed: u64, watched: bool, word: u32) -> (u64, (u64, u64)) {
     net.lab.send(at_ms(3), back, to, word);
     net.lab.send(at_ms(4), back, Ipv4Addr::BROADCAST, 1);
     net.lab.run();
-    let seen = *counter.0.borrow();
+    let seen = *counter.0.lock().unwrap();
     let sum = net.lab.world.network.totals();
     assert!(!watched || seen == (sum.sent, sum.bytes), "a capture sees every frame");
     (net.lab.kernel.digest(), seen)

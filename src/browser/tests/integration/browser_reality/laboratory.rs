@@ -2,8 +2,7 @@
 //! sampling a list every second.
 
 use crate::lab;
-use std::cell::RefCell;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex};
 use winstorm_browser::wire::browse::{BrowseFrame, FrameKind, peek_frame};
 use winstorm_browser::wire::{datagram, session};
 use winstorm_explore::RunOptions;
@@ -33,13 +32,13 @@ struct Packet {
     payload: Vec<u8>,
 }
 
-struct Tap(Rc<RefCell<Vec<Packet>>>);
+struct Tap(Arc<Mutex<Vec<Packet>>>);
 
 impl Capture for Tap {
     fn frame(&mut self, frame: &Frame<'_>) {
         let (time, port) = (frame.time.as_secs_f64(), frame.header.destination.port());
         let from = frame.header.source.ip().octets()[3] - FIRST_ADDRESS;
-        let mut packets = self.0.borrow_mut();
+        let mut packets = self.0.lock().unwrap();
         // A packet that crosses the router is captured on both sides.
         let mut recent = packets.iter().rev().take_while(|packet| time - packet.time < 0.1);
         if !recent.any(|packet| packet.from == from && packet.payload == frame.payload) {
@@ -92,12 +91,12 @@ impl LabScenario {
     pub(super) fn run(self, seconds: f64) -> Recording {
         let plan =
             lab::plan(&format!("title = 'laboratory'\nduration = '{seconds:.0}s'\n{}", self.text));
-        let packets = Rc::new(RefCell::new(Vec::new()));
+        let packets = Arc::new(Mutex::new(Vec::new()));
         let capture: Box<dyn Capture> = Box::new(Tap(packets.clone()));
         let options =
             RunOptions { seed: Some(self.seed), capture: Some(capture), ..RunOptions::default() };
         let series = winstorm_explore::run("laboratory", &plan, options).expect("a world").series;
-        Recording { packets: packets.take(), series }
+        Recording { packets: std::mem::take(&mut packets.lock().unwrap()), series }
     }
 }
 

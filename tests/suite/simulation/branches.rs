@@ -1,0 +1,273 @@
+//! Tests that a run which resumes from a snapshot has the same result as one from time zero.
+
+use crate::harsh::network::Family;
+use crate::harsh::scenario::Scenario;
+use crate::lab::{plan, run_plan, running_scenarios, time_at};
+use std::sync::Arc;
+use winstorm::language::{Keyword, Kind, key, keyword};
+use winstorm::plugin::{InstalledService, Keywords, Plugin};
+use winstorm::sim::{Cloner, CpuWork, Handle, HostContext, Received, Service, StopKind};
+use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime};
+use winstorm_explore::{EarlyEnd, RunOptions, Snapshots};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_test_support::digests::on_two_threads;
+use winstorm_test_support::lab;
+
+const OFFICE: &str = r#"
+title = "an office"
+duration = "2h"
+subnet.lan = "10.1.0.0/24"
+host.wins = { on = "lan", wins.commit = "strict" }
+host."pc-{1..3}" = { on = "lan", boot = "1min..2min", nbt = { servers = ["wins"], node_type = "P" } }
+workload.day.lookups = { hosts = "pc-*", names = "pc-*", every = "1min", from = "3min" }
+"#;
+const EARLY_FAULT: &str = "[[fault]]\nat = '10min'\nlasts = '1min'\npower_cut = 'pc-1'\n";
+const LATE_FAULT: &str = "[[fault]]\nat = '65min'\nlasts = '15min'\npower_cut = 'wins'\n";
+
+fn recording_all<'a>() -> RunOptions<'a> {
+    RunOptions { lanes: true, details: true, coverage: true, ..RunOptions::default() }
+}
+
+/// Runs `plan` with a snapshot at each of `times`, and checks that they do not change the result.
+fn snapshots_at(times: impl IntoIterator<Item = SimTime>, plan: &Arc<Plan>) -> Snapshots {
+    let mut snapshots = Snapshots::at(times, 3);
+    let result = run_plan(plan, RunOptions { snapshots: Some(&mut snapshots), ..recording_all() });
+    assert_same(result, &run_plan(plan, recording_all()));
+    snapshots
+}
+
+/// Takes a snapshot after each eighth of the run.
+fn snapshots_of(plan: &Arc<Plan>) -> Snapshots {
+    snapshots_at((1..8).map(|eighths| SimTime(plan.duration.0 / 8 * eighths)), plan)
+}
+
+/// Checks a run that may resume from `snapshots`, and returns the number of events that it saved.
+fn check_with(
+    plan: &Arc<Plan>,
+    snapshots: &Snapshots,
+    change: impl Fn(&mut RunOptions<'_>),
+) -> u64 {
+    let [branch, from_zero] = [Some(snapshots), None].map(|resumes_from| {
+        let mut options = RunOptions { resumes_from, ..recording_all() };
+        change(&mut options);
+        run_plan(plan, options)
+    });
+    let saved = branch.inherited_events;
+    assert_same(branch, &from_zero);
+    saved
+}
+
+fn check(plan: &Arc<Plan>, snapshots: &Snapshots) -> u64 {
+    check_with(plan, snapshots, |_| {})
+}
+
+/// Compares the digests, metrics, verdicts, lanes and everything else.
+fn assert_same(branch: RunResult, from_zero: &RunResult) {
+    let branch = RunResult { inherited_events: 0, ..branch };
+    if format!("{branch:?}") != format!("{from_zero:?}") {
+        let [ours, theirs] = [&branch, from_zero].map(|result| format!("{result:#?}"));
+        let same = ours.lines().zip(theirs.lines()).take_while(|(a, b)| a == b).count();
+        let around = |text: &str| {
+            Vec::from_iter(text.lines().skip(same.saturating_sub(8)).take(12)).join("\n")
+        };
+        panic!("`{}` has\n{}\ninstead of\n{}", branch.title, around(&ours), around(&theirs));
+    }
+}
+
+/// Branches a harsh scenario in several ways. Returns for each way whether a snapshot was used.
+fn check_harsh(family: Family, seed: u64) -> [bool; 4] {
+    let random = &mut RngFactory::new(seed).stream("branches");
+    let mut scenario = Scenario::draw(family, seed);
+    scenario.load();
+    let faults = scenario.entries.iter().filter(|entry| entry.is_fault).count();
+    let added = (random.between(1, 2) as usize).min(faults);
+    let mut without_added = scenario.clone();
+    without_added.entries.drain(faults - added..faults);
+    let (parent, child) = (without_added.load(), scenario.load());
+
+    // These times fall within bursts of faults, when the most is in flight.
+    let mut times = Snapshots::fault_times(&child, seed);
+    times.truncate(12);
+    let fork = Fork::new(times.last().map_or(SimTime::ZERO, |&at| at + SimDuration(1000)), seed);
+    let skipped = random.below(faults as u64) as usize;
+    let snapshots = &snapshots_at(times, &parent);
+    let saved = [
+        check(&child, snapshots),
+        check_with(&parent, snapshots, |options| options.skipped = vec![skipped]),
+        check_with(&parent, snapshots, |options| options.fork = fork),
+        // If a branch had changed its parent, the same branch would now turn out differently.
+        check(&child, snapshots),
+    ];
+    saved.map(|events| events > 0)
+}
+
+#[test]
+#[allow(clippy::disallowed_methods, reason = "the environment selects the number of scenarios")]
+fn branches_of_random_scenarios_equal_runs_from_zero_and_leave_their_parent_alone() {
+    let default = if cfg!(debug_assertions) { 1 } else { 30 };
+    let count = std::env::var("WINSTORM_RANDOM_SCENARIOS").map_or(default, |n| n.parse().unwrap());
+    let cases =
+        Vec::from_iter((0..count).flat_map(|seed| Family::ALL.map(|family| (family, seed))));
+    let resumed = on_two_threads(&cases, |&(family, seed)| check_harsh(family, seed));
+    for way in 0..4 {
+        let count = resumed.iter().filter(|ways| ways[way]).count();
+        println!("way {way}: {count} of {} branches used a snapshot", cases.len());
+        assert!(3 * count >= cases.len());
+    }
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "runs the shipped scenarios four times; use --release")]
+fn every_shipped_scenario_can_be_forked_from_a_snapshot() {
+    on_two_threads(&running_scenarios(), |path| {
+        let plan = lab::plan_of(&winstorm::plugins(), path, &[]);
+        if plan.hosts.len() <= 100
+            && !plan.has_programs()
+            && plan.duration <= SimDuration::from_hours(12)
+        {
+            let fork = Fork::new(SimTime(plan.duration.0 / 3), 1);
+            let snapshots = snapshots_of(&plan);
+            check_with(&plan, &snapshots, |options| options.fork = fork);
+            let may_use_redb = plan.text.contains("redb") || plan.text.contains("cluster");
+            assert!(snapshots.times().count() == 7 || may_use_redb, "{}", path.display());
+        }
+    });
+}
+
+#[test]
+fn faults_can_be_added_one_after_the_other_and_moved() {
+    let heal =
+        "[[expect]]\ngoal = 'back'\nafter = 'heal'\nwithin = '10min'\nregistered.hosts = 'pc-*'\n";
+    let first = format!("{OFFICE}{heal}{EARLY_FAULT}");
+    let of_first = snapshots_of(&plan(&first));
+
+    let second = first + LATE_FAULT;
+    let mut of_second = Snapshots::at(of_first.times(), 0);
+    let options = RunOptions {
+        resumes_from: Some(&of_first),
+        snapshots: Some(&mut of_second),
+        ..recording_all()
+    };
+    let saved = run_plan(&plan(&second), options).inherited_events;
+    assert!(saved > 0 && of_second.times().eq(of_first.times()));
+
+    let third = second.clone() + &LATE_FAULT.replace("65min", "95min");
+    assert!(check(&plan(&third), &of_second) > saved);
+    assert_eq!(check(&plan(&second.replace("65min", "100min")), &of_second), saved);
+}
+
+#[test]
+fn a_run_with_another_past_starts_from_zero() {
+    let until_heal =
+        "[[expect]]\nalways = 'found'\nuntil = 'heal'\nlookup_success.at_least = '50%'\n";
+    let text = format!("{OFFICE}{until_heal}{EARLY_FAULT}");
+    let snapshots = &snapshots_of(&plan(&text));
+    assert!(check(&plan(&text), snapshots) > 0);
+    assert_eq!(check_with(&plan(&text), snapshots, |options| options.seed = Some(7)), 0);
+    for other in [
+        text.replace("strict", "lazy"),
+        text.replace("power_cut", "pause"),
+        // The expectation now covers lookups that the snapshots have not counted.
+        text.clone() + LATE_FAULT,
+        text.clone()
+            + "[[fault]]\nat = '1h'\nmanual = true\nrestore = { on = 'wins', image = '5min' }",
+        text.clone() + &format!("{LATE_FAULT}manual = true\n").repeat(4),
+    ] {
+        assert_eq!(check(&plan(&other), snapshots), 0, "{other}");
+    }
+}
+
+/// A service that wakes at random times, and is cloned as well as its author has managed.
+#[derive(Clone, Debug)]
+struct Sleeper {
+    author: String,
+    rng: RngStream,
+    wakes_at: Option<SimTime>,
+}
+
+impl Service for Sleeper {
+    fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<dyn Service>> {
+        let mut copy = self.clone();
+        match &*self.author {
+            "careful" => copy.rng.rebind(cloner),
+            "forgetful" => {}
+            _ => return None,
+        }
+        Some(Box::new(copy))
+    }
+
+    fn listens_on(&self, _: u16) -> bool {
+        false
+    }
+
+    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
+        None
+    }
+
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        self.on_deadline(cx);
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        self.wakes_at
+    }
+
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        self.wakes_at = Some(cx.time() + self.rng.exponential(SimDuration::from_mins(5)));
+    }
+
+    fn on_host_down(&mut self, _: StopKind, _: &mut HostContext<'_>) {
+        self.wakes_at = None;
+    }
+}
+
+const SLEEPS: Keyword<InstalledService> = keyword(key("sleeps", Kind::Switch, ""), "", |_, _| {
+    Some(InstalledService::new("sleeps".into(), |plan, host, world, _| {
+        let rng = world.rng_factory().stream("sleeper");
+        let sleeper = Sleeper { author: plan.name_of(host).into(), rng, wakes_at: None };
+        world.add_service(host, Box::new(sleeper));
+    }))
+});
+
+static SLEEPER: Plugin = Plugin {
+    keywords: Keywords { hosts: &[SLEEPS], ..Keywords::EMPTY },
+    ..Plugin::named("sleeper")
+};
+
+#[test]
+fn a_world_that_cannot_be_cloned_is_replayed() {
+    let plugins = winstorm::plugins().with(&SLEEPER).unwrap();
+    for (host, can_be_cloned) in [
+        ("careful = { on = 'lan', sleeps = true }", true),
+        ("forgetful = { on = 'lan', sleeps = true }", false),
+        ("unwilling = { on = 'lan', sleeps = true }", false),
+        ("second = { on = 'lan', wins.store = 'redb' }", false),
+    ] {
+        let plan = lab::plan(&plugins, &format!("plugins = ['sleeper']{OFFICE}host.{host}"));
+        let fork = Fork::new(time_at("1h"), 0);
+        let saved = check_with(&plan, &snapshots_of(&plan), |options| options.fork = fork);
+        assert_eq!(saved > 0, can_be_cloned, "{host}");
+    }
+}
+
+#[test]
+fn a_run_ends_early_only_after_a_certain_failure_or_a_recovery() {
+    let minutes = |more: &str, early_end| {
+        let result = run_plan(
+            &plan(&format!("{OFFICE}{more}")),
+            RunOptions { early_end, ..RunOptions::default() },
+        );
+        (result.sim_time.secs() / 60, result.verdict() == Verdict::Fail)
+    };
+    let knows = "[[expect]]\nalways = 'known'\nfrom = '5min'\nserver_knows = { server = 'wins', name = 'pc-2' }\n";
+    let wipe = "[[fault]]\nat = '10min'\nlasts = '1min'\nwipe = 'wins'\n";
+    let recovery = EarlyEnd { on_recovery_from: Some(time_at("11min")), on_failure_of: None };
+    assert_eq!(minutes(&format!("{knows}{EARLY_FAULT}"), recovery), (41, false));
+    assert_eq!(minutes(&format!("{knows}{wipe}"), recovery), (120, true), "it never recovers");
+    assert!(minutes(&format!("{EARLY_FAULT}{LATE_FAULT}"), recovery).0 > 80, "a fault is to come");
+
+    let failure = EarlyEnd { on_recovery_from: None, on_failure_of: Some(0) };
+    assert!(matches!(minutes(&format!("{knows}{wipe}"), failure), (10..=13, true)));
+    assert_eq!(minutes(&format!("{knows}{EARLY_FAULT}"), failure), (120, false));
+}
