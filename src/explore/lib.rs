@@ -21,6 +21,7 @@ mod results;
 mod run;
 mod runner;
 mod search;
+mod servers;
 mod shrink;
 mod snapshots;
 mod sweep;

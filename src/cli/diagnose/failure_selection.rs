@@ -74,6 +74,16 @@ impl FailureSelection {
             }
             return Err(Exit::Failed);
         };
+        let failure = self.select(&result, first)?.clone();
+        Ok(FailedRun { failure, plan, result, signals, snapshots, jobs: self.jobs })
+    }
+
+    /// Returns the failure of `result` that `--failure` names, or else the `earliest`.
+    fn select<'r>(
+        &self,
+        result: &'r RunResult,
+        earliest: &'r ExpectationResult,
+    ) -> Result<&'r ExpectationResult, Exit> {
         let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
         let Some(words) = &self.failure else {
             let count = failed().count();
@@ -82,30 +92,15 @@ impl FailureSelection {
                     "note: this is the earliest of {count} failures; select another with --failure TEXT"
                 );
             }
-            return Ok(FailedRun {
-                failure: first.clone(),
-                plan,
-                result,
-                signals,
-                snapshots,
-                jobs: self.jobs,
-            });
+            return Ok(earliest);
         };
         let matching = failed().filter(|one| one.title().contains(words));
-        let Some(failure) = matching.min_by_key(|one| one.title() != *words) else {
+        matching.min_by_key(|one| one.title() != *words).ok_or_else(|| {
             let names = Vec::from_iter(failed().map(|one| format!("`{}`", one.title())));
-            return Err(usage_error!(
+            usage_error!(
                 "--failure {words}: no failure matches; the failures are {}",
                 names.join(", ")
-            ));
-        };
-        Ok(FailedRun {
-            failure: failure.clone(),
-            plan,
-            result,
-            signals,
-            snapshots,
-            jobs: self.jobs,
+            )
         })
     }
 }

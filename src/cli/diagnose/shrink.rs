@@ -55,6 +55,8 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     #[expect(clippy::disallowed_types, reason = "the budget is one of the wall clock")]
     let began = std::time::Instant::now();
     let failed = arguments.chosen.find(plugins)?;
+    // Every candidate is another scenario, which cannot resume from them.
+    drop(failed.snapshots);
     prepare_files(arguments, &failed.plan.files)?;
 
     let spent = || match failed.signals.received() {

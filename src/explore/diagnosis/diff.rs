@@ -39,7 +39,7 @@ const SEEDS_COMPARED: usize = 8;
 const SHIFT_MAX: SimDuration = SimDuration::from_mins(1);
 
 impl Diagnosis<'_> {
-    /// Searches for a passing run that is as similar as possible to the failing run.
+    /// Searches for a run without the failure that is as similar as possible to the failing run.
     ///
     /// The same seed is tried first, with one fault or step removed at a time, and then with the fix
     /// that [`Diagnosis::why`] finds. Other seeds are tried last. If no run passes, the inner
@@ -101,7 +101,10 @@ impl Diagnosis<'_> {
             let index = job as usize;
             let other = self.trial(self.plan, options_of(&candidates[index]))?;
             // Leaving out the lookup that reveals a failure only hides it.
-            let only_hides = matches!(candidates[index], ComparisonRun::WithoutStep(step, _) if self.is_lookup_step(Suspect::Step(step)));
+            let only_hides = match candidates[index] {
+                ComparisonRun::WithoutStep(step, _) => self.is_lookup_step(Suspect::Step(step)),
+                _ => false,
+            };
             if self.passes_in(&other) && !only_hides {
                 first_without_failure.fetch_min(index, Ordering::Relaxed);
             }

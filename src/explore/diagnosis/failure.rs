@@ -9,7 +9,7 @@ use crate::snapshots::Snapshots;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
-use winstorm_scenario::{ConditionEvaluation, EntryRef, ExpectPlan, Plan};
+use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
 
 /// The approximate number of simulation events that are traced in detail, counting back from the
 /// failure.
@@ -158,15 +158,8 @@ impl<'a> Diagnosis<'a> {
         plan: &Arc<Plan>,
         options: RunOptions<'_>,
     ) -> Result<Arc<RunResult>, TrialError> {
-        // A condition on a whole interval is dated by the end of that interval, which must be reached.
-        let evaluation = self.expectation().map(|expect| &expect.condition.evaluation);
-        let is_dated_later = self.violation.invariant.is_none()
-            && matches!(evaluation, Some(ConditionEvaluation::Interval(_)));
-        let on_failure_of = self.failure_index().filter(|_| !is_dated_later);
-        self.run_plan(
-            plan,
-            RunOptions { early_end: EarlyEnd { on_failure_of, on_recovery_from: None }, ..options },
-        )
+        let early_end = EarlyEnd::at_repetition_of(self.failure, self.result, self.plan);
+        self.run_plan(plan, RunOptions { early_end, ..options })
     }
 
     /// Returns the violation in the run `other` of the expectation or invariant being diagnosed.

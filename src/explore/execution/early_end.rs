@@ -2,7 +2,8 @@
 
 use super::simulation::RunState;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
+use winstorm_scenario::{ConditionEvaluation, Plan};
 
 /// The time that a system gets to recover from a fault, unless the run is shorter than four times
 /// as much. Browse lists, the slowest state, need most of it.
@@ -30,6 +31,24 @@ pub(crate) fn recovery_time(plan: &Plan) -> SimDuration {
 }
 
 impl EarlyEnd {
+    /// Ends a run once it repeats `failure`, which the `result` of `plan` has, and the time of that
+    /// violation is known.
+    pub(crate) fn at_repetition_of(
+        failure: &ExpectationResult,
+        result: &RunResult,
+        plan: &Plan,
+    ) -> EarlyEnd {
+        let index = result.expectations.iter().position(|outcome| outcome == failure);
+        let expect = index.and_then(|index| plan.expects.get(index));
+        let evaluation = expect.map(|expect| &expect.condition.evaluation);
+        let invariant = failure.violation.as_ref().and_then(|violation| violation.invariant);
+        // A condition on a whole interval is dated by the end of that interval, which must be reached.
+        if invariant.is_none() && matches!(evaluation, Some(ConditionEvaluation::Interval(_))) {
+            return EarlyEnd::default();
+        }
+        EarlyEnd { on_failure_of: index, on_recovery_from: None }
+    }
+
     /// Returns whether the run may end at `now`, after all the events of that time.
     pub(crate) fn is_due(self, now: SimTime, state: &RunState) -> bool {
         let RunState { world, driver, observers, schedule, .. } = state;

@@ -631,6 +631,9 @@ impl Search {
 
     /// Runs the baseline at `index` with the faults of `points`, which are in order of time.
     /// `recorder` receives the record of the points that follow the first of them.
+    ///
+    /// Without a recorder, the run may resume from a snapshot and end early. If it then looks like a
+    /// finding, it is repeated in full.
     fn run_trial(
         &self,
         index: usize,

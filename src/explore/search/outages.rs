@@ -2,8 +2,9 @@
 
 use super::classes::{Actor, Circumstance, ClassKey, Classes};
 use super::point::{Part, Point, PointFault, equipment};
-use winstorm_base::{SimDuration, SimTime, SortedSet, unique_in_order};
-use winstorm_scenario::{PerformsLookups, Plan, RelaysRequests, ServiceRole};
+use crate::servers::serving_hosts;
+use winstorm_base::{SimDuration, SimTime, unique_in_order};
+use winstorm_scenario::{PerformsLookups, Plan, ServiceRole};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, RouterId};
 
@@ -12,18 +13,12 @@ const NAMED_PEERS_MAX: usize = 8;
 
 /// Returns how a search treats each host of `plan`.
 pub(super) fn actors(plan: &Plan) -> Vec<Actor> {
-    let relays = plan.installed.iter().filter(|service| service.what.facts.has::<RelaysRequests>());
-    let relays = SortedSet::from_iter(relays.flat_map(|service| service.hosts.iter().copied()));
+    let servers = serving_hosts(plan);
     let actor = |host: HostId| {
-        let own = &plan.hosts[host.index()];
         if host.index() >= plan.host_count() {
             // The host runs the services of a router, and fails only with it.
             Actor::Client
-        } else if own.has_server
-            || own.needs_registry
-            || relays.contains(&host)
-            || plan.has_role(host, ServiceRole::Resolver)
-        {
+        } else if servers.contains(&host) {
             Actor::Server(host)
         } else if plan.has_role(host, ServiceRole::SubnetPeer) {
             Actor::Peer

@@ -29,9 +29,6 @@ pub(super) struct Counterexample {
     pub faults_due: usize,
     pub fingerprint: Fingerprint,
     pub violated_at: SimTime,
-    /// The time by which other seeds will probably have failed too, if the run goes on for much
-    /// longer. Only the original has one, because later scenarios end soon after their failure.
-    pub horizon: Option<SimTime>,
     /// A description of the state at the time of the violation.
     pub found: String,
     /// The outcome of the lookup that violated the expectation, if one did.

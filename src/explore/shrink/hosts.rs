@@ -7,6 +7,7 @@
 use super::candidate::Candidate;
 use super::layout::inline;
 use super::node::{NodeForm, ScenarioNode};
+use crate::servers::serving_hosts;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SortedSet;
@@ -14,7 +15,7 @@ use winstorm_language::expand::{expand, matches};
 use winstorm_language::grammar::Kind;
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_language::values::{address, address_range};
-use winstorm_scenario::{Plan, RelaysRequests, ServiceRole};
+use winstorm_scenario::Plan;
 
 /// Returns a candidate that removes the hosts named in `gone` from the scenario of `plan`.
 pub(super) fn without_hosts(
@@ -42,19 +43,8 @@ pub(super) fn remove_hosts(scenario: &mut ScenarioNode, plan: &Plan, gone: &Sort
 /// Returns the names of the hosts that other hosts can be configured to use: servers, cluster
 /// nodes, relays and external programs.
 pub(super) fn servers(plan: &Plan) -> SortedSet<&str> {
-    let mut servers = SortedSet::new();
-    for (id, host) in plan.host_refs().zip(&plan.hosts) {
-        let is_resolver = plan.has_role(id, ServiceRole::Resolver);
-        if host.has_server || host.needs_registry || is_resolver || plan.runs_program(id) {
-            servers.insert(&*host.name);
-        }
-    }
-    for service in &plan.installed {
-        if service.what.facts.has::<RelaysRequests>() {
-            servers.extend(service.hosts.iter().map(|&host| plan.name_of(host)));
-        }
-    }
-    servers
+    let programs = plan.host_refs().filter(|&host| plan.runs_program(host));
+    serving_hosts(plan).into_iter().chain(programs).map(|host| plan.name_of(host)).collect()
 }
 
 /// Returns the [`bare_name`] of each computer of `plan` that no host has any longer. `is_gone`

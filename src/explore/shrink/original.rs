@@ -13,7 +13,7 @@ use winstorm_language::grammar::Kind;
 use winstorm_language::tables::{
     BackgroundKey, FaultEntryKeys, ScenarioKeys, StepEntryKeys, WorkloadKeys,
 };
-use winstorm_scenario::ConditionEvaluation::{Interval, Metric, Tally};
+use winstorm_scenario::ConditionEvaluation::Metric;
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, RunResult};
 use winstorm_scenario::{DrawnActions, ExpectKind, Plan, SMALL, SweepPlan};
 
@@ -24,8 +24,6 @@ const FIXED: &str = "with the change that `why` suggests for the original";
 /// The least extra time that a goal is given to test whether it was merely reached late. A goal
 /// with a long deadline gets three times that deadline instead.
 const MORE_TIME_MIN: SimDuration = SimDuration::from_hours(1);
-/// How much later than the original another seed may fail; see [`Counterexample::horizon`].
-const HORIZON_MARGIN: SimDuration = SimDuration::from_mins(5);
 
 /// The control runs that were tried on the original.
 pub(super) struct Controls {
@@ -91,30 +89,13 @@ pub(super) fn original(
         fingerprint: Fingerprint::of(result, failure),
         faults_due: result.faults.len(),
         violated_at: SimTime::ZERO,
-        horizon: None,
         found: String::new(),
         lookup_result: None,
         is_first: false,
         property: property_kind_of(plan, failure),
         failing_seeds: 0,
     };
-    let first = trial.reproduce(&wanted.scenario, &rewritten, wanted.seed, &wanted)?;
-    Ok(Counterexample { horizon: horizon_of(&first), ..first })
-}
-
-/// Returns the value of [`Counterexample::horizon`] for the original.
-fn horizon_of(first: &Counterexample) -> Option<SimTime> {
-    let plan = &first.plan;
-    let expect = plan.expects.iter().find(|expect| expect.title() == first.fingerprint.violated);
-    let certain_at = match expect.map(|expect| &expect.condition.evaluation) {
-        // The violation is dated by a lookup, but a share is known only at the end of its window.
-        Some(Tally(tally)) => first.violated_at + tally.window?,
-        Some(Metric(_) | Interval(_)) => return None,
-        _ => first.violated_at,
-    };
-    // A run that has not failed by the horizon is repeated in full, so the horizon must save at
-    // least a fifth to be worth trying.
-    Some(certain_at + HORIZON_MARGIN).filter(|horizon| horizon.0 <= plan.duration.0 / 5 * 4)
+    trial.reproduce(&wanted.scenario, &rewritten, wanted.seed, &wanted)
 }
 
 fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {

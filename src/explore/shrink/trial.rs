@@ -14,6 +14,7 @@ use super::node::ScenarioNode;
 use super::repair::load_repaired;
 use super::times::{time_at, time_form};
 use crate::diagnosis::Diagnosis;
+use crate::execution::early_end::EarlyEnd;
 use crate::fingerprint::Fingerprint;
 use crate::run::RunOptions;
 use crate::runner::{TrialError, TrialRunner};
@@ -157,21 +158,13 @@ impl Trial<'_> {
         example: &Counterexample,
         seed: u64,
     ) -> Result<Arc<RunResult>, TrialError> {
-        let (own, _) = example.failure();
+        let (own, failure) = example.failure();
         if seed == own.seed {
             return Ok(own.clone());
         }
-        let options = |until| RunOptions { seed: Some(seed), until, ..RunOptions::default() };
-        if let Some(horizon) = example.horizon {
-            let result = self.runner.run_once("", &example.plan, options(Some(horizon)))?;
-            let outcomes = result.expectations.iter().filter(|outcome| is_about(outcome, example));
-            let failures = outcomes.filter(|outcome| outcome.verdict == Verdict::Fail);
-            // A violation at the very end may have another time and cause in the complete run.
-            if failures.flat_map(|failure| &failure.violation).any(|found| found.at < horizon) {
-                return Ok(result);
-            }
-        }
-        self.runner.run_once("", &example.plan, options(None))
+        let early_end = EarlyEnd::at_repetition_of(failure, own, &example.plan);
+        let options = RunOptions { seed: Some(seed), early_end, ..RunOptions::default() };
+        self.runner.run_once("", &example.plan, options)
     }
 
     /// Runs the scenario with `seed`, and returns it as a counterexample if it fails in the same
@@ -236,7 +229,6 @@ impl Trial<'_> {
             original: like.original.clone(),
             seed,
             drawn: DrawnActions::default(),
-            horizon: None,
             faults_due,
             fingerprint,
             violated_at,
@@ -505,8 +497,9 @@ fn disable_faults(plan: &mut Plan) {
     for fault in &mut plan.faults {
         if !fault.label.starts_with(BACKGROUND_LOSS_LABEL) {
             fault.what.begin = Box::new(|_, _| Undo::NOTHING);
-            // The runner tells actions apart by their descriptions.
+            // Closures cannot be compared, so the runner tells faults apart by these texts.
             fault.what.description += " (disabled)";
+            fault.what.source += " (disabled)";
         }
     }
 }

@@ -28,13 +28,18 @@ host.client = { on = "south", boot = "1min", nbt.servers = ["wins"] }
 "#;
 
 fn prepare(text: &str, sets: &[&str], options: SearchOptions) -> Result<Search, SearchError> {
+    prepare_on(&TrialRunner::default(), text, sets, options)
+}
+
+fn prepare_on(
+    runner: &TrialRunner<'_>,
+    text: &str,
+    sets: &[&str],
+    options: SearchOptions,
+) -> Result<Search, SearchError> {
     let sets = Vec::from_iter(sets.iter().map(|setting| setting.to_string()));
     let loaded = load_text(&winstorm::plugins(), Path::new("x.toml"), text.into(), &sets, &[]);
-    Search::prepare(
-        &loaded.unwrap_or_else(|errors| panic!("{errors}")),
-        options,
-        &TrialRunner::default(),
-    )
+    Search::prepare(&loaded.unwrap_or_else(|errors| panic!("{errors}")), options, runner)
 }
 
 /// Runs the jobs in order, until they end or `is_enough` accepts the results.
@@ -167,6 +172,19 @@ fn shortcuts_apply_to_most_trials_and_change_no_finding() {
         findings > 0 && 2 * ended_early > jobs && 2 * resumed > jobs,
         "{ended_early} and {resumed} of {jobs}"
     );
+}
+
+#[test]
+fn a_search_without_memory_for_a_snapshot_replays_and_has_the_same_results() {
+    let runners = [None, Some(0)].map(|memory| TrialRunner::default().with_memory(memory));
+    let [resumed, replayed] = runners.each_ref().map(|runner| {
+        let search = prepare_on(runner, OFFICE, &[], DEFAULT).unwrap();
+        Vec::from_iter(
+            (0..search.outline().single_jobs).map(|job| search.run_job(job, runner).unwrap()),
+        )
+    });
+    assert_eq!(resumed, replayed);
+    assert!(runners[0].counts().events < runners[1].counts().events);
 }
 
 #[test]

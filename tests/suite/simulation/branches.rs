@@ -154,7 +154,7 @@ fn faults_can_be_added_one_after_the_other_and_moved() {
 
     let third = second.clone() + &LATE_FAULT.replace("65min", "95min");
     assert!(check(&plan(&third), &of_second) > saved);
-    assert_eq!(check(&plan(&second.replace("65min", "100min")), &of_second), saved);
+    assert_eq!(check(&plan(&second.replace("65min", "90min")), &of_second), saved);
 }
 
 #[test]
@@ -266,6 +266,8 @@ fn a_run_ends_early_only_after_a_certain_failure_or_a_recovery() {
     assert_eq!(minutes(&format!("{knows}{EARLY_FAULT}"), recovery), (41, false));
     assert_eq!(minutes(&format!("{knows}{wipe}"), recovery), (120, true), "it never recovers");
     assert!(minutes(&format!("{EARLY_FAULT}{LATE_FAULT}"), recovery).0 > 80, "a fault is to come");
+    let no_partner = "host.other = { on = 'lan', wins = true }\n";
+    assert_eq!(minutes(&format!("{no_partner}{EARLY_FAULT}"), recovery).0, 120, "servers disagree");
 
     let failure = EarlyEnd { on_recovery_from: None, on_failure_of: Some(0) };
     assert!(matches!(minutes(&format!("{knows}{wipe}"), failure), (10..=13, true)));

@@ -54,6 +54,27 @@ fn the_map_folds_similar_hosts_knows_the_state_of_each_and_ignores_faults() {
 }
 
 #[test]
+fn late_clicks_and_tables_resume_from_a_snapshot_and_give_the_same_answers() {
+    let page = Page::new(None);
+    let mut source = source(SITES);
+    let whole_run = page.polls("run", json!({ "source": source }));
+    for (keys, minute) in [("link_down = 'wan'", 52), ("power_cut = 'wins'", 50)] {
+        source = page.fault(&source, keys, minute, Some(3));
+        let tables = json!({ "source": source, "host": "wins", "at": 58 * MINUTE, "filter": "" });
+        assert!(4 * page.polls("run", json!({ "source": source })) < whole_run);
+        assert!(10 * page.polls("tables", tables.clone()) < whole_run);
+
+        // This page has memory for a run, but not for a snapshot.
+        let memory = Some(crate::lab::plan(text(&source["text"])).memory().bytes);
+        let options = SessionOptions { memory, ..SessionOptions::default() };
+        let small = Page(Session::new(winstorm::plugins(), options));
+        assert_eq!(page.run(&source), small.run(&source));
+        assert!(2 * small.polls("tables", tables.clone()) > whole_run);
+        assert_eq!(page.ask("tables", tables.clone()), small.ask("tables", tables));
+    }
+}
+
+#[test]
 fn tables_and_histories_follow_the_time() {
     let (page, source) = (Page::new(None), source(SITES));
     let has_files = |at: u64| {

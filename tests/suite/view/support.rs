@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use winstorm_view::{Client, Session, SessionOptions};
 
@@ -29,6 +30,7 @@ pub(crate) struct Page(pub Session);
 struct Recorder {
     messages: Mutex<Vec<Value>>,
     patience: usize,
+    polls: AtomicU64,
 }
 
 impl Client for Recorder {
@@ -37,6 +39,7 @@ impl Client for Recorder {
     }
 
     fn is_gone(&self) -> bool {
+        self.polls.fetch_add(1, Ordering::Relaxed);
         self.messages.lock().unwrap().len() >= self.patience
     }
 
@@ -53,9 +56,18 @@ impl Page {
 
     /// Returns the messages for a request that is canceled after `patience` messages.
     pub(crate) fn messages(&self, kind: &str, parameters: Value, patience: usize) -> Vec<Value> {
-        let client = Recorder { messages: Mutex::default(), patience };
+        self.send(kind, parameters, patience).messages.into_inner().unwrap()
+    }
+
+    /// Returns how often a request checks for its cancellation, which a run does after each slice.
+    pub(crate) fn polls(&self, kind: &str, parameters: Value) -> u64 {
+        self.send(kind, parameters, usize::MAX).polls.into_inner()
+    }
+
+    fn send(&self, kind: &str, parameters: Value, patience: usize) -> Recorder {
+        let client = Recorder { messages: Mutex::default(), patience, polls: AtomicU64::new(0) };
         self.0.handle(json!({ kind: parameters }).to_string().as_bytes(), &client);
-        client.messages.into_inner().unwrap()
+        client
     }
 
     pub(crate) fn try_ask(&self, kind: &str, parameters: Value) -> Result<Value, String> {

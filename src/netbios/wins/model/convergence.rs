@@ -129,7 +129,7 @@ impl Convergence {
         points
     }
 
-    fn has_partners(&self) -> bool {
+    pub(super) fn has_partners(&self) -> bool {
         self.charts.len() > 1
     }
 

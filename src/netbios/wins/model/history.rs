@@ -201,7 +201,7 @@ impl History for WinsHistory {
     }
 
     fn is_recovering(&self, _: SimTime, _: &View<'_>) -> bool {
-        !self.convergence.all_agree()
+        self.convergence.has_partners() && !self.convergence.all_agree()
     }
 
     fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
