@@ -232,7 +232,7 @@ impl<'a> TrialRunner<'a> {
     }
 
     /// Like [`TrialRunner::try_each`], but ends after the first outcome for which `is_last` holds.
-    fn take_until<T: Send>(
+    pub(crate) fn take_until<T: Send>(
         &self,
         count: u64,
         work: impl Fn(u64) -> Result<T, TrialError> + Sync,

@@ -16,7 +16,6 @@ use crate::runner::TrialError;
 use crate::snapshots::Snapshots;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::StepRef;
 use winstorm_scenario::metrics::{
@@ -38,12 +37,22 @@ const SEEDS_COMPARED: usize = 8;
 /// same action.
 const SHIFT_MAX: SimDuration = SimDuration::from_mins(1);
 
+/// How well a run without a fault or step serves as a comparison, best first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum ControlRank {
+    Passes,
+    /// The run misses another expectation, which may need the very fault or step that is left out.
+    LacksFailure,
+    /// The run passes because it lacks the lookup that reveals the failure.
+    HidesFailure,
+}
+
 impl Diagnosis<'_> {
     /// Searches for a run without the failure that is as similar as possible to the failing run.
     ///
-    /// The same seed is tried first, with one fault or step removed at a time, and then with the fix
-    /// that [`Diagnosis::why`] finds. Other seeds are tried last. If no run passes, the inner
-    /// `Err` gives the number of runs tried.
+    /// The same seed is tried first, with one fault or step removed at a time, then with the fix
+    /// that [`Diagnosis::why`] finds, and then without any fault. Other seeds are tried last. If no
+    /// run passes, the inner `Err` gives the number of runs tried.
     ///
     /// # Errors
     ///
@@ -69,14 +78,22 @@ impl Diagnosis<'_> {
             return Ok(Ok(ComparisonRun::WithSettings(fix)));
         }
 
+        // Each of several faults, or of the occurrences of one, may cause the failure by itself.
+        if self.result.faults.len() > 1
+            && let Some(other) = self.best_control(vec![ComparisonRun::WithoutFaults])?
+        {
+            return Ok(Ok(other));
+        }
+
         let mut passing = Vec::new();
         let mut seeds_tried = 0;
         // Each round tries only the seeds that are needed even if all of them pass.
         while passing.len() < SEEDS_COMPARED && seeds_tried < runs {
             let count = (SEEDS_COMPARED - passing.len()).min(runs - seeds_tried);
             let first = self.result.seed.wrapping_add(1 + seeds_tried as u64);
-            let try_seed =
-                |n| self.trial(self.plan, options_of(&ComparisonRun::Seed(first.wrapping_add(n))));
+            let try_seed = |n| {
+                self.trial(self.plan, self.options_of(&ComparisonRun::Seed(first.wrapping_add(n))))
+            };
             self.runner.try_each(count as u64, try_seed, |_, other| {
                 if other.verdict_in_sweep() == Verdict::Pass {
                     passing.push((self.distance(&other), other.seed));
@@ -90,28 +107,39 @@ impl Diagnosis<'_> {
         Ok(nearest.ok_or(NoPassingRun { faults, steps, seeds: runs }))
     }
 
-    /// Returns the first of the `candidates` that passes, or else the first that lacks the failure.
-    /// Other expectations may need the very fault or step that a candidate leaves out.
+    /// Returns the first of the `candidates` with the best [`ControlRank`], if any has one.
     fn best_control(
         &self,
         mut candidates: Vec<ComparisonRun>,
     ) -> Result<Option<ComparisonRun>, TrialError> {
-        let first_without_failure = AtomicUsize::new(usize::MAX);
-        let passing = self.runner.first(candidates.len() as u64, |job| {
-            let index = job as usize;
-            let other = self.trial(self.plan, options_of(&candidates[index]))?;
-            // Leaving out the lookup that reveals a failure only hides it.
-            let only_hides = match candidates[index] {
-                ComparisonRun::WithoutStep(step, _) => self.is_lookup_step(Suspect::Step(step)),
-                _ => false,
-            };
-            if self.passes_in(&other) && !only_hides {
-                first_without_failure.fetch_min(index, Ordering::Relaxed);
-            }
-            Ok((other.verdict_in_sweep() == Verdict::Pass).then_some(index))
+        let rank_of = |job: u64| {
+            let candidate = &candidates[job as usize];
+            let other = self.trial(self.plan, self.options_of(candidate))?;
+            let passes = other.verdict_in_sweep() == Verdict::Pass;
+            Ok(match *candidate {
+                ComparisonRun::WithoutStep(step, _) if self.is_lookup_step(Suspect::Step(step)) => {
+                    passes.then_some(ControlRank::HidesFailure)
+                }
+                _ if passes => Some(ControlRank::Passes),
+                _ => self.passes_in(&other).then_some(ControlRank::LacksFailure),
+            })
+        };
+        let mut ranked = Vec::new();
+        let is_ideal = |rank: &Option<ControlRank>| *rank == Some(ControlRank::Passes);
+        self.runner.take_until(candidates.len() as u64, rank_of, is_ideal, |job, rank| {
+            ranked.extend(rank.map(|rank| (rank, job as usize)));
         })?;
-        let best = passing.unwrap_or(first_without_failure.into_inner());
-        Ok((best < candidates.len()).then(|| candidates.swap_remove(best)))
+        Ok(ranked.into_iter().min().map(|(_, index)| candidates.swap_remove(index)))
+    }
+
+    fn options_of(&self, other: &ComparisonRun) -> RunOptions<'static> {
+        match *other {
+            ComparisonRun::WithoutStep(step, _) => without(Suspect::Step(step)),
+            ComparisonRun::WithSettings(_) => RunOptions::default(),
+            ComparisonRun::Seed(seed) => RunOptions { seed: Some(seed), ..RunOptions::default() },
+            ComparisonRun::WithoutFault(occurrence) => without(Suspect::Fault(occurrence)),
+            ComparisonRun::WithoutFaults => self.without_faults(),
+        }
     }
 
     /// Measures how much the run `other` differs from the failing run. Returns the number of faults
@@ -149,9 +177,8 @@ impl Diagnosis<'_> {
         };
         let theirs = self.with_plan(&plan);
         let until = Some(SimTime::ZERO + plan.duration);
-        let their_result = self.trial(&plan, RunOptions { until, ..options_of(&other) })?;
-        let is_control =
-            matches!(other, ComparisonRun::WithoutFault(_) | ComparisonRun::WithoutStep(..));
+        let their_result = self.trial(&plan, RunOptions { until, ..self.options_of(&other) })?;
+        let is_control = !matches!(other, ComparisonRun::WithSettings(_) | ComparisonRun::Seed(_));
         let mut verdict = their_result.verdict_in_sweep();
         let mut unmet = Vec::new();
         if is_control && verdict != Verdict::Pass && self.passes_in(&their_result) {
@@ -185,7 +212,9 @@ impl Diagnosis<'_> {
                 Some(SimTime::ZERO + SimDuration::from_secs(self.result.faults[index].from as u64))
             }
             ComparisonRun::WithoutStep(step, _) => self.result.step_times[step.index()],
-            ComparisonRun::WithSettings(_) | ComparisonRun::Seed(_) => None,
+            ComparisonRun::WithoutFaults
+            | ComparisonRun::WithSettings(_)
+            | ComparisonRun::Seed(_) => None,
         };
         let mut snapshots = Snapshots::at(same_until, 0);
         let mut ours =
@@ -200,13 +229,13 @@ impl Diagnosis<'_> {
             && snapshots.times().next().is_some()
         {
             let mut options =
-                RunOptions { resumes_from: Some(&snapshots), ..options_of(other).shortened() };
+                RunOptions { resumes_from: Some(&snapshots), ..self.options_of(other).shortened() };
             options.internal.has_traced_past = true;
             if theirs.replay_with(&mut copy, until, options)?.inherited_events > 0 {
                 return Ok([ours.trace, copy]);
             }
         }
-        Ok([ours.trace, theirs.causal_trace(until, options_of(other))?])
+        Ok([ours.trace, theirs.causal_trace(until, self.options_of(other))?])
     }
 }
 
@@ -235,15 +264,6 @@ impl Tracer for BranchingTrace {
 
     fn line(&mut self, line: &TraceLine<'_>) {
         self.trace.line(line);
-    }
-}
-
-fn options_of(other: &ComparisonRun) -> RunOptions<'static> {
-    match *other {
-        ComparisonRun::WithoutStep(step, _) => without(Suspect::Step(step)),
-        ComparisonRun::WithSettings(_) => RunOptions::default(),
-        ComparisonRun::Seed(seed) => RunOptions { seed: Some(seed), ..RunOptions::default() },
-        ComparisonRun::WithoutFault(occurrence) => without(Suspect::Fault(occurrence)),
     }
 }
 

@@ -162,6 +162,11 @@ impl<'a> Diagnosis<'a> {
         self.run_plan(plan, RunOptions { early_end, ..options })
     }
 
+    /// Returns the options for a run in which all faults are disabled.
+    pub(super) fn without_faults(&self) -> RunOptions<'static> {
+        RunOptions { skipped: (0..self.result.faults.len()).collect(), ..RunOptions::default() }
+    }
+
     /// Returns the violation in the run `other` of the expectation or invariant being diagnosed.
     /// Returns `None` if `other` does not violate it.
     pub(super) fn violation_in<'r>(&self, other: &'r RunResult) -> Option<&'r Violation> {

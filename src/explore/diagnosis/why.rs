@@ -336,8 +336,7 @@ impl Diagnosis<'_> {
 
     /// Replays the run without any faults, and returns whether the same failure occurs as soon.
     fn recurs_without_faults(&self) -> Result<bool, TrialError> {
-        let skipped = (0..self.result.faults.len()).collect();
-        let trial = self.trial(self.plan, RunOptions { skipped, ..RunOptions::default() })?;
+        let trial = self.trial(self.plan, self.without_faults())?;
         Ok(self
             .violation_in(&trial)
             .is_some_and(|other| self.is_as_soon(other) && self.is_alike(other)))

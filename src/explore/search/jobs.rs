@@ -3,8 +3,8 @@
 //! [`Search::prepare`] runs the baselines, chooses points of each class, and numbers them. With `n`
 //! points, job `i < n` tries point `i` alone, and job `n + i` tries the same point with second
 //! faults. Each such run is a *trial*, and only the failures that its baseline lacks count.
-//! A trial branches off a snapshot of its baseline, and may end once the system has recovered. If it
-//! then looks like a finding, it is repeated in full, and only the repetition is judged.
+//! A trial branches off a snapshot of its baseline, and may end once the system has recovered. A
+//! finding is confirmed by a complete run from time zero.
 //!
 //! Jobs run on any thread and in any order, so the result of a job must depend on nothing but its
 //! number. Classes and findings refer to baselines by index, which `Search::baselines` and
@@ -253,7 +253,7 @@ impl Search {
             results.single_points.push(SinglePoint::between(job, (kind, &name), reference, failed));
         }
         results.tried.insert(class, 1);
-        results.merge(self.judge(job, baseline, &trial, runner)?);
+        results.merge(self.judge_and_confirm(job, baseline, trial, runner)?);
         Ok(results)
     }
 
@@ -632,8 +632,7 @@ impl Search {
     /// Runs the baseline at `index` with the faults of `points`, which are in order of time.
     /// `recorder` receives the record of the points that follow the first of them.
     ///
-    /// Without a recorder, the run may resume from a snapshot and end early. If it then looks like a
-    /// finding, it is repeated in full.
+    /// Without a recorder, the run may resume from a snapshot and end early.
     fn run_trial(
         &self,
         index: usize,
@@ -660,14 +659,9 @@ impl Search {
         let plan = Arc::new(plan);
         let healed =
             points.iter().map(|point| point.healed(outage)).fold(SimTime::ZERO, SimTime::max);
-        let execute = |options| match runner.run("", &plan, options) {
-            Err(TrialError::Stopped) => Err(SearchError::Stopped),
-            outcome => Ok(outcome.map_err(|error| error.to_string())),
-        };
 
         let mut options = with_coverage();
         options.internal.counted = counted;
-        let takes_shortcuts = recorder.is_none();
         if let Some(slot) = recorder {
             let after = Scope::After(points[0].begins() + SimDuration(1));
             options.internal.monitor =
@@ -678,15 +672,35 @@ impl Search {
             options.early_end = EarlyEnd { on_failure_of: None, on_recovery_from };
             options.resumes_from = Some(&self.snapshots[self.trunk_of(index, points)]);
         }
-        let mut trial = Trial { faults, healed, plan: plan.clone(), outcome: execute(options)? };
-        let is_complete = |result: &RunResult| result.inherited_events == 0 && !result.ends_early;
-        if takes_shortcuts
-            && !trial.outcome.as_ref().is_ok_and(is_complete)
-            && !self.survives(index, &trial)
-        {
-            trial.outcome = execute(with_coverage())?;
+        let outcome = outcome_of(&plan, options, runner)?;
+        Ok(Trial { faults, healed, plan, outcome })
+    }
+
+    /// Like [`Search::judge`], but reports a finding only if a complete run from time zero has it.
+    fn judge_and_confirm(
+        &self,
+        job: u64,
+        baseline: usize,
+        mut trial: Trial,
+        runner: &TrialRunner<'_>,
+    ) -> Result<SearchResults, SearchError> {
+        let has_ended = trial.outcome.as_ref().is_ok_and(|result| !result.ends_early);
+        if !has_ended && !self.survives(baseline, &trial) {
+            trial.outcome = outcome_of(&trial.plan, with_coverage(), runner)?;
         }
-        Ok(trial)
+        let results = self.judge(job, baseline, &trial, runner)?;
+
+        let has_resumed = trial.outcome.as_ref().is_ok_and(|result| result.inherited_events > 0);
+        if has_resumed && !results.findings.is_empty() {
+            trial.outcome = outcome_of(&trial.plan, with_coverage(), runner)?;
+            // The runs can differ if a plugin's clones share state.
+            if !trial.outcome.as_ref().is_ok_and(|result| result.digest == results.digest)
+                || self.survives(baseline, &trial)
+            {
+                return self.judge(job, baseline, &trial, runner);
+            }
+        }
+        Ok(results)
     }
 
     /// Tries `first` with second faults that lie in the lineage of the outcomes after it.
@@ -714,7 +728,7 @@ impl Search {
         for (_, second) in seconds {
             let trial = self.run_trial(baseline, &[first, second], None, runner)?;
             results.pairs_tried += 1;
-            results.merge(self.judge(job, baseline, &trial, runner)?);
+            results.merge(self.judge_and_confirm(job, baseline, trial, runner)?);
         }
         Ok(())
     }
@@ -851,6 +865,18 @@ impl Search {
 /// Returns the options that all runs of a search share.
 fn with_coverage<'a>() -> RunOptions<'a> {
     RunOptions { coverage: true, ..RunOptions::default() }
+}
+
+/// Runs a trial, and returns its [`Trial::outcome`].
+fn outcome_of(
+    plan: &Arc<Plan>,
+    options: RunOptions<'_>,
+    runner: &TrialRunner<'_>,
+) -> Result<Result<RunResult, String>, SearchError> {
+    match runner.run("", plan, options) {
+        Err(TrialError::Stopped) => Err(SearchError::Stopped),
+        outcome => Ok(outcome.map_err(|error| error.to_string())),
+    }
 }
 
 fn in_baseline(baseline: usize, classes: Vec<ChosenClass>) -> impl Iterator<Item = BaselineClass> {

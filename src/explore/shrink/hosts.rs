@@ -8,9 +8,10 @@ use super::candidate::Candidate;
 use super::layout::inline;
 use super::node::{NodeForm, ScenarioNode};
 use crate::servers::serving_hosts;
+use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::SortedSet;
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_language::expand::{expand, matches};
 use winstorm_language::grammar::Kind;
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
@@ -113,16 +114,19 @@ fn remove_definitions(scenario: &mut ScenarioNode, plan: &Plan, gone: &SortedSet
         Vec::from_iter(names.iter().filter(|name| !gone.contains(*name)).cloned())
     };
     if let Some(hosts) = scenario.get_mut(ScenarioKeys::HOST) {
+        let mut widths = Vec::new();
         hosts.children.retain_mut(|entry| {
             let before = hosts_of(entry);
             let names = left(&before);
             if let Some(addresses) = entry.get_mut(HostKeys::ADDRESS) {
                 remove_addresses(addresses, &before, gone);
             }
+            widths.extend((!names.is_empty()).then_some(before.len()));
             entry.key = template_of(&entry.key, &names, inline(entry).contains("{n}"));
             entry.unset(&[HostKeys::COUNT]);
             !names.is_empty()
         });
+        merge_equal_entries(&mut hosts.children, &widths);
         detach_mappings(hosts, plan, gone);
     }
 
@@ -156,6 +160,36 @@ fn remove_definitions(scenario: &mut ScenarioNode, plan: &Plan, gone: &SortedSet
             list.children.retain(|item| !is_removed(item));
         }
     });
+}
+
+/// Merges each override that has come to cover all the remaining hosts of its template into that
+/// template. `widths` has the number of hosts that each of the `entries` used to have.
+fn merge_equal_entries(entries: &mut Vec<ScenarioNode>, widths: &[usize]) {
+    let mut widest_of = SortedMap::new();
+    let mut merged = SortedSet::new();
+    for index in sorted_by_key(0..entries.len(), |&index| Reverse(widths[index])) {
+        let widest = *widest_of.entry(names_in(&entries[index].key)).or_insert(index);
+        if widest != index {
+            let narrower = entries[index].clone();
+            apply_override(&mut entries[widest], narrower);
+            merged.insert(index);
+        }
+    }
+    for &index in merged.iter().rev() {
+        entries.remove(index);
+    }
+}
+
+fn apply_override(table: &mut ScenarioNode, overrides: ScenarioNode) {
+    for value in overrides.children {
+        match table.get_mut(&value.key) {
+            Some(own) if own.form == NodeForm::Table && value.form == NodeForm::Table => {
+                apply_override(own, value)
+            }
+            Some(own) => *own = value,
+            None => table.children.push(value),
+        }
+    }
 }
 
 /// Makes the mappings below `node` give the address of each host in `gone` instead of its name, so

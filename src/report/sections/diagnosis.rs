@@ -184,6 +184,7 @@ fn describe_other_run(result: &RunResult, other: &ComparisonRun) -> String {
         ComparisonRun::Seed(seed) => format!("seed {seed}"),
         ComparisonRun::WithoutStep(_, step) => format!("the same seed without this step: {step}"),
         ComparisonRun::WithSettings(sets) => format!("the same seed with {}", sets.join(" and ")),
+        ComparisonRun::WithoutFaults => "the same seed without any fault".into(),
         ComparisonRun::WithoutFault(index) => {
             let fault = &result.faults[*index];
             let at = SimTime((fault.from * 1e9).round() as u64);
@@ -198,6 +199,7 @@ fn other_run_heading(other: &ComparisonRun) -> String {
         ComparisonRun::Seed(seed) => format!("seed {seed}"),
         ComparisonRun::WithoutStep(..) => "without that step".into(),
         ComparisonRun::WithSettings(_) => "with that setting".into(),
+        ComparisonRun::WithoutFaults => "without faults".into(),
         ComparisonRun::WithoutFault(_) => "without that fault".into(),
     }
 }
@@ -235,6 +237,7 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
     let mut sets: &[String] = &[];
     match &divergence.other {
         ComparisonRun::Seed(other) => seed = *other,
+        ComparisonRun::WithoutFaults => {}
         ComparisonRun::WithoutFault(place) => without_fault = Some(&result.faults[*place]),
         ComparisonRun::WithoutStep(_, description) => without_step = Some(description),
         ComparisonRun::WithSettings(overrides) => sets = overrides,
@@ -248,6 +251,7 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
         "other": {
             "seed": seed,
             "without": without_fault,
+            "without_faults": divergence.other == ComparisonRun::WithoutFaults,
             "without_step": without_step,
             "set": sets,
             "verdict": divergence.verdict,

@@ -10,6 +10,8 @@ pub enum ComparisonRun {
     /// A run of the same seed without the fault at this index in
     /// [`RunResult::faults`](super::RunResult::faults).
     WithoutFault(usize),
+    /// A run of the same seed without any fault.
+    WithoutFaults,
     /// A run of the same seed without this step, which the string describes.
     WithoutStep(StepRef, String),
     /// A run of the same seed with these further `path=value` overrides.

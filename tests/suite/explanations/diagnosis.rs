@@ -199,16 +199,27 @@ fn an_expectation_that_needs_the_fault_does_not_disqualify_the_run_without_it() 
     for needs_fault in [
         "{ reach = 'slow', lookup_time.at_least = '1s' }",
         "{ always = 'slow', metric = { name = 'lookup.failed', at_least = 1 } }",
-        "{ never = 'slow', lookup_time.at_most = '1s' }",
+        "{ never = 'slow', from = '10min', lookup_time.at_most = '1s' }",
+        // The run without the lookup passes, but only hides the failure.
+        "{ never = 'up', from = '11min', until = '14min', registered.hosts = 'client' }",
     ] {
         let expects = FINDS.replace("}]", &format!("}}, {needs_fault}]"));
-        let other = &json(&["why", "--diff"], &[OUTAGE, &expects])["other"];
+        let early = "workload.w.lookups = { hosts = 'client', names = 'printer', every = '1min', \
+                     from = '3min', until = '9min' }";
+        let other = &json(&["why", "--diff"], &[OUTAGE, &expects, early])["other"];
         assert_eq!(
             other["without"],
             json(&["why", "--diff"], &[OUTAGE, FINDS])["other"]["without"]
         );
         assert_eq!(other["unmet"].as_array().map(Vec::len), Some(1), "{other}");
     }
+}
+
+#[test]
+fn a_failure_that_each_occurrence_causes_is_compared_with_the_run_without_faults() {
+    let repeated = "fault = [{ at = '5min', every = '6min', lasts = '1min', power_cut = 'wins' }]";
+    let keeps_names = "expect = [{ always = 'names', from = '3min', registered.hosts = 'files' }]";
+    assert_eq!(json(&["why", "--diff"], &[repeated, keeps_names])["other"]["without_faults"], true);
 }
 
 #[test]

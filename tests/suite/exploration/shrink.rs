@@ -339,6 +339,25 @@ fn references_to_removed_hosts_are_no_configuration() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+fn a_template_can_shrink_to_the_hosts_of_its_override() {
+    let fixture = ShrinkFixture::with(
+        r#"
+        title = "an override"
+        duration = "20min"
+        subnet.a = "10.1.0.0/24"
+        host.wins = { on = "a", wins = true }
+        host."pc-{1..8}" = { on = "a", nbt.servers = ["wins"] }
+        host."pc-{5..7}".nbt.node_type = "P"
+        fault = [{ at = "10min", power_cut = "wins" }]
+        expect = [{ always = "names", registered.hosts = "pc-6", from = "5min" }]
+        "#,
+    );
+    fixture.run_command(0, "--budget 1h --out small.toml");
+    assert_eq!(fixture.plan("small.toml").host_count(), 2);
+}
+
+#[test]
 fn a_killed_search_leaves_its_best_result() {
     let fixture = ShrinkFixture::with(&format!("{OFFICE}{FAULTS}"));
     let arguments = ["shrink", "big.toml", "--seed=3", "--budget=1h", "--out=small.toml"];
