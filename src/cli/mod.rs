@@ -202,7 +202,11 @@ fn add_permission(command: clap::Command) -> clap::Command {
     let option = Arg::new(ALLOW_PROGRAMS).long(ALLOW_PROGRAMS).action(ArgAction::SetTrue).help(
         "Let the scenario run external programs, such as Samba. They can read and change all your files",
     );
-    if RUNNING_COMMANDS.contains(&command.get_name()) { command.arg(option) } else { command }
+    if RUNNING_COMMANDS.contains(&command.get_name()) {
+        command.arg(option.help_heading(None))
+    } else {
+        command
+    }
 }
 
 /// Returns the name under which the program was started, without its folder and `.exe`.

@@ -18,7 +18,7 @@ pub(crate) struct JobsOption {
 }
 
 impl JobsOption {
-    /// One run at a time.
+    /// The value for one run at a time.
     pub(crate) const ONE: JobsOption = JobsOption { jobs: Some(1) };
 
     /// Returns the number of threads for runs of `plan`. Prints an error and fails if the runs
@@ -31,8 +31,8 @@ impl JobsOption {
 /// Calls `work` with a runner for trials of about the size of `plan`. The runner stops at a signal,
 /// and shows its progress on a terminal.
 ///
-/// Fails if the runs do not fit in memory or if `work` fails. The reason is printed, unless it is
-/// a signal. Results must be written outside of `work`; see [`Signals::interruptible`].
+/// Fails if the runs do not fit in memory or if `work` fails. The reason is printed.
+/// Results must be written outside of `work`; see [`Signals::interruptible`].
 pub(crate) fn with_runner<T, E: Display>(
     signals: &Signals,
     plan: &Plan,
@@ -41,11 +41,17 @@ pub(crate) fn with_runner<T, E: Display>(
 ) -> Result<T, Exit> {
     let threads = jobs.threads(plan)?;
     let stopped = || signals.received().is_some();
-    let bar = progress_bar(u64::MAX, "{spinner} {pos} runs, {elapsed}");
+    let bar = progress_bar(u64::MAX, "{spinner} {elapsed}, runs so far: {human_pos}");
     let progress = |counts: TrialCounts| bar.set_position(counts.runs);
     let runner =
         TrialRunner::new(threads, &stopped).with_progress(&progress).with_memory(available()?);
     let outcome = signals.interruptible(|| work(&runner));
     bar.finish_and_clear();
-    outcome.map_err(|error| signals.received().unwrap_or_else(|| report_fatal(error)))
+    outcome.map_err(|error| match signals.received() {
+        Some(exit) => {
+            noteln!("interrupted before there was an answer");
+            exit
+        }
+        None => report_fatal(error),
+    })
 }

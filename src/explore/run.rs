@@ -7,7 +7,7 @@
 use crate::execution::driver::Driver;
 use crate::execution::early_end::EarlyEnd;
 use crate::execution::event_loop::{Ending, EventLoop, Inspectors};
-use crate::execution::schedule::{Course, WaitingEntry};
+use crate::execution::schedule::{Course, Schedule, WaitingEntry};
 use crate::execution::simulation::{RunState, Simulation};
 use crate::execution::world_builder::RunError;
 use crate::recording::name_history::NameHistory;
@@ -173,7 +173,7 @@ pub fn run_keeping_world(
     } else {
         let may_still_fire = ends_early && !schedule.waiting.is_empty();
         let unfired = (!may_still_fire).then(|| triggers.warnings(plan, seed, &schedule.waiting));
-        evaluate(plan, at, &world, driver, observers, unfired)
+        evaluate(plan, at, &world, driver, observers, &schedule, unfired)
     };
     let actors = (0..).zip(Arc::unwrap_or_clone(actor_names));
     let host_digests = actors
@@ -289,6 +289,7 @@ fn evaluate(
     world: &World,
     mut driver: Driver,
     mut observers: RunObservers,
+    schedule: &Schedule,
     unfired: Option<Vec<String>>,
 ) -> RunResult {
     observers.probes.sample(end, world);
@@ -320,6 +321,7 @@ fn evaluate(
     {
         metrics.push(faults::UNFIRED.count(&[], unfired.len() as f64));
     }
+    let may_still_fire = unfired.is_none();
     let unfired = unfired.unwrap_or_default();
     warnings.extend_from_slice(&unfired);
     let assumptions = assumptions(plan);
@@ -331,6 +333,9 @@ fn evaluate(
     let mut expectations = observers.with_evaluator(world, |evaluator, view| {
         evaluator.verdicts(end, &metrics, &metric_caveats, &assumptions, view)
     });
+    if may_still_fire {
+        observers.evaluator.withdraw_provisional(&mut expectations, schedule);
+    }
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
     for violation in expectations.iter_mut().filter_map(|result| result.violation.as_mut()) {

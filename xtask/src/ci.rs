@@ -354,7 +354,8 @@ fn sweeps(sh: &Shell) -> Result<()> {
 }
 
 fn random_scenarios(sh: &Shell) -> Result<()> {
-    let test = cmd!(sh, "cargo test --release --test suite random_scenarios::");
+    let test =
+        cmd!(sh, "cargo test --release --test suite -- random_scenarios:: branches_of_random");
     Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "500").run()?)
 }
 

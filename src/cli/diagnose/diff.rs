@@ -12,6 +12,7 @@ use winstorm_scenario::metrics::{ComparisonRun, NoPassingRun};
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Options of --diff")]
+#[group(multiple = true, conflicts_with_all = ["onset", "metric"])]
 pub(crate) struct DiffArguments {
     /// Compare with the run of this seed, instead of searching for the closest passing run.
     #[arg(long, value_name = "M", requires = "diff")]

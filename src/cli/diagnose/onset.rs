@@ -11,6 +11,8 @@ use winstorm_report::{when_files, when_json, when_text};
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Options of --onset")]
+// Clap excuses a missing `--onset` if another question is given.
+#[group(multiple = true, conflicts_with_all = ["diff", "metric"])]
 pub(crate) struct OnsetArguments {
     /// The number of evenly spaced branch times before the failure. Up to ten more are added to
     /// narrow down the result.

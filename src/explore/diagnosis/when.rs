@@ -39,13 +39,24 @@ impl Diagnosis<'_> {
     /// # Errors
     ///
     /// Returns a [`TrialError`] if a replay is interrupted, cannot be built, or panics.
-    pub fn when(&self, options: OnsetOptions) -> Result<Likelihood, TrialError> {
+    pub fn when(&self, mut options: OnsetOptions) -> Result<Likelihood, TrialError> {
+        // A failure that needs no fault can occur at any time, however calm the system seems.
+        if !options.runs_to_end {
+            options.runs_to_end = !self.passes_in(&*self.trial(self.plan, self.without_faults())?);
+        }
         let OnsetOptions { moments, tries, .. } = options;
         let failure = self.failure.clone();
-        let mut curve =
-            Likelihood { failure, tries, ended_early: 0, points: Vec::new(), reasons: Vec::new() };
+        let mut curve = Likelihood {
+            failure,
+            tries,
+            runs: 0,
+            ended_early: 0,
+            points: Vec::new(),
+            reasons: Vec::new(),
+        };
         let add = |curve: &mut Likelihood, at: SimTime| -> Result<u32, TrialError> {
             let failed = self.count_failures(at, options, &mut curve.ended_early)?;
+            curve.runs += u64::from(tries);
             if let Err(place) = curve.points.binary_search_by_key(&at, |point| point.0) {
                 curve.points.insert(place, (at, failed));
             }

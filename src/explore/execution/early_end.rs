@@ -9,8 +9,8 @@ use winstorm_scenario::{ConditionEvaluation, Plan};
 /// as much. Browse lists, the slowest state, need most of it.
 const RECOVERY_TIME: SimDuration = SimDuration::from_hours(1);
 
-/// After the scenario's own last fault or step, a run goes on for at least this fraction of the
-/// recovery time. From then on, the histories and the expectations tell whether it is at rest.
+/// After the scenario's own last fault or step, and after a bad lookup, a run goes on for at least
+/// this fraction of the recovery time. Then the histories and expectations tell whether it is at rest.
 const SETTLING_SHARE: u64 = 5;
 
 /// The conditions under which a run may end before the scenario does. By default there are none.
@@ -64,9 +64,10 @@ impl EarlyEnd {
 
         let Some(disturbed_until) = self.on_recovery_from else { return false };
         // Damage often shows only when the scenario's own faults and steps put it to the test.
-        let last_change = schedule.last_change.max(driver.agenda.last_start);
+        let last_change = schedule.disturbed_until.max(driver.agenda.last_start);
+        let quiet_since = last_change.max(observers.evaluator.last_bad_lookup);
         now >= disturbed_until + recovery_time(view.plan)
-            && now >= last_change + SimDuration(recovery_time(view.plan).0 / SETTLING_SHARE)
+            && now >= quiet_since + SimDuration(recovery_time(view.plan).0 / SETTLING_SHARE)
             && !view.histories.iter().any(|history| history.is_recovering(now, view))
             && observers.evaluator.is_at_rest(now, view)
     }

@@ -58,8 +58,8 @@ pub(crate) struct Schedule {
     pub waiting: Vec<WaitingEntry>,
     /// The hosts that each waiting fault is going to hit.
     pub waiting_targets: Vec<Vec<HostId>>,
-    /// The last time within the run at which a fault begins or ends, or a step occurs.
-    pub last_change: SimTime,
+    /// The last time within the run at which a fault is active or a step occurs.
+    pub disturbed_until: SimTime,
 }
 
 impl Course {
@@ -135,10 +135,15 @@ impl Schedule {
             schedule.step_times.push(time);
         }
 
-        let of_faults = schedule.occurrences.iter().flat_map(|one| [Some(one.from), one.until]);
-        let changes = of_faults.chain(schedule.step_times.iter().copied()).flatten();
         let end = SimTime::ZERO + plan.duration;
-        schedule.last_change = changes.filter(|&time| time < end).fold(SimTime::ZERO, SimTime::max);
+        for occurrence in schedule.occurrences.iter().filter(|occurrence| occurrence.from < end) {
+            let until =
+                plan.faults[occurrence.fault.index()].end_of(occurrence.from, occurrence.until);
+            schedule.disturbed_until = schedule.disturbed_until.max(until.min(end));
+        }
+        for &time in schedule.step_times.iter().flatten().filter(|&&time| time < end) {
+            schedule.disturbed_until = schedule.disturbed_until.max(time);
+        }
         schedule
     }
 

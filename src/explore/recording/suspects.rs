@@ -249,8 +249,7 @@ impl Suspects {
 
 /// Returns the end of `occurrence`, or `SimTime::MAX` if it never ends.
 pub(crate) fn end_of(occurrence: &Occurrence, plan: &Plan) -> SimTime {
-    let is_instantaneous = plan.faults[occurrence.fault.index()].what.is_instantaneous;
-    occurrence.until.unwrap_or(if is_instantaneous { occurrence.from } else { SimTime::MAX })
+    plan.faults[occurrence.fault.index()].end_of(occurrence.from, occurrence.until)
 }
 
 fn seconds(at: SimTime) -> u32 {

@@ -149,6 +149,7 @@ impl Timeline {
             had_no_effect: why_no_effect.is_some(),
             acts_on_network: o.acts_on_network(),
             effective_from: o.effective_from,
+            begins_with_message: fault.what.trigger.is_some(),
             ..FaultSpan::default()
         }
     }

@@ -851,8 +851,12 @@ impl Search {
         results.impact_runs = u64::from(!failures.is_empty());
         for NewFailure { index, .. } in failures {
             let failure = &result.expectations[index];
-            let reproduction =
-                trial.reproduction(job, baseline, failure.title(), &failure.describe());
+            let mut detail = failure.describe();
+            if result.ends_early {
+                let end = SimTime::ZERO + result.sim_time;
+                detail += &format!("; as of {end:#}, when the run was ended early");
+            }
+            let reproduction = trial.reproduction(job, baseline, failure.title(), &detail);
             results.impact.insert(
                 titles_of(result).swap_remove(index),
                 Reproduction { excused: trial.other_failures(index), ..reproduction },

@@ -2,7 +2,7 @@
 //!
 //! A host that lists a server behaves differently without that server, so removing such a reference
 //! changes a configuration. A value that is kept *for* a host, such as its reserved address, and a
-//! reference to a host that serves nobody, affect only the removed host.
+//! reference to a host that is not a server, affect only the removed host.
 
 use super::candidate::Candidate;
 use super::layout::inline;

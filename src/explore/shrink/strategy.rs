@@ -367,7 +367,9 @@ fn warnings(
 ) -> Vec<String> {
     let mut warnings = Vec::new();
     if is_cut_short {
-        warnings.push("the budget ran out; a larger --budget may give a smaller scenario".into());
+        warnings.push(
+            "shrinking was cut short; more time (--budget) may give a smaller scenario".into(),
+        );
     }
     if best.fingerprint != first.fingerprint {
         let original = &first.fingerprint;

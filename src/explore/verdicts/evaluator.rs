@@ -24,7 +24,8 @@ use crate::execution::schedule::{Moments, Schedule};
 use crate::recording::subscribers::Subscribers;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
-use winstorm_scenario::metrics::{ExpectationResult, Metric};
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict};
 use winstorm_scenario::{
     Assumption, CompletedLookup, ConditionEvaluation, Confirmation, ExpectKind, Moment, Plan,
     StepRef, View,
@@ -51,6 +52,9 @@ pub(crate) struct Evaluator {
     /// Each time is the start or the deadline of an interval in which the expectation applies. An
     /// expectation can fail at such a time even if no event occurs.
     observations: SortedSet<(SimTime, usize)>,
+    /// The last time at which a client that an expectation watches has missed an existing name, or
+    /// has got a false address. A share of lookups can stay within its limit long after that begins.
+    pub(crate) last_bad_lookup: SimTime,
 }
 
 impl Evaluator {
@@ -169,6 +173,7 @@ impl Evaluator {
             on_lookups,
             awaiting: Vec::new(),
             observations,
+            last_bad_lookup: SimTime::ZERO,
         }
     }
 
@@ -192,7 +197,16 @@ impl Evaluator {
     /// Records a completed lookup.
     pub(crate) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
         let client = HostId(ended.lookup.client);
-        self.on_lookups.for_each(client, |index| self.expectations[index].looked_up(ended));
+        let is_bad = matches!(
+            ended.lookup.answer,
+            LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong
+        );
+        self.on_lookups.for_each(client, |index| {
+            self.expectations[index].looked_up(ended);
+            if is_bad {
+                self.last_bad_lookup = ended.lookup.ended;
+            }
+        });
     }
 
     /// Records a lookup that is overdue at the end of the run, described as if it had just failed.
@@ -284,6 +298,23 @@ impl Evaluator {
     pub(crate) fn begin(&mut self, view: &View<'_>) {
         for expectation in &mut self.expectations {
             expectation.begin(view);
+        }
+    }
+
+    /// Makes those `results` of an unfinished run inconclusive that depend on a waiting trigger.
+    pub(crate) fn withdraw_provisional(
+        &self,
+        results: &mut [ExpectationResult],
+        schedule: &Schedule,
+    ) {
+        let moments = Moments::new(&self.plan, schedule);
+        for (expectation, result) in self.of_plan().iter().zip(results) {
+            if expectation.is_provisional(result.verdict, &moments) {
+                result.verdict = Verdict::Inconclusive;
+                result.detail =
+                    "the run ended while the checked period still depended on a trigger".into();
+                result.violation = None;
+            }
         }
     }
 

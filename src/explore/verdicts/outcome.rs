@@ -11,12 +11,14 @@ use super::tallies::{
     failed_interval,
 };
 use super::tracking::{Aggregate, Evidence, Tracking};
+use crate::execution::schedule::Moments;
 use crate::recording::formatting::describe_lookup;
 use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::{
-    CompletedLookup, FailedLookup, MetricCondition, Offenders, Plan, View, hosts_by_name,
+    CompletedLookup, ExpectKind, FailedLookup, MetricCondition, Offenders, Plan, View,
+    hosts_by_name,
 };
 use winstorm_sim::HostId;
 
@@ -66,6 +68,23 @@ impl Expectation {
             caveats: Vec::new(),
             violation,
         }
+    }
+
+    /// Returns whether a trigger that fires later can overturn `verdict`, by moving the checked period.
+    pub(super) fn is_provisional(&self, verdict: Verdict, moments: &Moments<'_>) -> bool {
+        let (period, needs_whole_period) = match &self.plan.kind {
+            ExpectKind::Goal { after, .. } => return moments.is_provisional(*after),
+            ExpectKind::Always(period) | ExpectKind::Never(period) => {
+                (period, verdict == Verdict::Pass)
+            }
+            ExpectKind::Reach(period) | ExpectKind::ReachInSomeRun(period) => {
+                (period, verdict == Verdict::Fail)
+            }
+        };
+        // A share or a total depends on the whole period, whatever the verdict is.
+        let is_aggregate = matches!(self.evidence(), Evidence::Aggregate(_));
+        moments.is_provisional(period.from)
+            || moments.is_provisional(period.until) && (needs_whole_period || is_aggregate)
     }
 
     /// Returns whether the expectation has failed in `run`, and would fail however the run went on.

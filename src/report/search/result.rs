@@ -242,7 +242,7 @@ impl SearchReport {
 
     /// Returns the limits of the search, each as a sentence.
     pub fn notes(&self) -> Vec<String> {
-        let early = early_end_note(self.results.ended_early);
+        let early = early_end_note(self.results.ended_early, self.results.runs);
         early.into_iter().chain(self.outline.notes.iter().cloned()).collect()
     }
 

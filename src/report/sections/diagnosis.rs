@@ -15,7 +15,7 @@ use crate::format::{metric_label_in, title_of};
 use crate::style::{Paint, Style};
 use serde_json::{Value, json};
 use winstorm_base::SimTime;
-use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::text::columns;
 use winstorm_scenario::metrics::{
     ComparisonRun, ExpectationResult, Explanation, Likelihood, Metric, Reason, RunDivergence,
@@ -261,13 +261,14 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
     })
 }
 
-/// Returns the caveat of a result in which `runs` were ended after the recovery, if any were.
-pub(crate) fn early_end_note(runs: u64) -> Option<String> {
-    (runs > 0).then(|| {
+/// Returns the caveat of a result in which some of `all` runs have `ended` after the recovery.
+pub(crate) fn early_end_note(ended: u64, all: u64) -> Option<String> {
+    (ended > 0).then(|| {
         format!(
-            "{} ended early, once the system had recovered. This heuristic can miss damage that \
-             shows only later; `--run-to-end` disables it.",
-            pluralize(runs, "run")
+            "{} of {} ended early, once the system had recovered. This heuristic can miss a later \
+             failure; --run-to-end disables it.",
+            grouped(ended),
+            pluralize(all, "run")
         )
     })
 }
@@ -305,7 +306,12 @@ pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String
         out.gap();
         out.paragraph(format!("inevitable after {at}"));
     }
-    if let Some(note) = early_end_note(curve.ended_early) {
+    // The standard deviation of the difference between two counts is at most 0.7 sqrt(tries).
+    if after.saturating_sub(before) <= tries.isqrt() {
+        out.gap();
+        out.paragraph("So small an increase may be noise; use more --tries to confirm it.");
+    }
+    if let Some(note) = early_end_note(curve.ended_early, curve.runs) {
         out.gap();
         out.paragraph(note);
     }

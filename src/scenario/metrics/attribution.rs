@@ -151,7 +151,8 @@ fn initial_causes(at: f64, suspects: &[usize], faults: &[FaultSpan], steps: &[f6
         Vec::from_iter(suspects.iter().copied().filter(|&index| faults[index].from >= time))
     };
     let simultaneous = began_since(at);
-    if !simultaneous.is_empty() {
+    // A fault that waits for a message begins with it, so the coincidence is no evidence.
+    if simultaneous.iter().any(|&index| !faults[index].begins_with_message) {
         return simultaneous;
     }
     let step = steps[..steps.partition_point(|&step| step <= at)].last();

@@ -59,6 +59,8 @@ pub struct Likelihood {
     pub failure: ExpectationResult,
     /// The number of times that the run was continued from each of the times in `points`.
     pub tries: u32,
+    /// The number of continued runs in all.
+    pub runs: u64,
     /// The number of runs that count as passing because they had recovered before their end.
     pub ended_early: u64,
     /// The times from which the run was continued, in chronological order. Each time is paired with

@@ -191,6 +191,9 @@ pub struct FaultSpan {
     /// The time at which the fault first kept a host from booting, if it had no effect until then.
     #[serde(skip)]
     pub effective_from: Option<winstorm_base::SimTime>,
+    /// Whether the fault waited for the first message on which it acts.
+    #[serde(skip)]
+    pub begins_with_message: bool,
     /// Whether another fault may have caused some of the damage that is charged to this one.
     #[serde(skip)]
     pub is_shared: bool,

@@ -72,6 +72,12 @@ impl FaultPlan {
         hit.undo = (self.what.begin)(hit, context);
     }
 
+    /// Returns the end of an occurrence that begins at `from` and is healed at `until`, or
+    /// `SimTime::MAX` if it never ends.
+    pub fn end_of(&self, from: SimTime, until: Option<SimTime>) -> SimTime {
+        until.unwrap_or(if self.what.is_instantaneous { from } else { SimTime::MAX })
+    }
+
     /// Returns the duration given in the scenario, or else the fault's default. Returns `None` if
     /// the fault is permanent or instantaneous.
     pub fn length(&self) -> Option<DurationRange> {

@@ -95,7 +95,7 @@ fn install_programs(plan: &mut Plan, notebook: &Notebook) {
     }
 }
 
-fn install(plan: &mut Plan, host: &str, service: impl Service + Clone + Send + Sync) {
+fn install(plan: &mut Plan, host: &str, service: impl Service + Clone + Sync) {
     let target = plan.host(host).expect("the scenario has the host");
     install_from(plan, host, target, service);
 }
@@ -105,7 +105,7 @@ fn install_from(
     plan: &mut Plan,
     carrier: &str,
     target: HostId,
-    service: impl Service + Clone + Send + Sync,
+    service: impl Service + Clone + Sync,
 ) {
     let what = InstalledService::new("part of the check".into(), move |_, _, world, _| {
         world.add_service(target, Box::new(service.clone()));

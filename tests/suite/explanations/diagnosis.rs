@@ -195,6 +195,32 @@ fn onset_says_that_it_ended_runs_early_and_has_the_same_answer_without() {
 }
 
 #[test]
+fn onset_ends_no_run_early_if_the_failure_needs_no_fault() {
+    let text = OFFICE.replace("wins = true", "wins = true, boot = '0s..14min'") + FINDS;
+    let command = [
+        "why",
+        "--onset",
+        "--seed",
+        &failing_seed(&text),
+        "--moments=2",
+        "--tries=20",
+        "--set=duration=4h",
+        "--set=host.wins.boot=0s..14min",
+    ];
+    let curve = json(&command, &[FINDS]);
+    assert!(curve["points"][0]["failed"] != 20 && curve["ended_early"] == 0, "{curve}");
+}
+
+#[test]
+fn the_options_of_one_question_are_refused_with_another() {
+    for options in
+        [["--diff", "--run-to-end"], ["--onset", "--with=2"], ["--metric=lookup.time", "--tries=3"]]
+    {
+        ask(2, &[&["why"], &options[..]].concat(), &[OUTAGE, FINDS]);
+    }
+}
+
+#[test]
 fn an_expectation_that_needs_the_fault_does_not_disqualify_the_run_without_it() {
     for needs_fault in [
         "{ reach = 'slow', lookup_time.at_least = '1s' }",

@@ -302,25 +302,25 @@ fn another_finding_of_the_same_expectation_does_not_count() {
     assert!(found.contains("the value on"), "expected a wrong value, not a stopped node: {found}");
 }
 
-/// A site that refers to its desks in every way. No setting corrects its failure, so the remaining
+/// A site that refers to its clients in every way. No setting corrects its failure, so the remaining
 /// hosts must keep their configurations.
 const SITE: &str = r#"
 title = "a site"
 duration = "6min"
 subnet = { a = "10.1.0.0/24", annex = "10.2.0.0/24" }
 router.core = { on = ["a", "annex"] }
-host."desk-{1..70}" = { on = "a", dhcp = true, user = { desk-2 = "ann", desk-60 = "bob" } }
+host."pc-{1..70}" = { on = "a", dhcp = true, user = { pc-2 = "ann", pc-60 = "bob" } }
 host."printer-{1..3}" = { on = "a", address = ["10.1.0.20", "10.1.0.30..10.1.0.31"] }
-workload.w.lookups = { hosts = "desk-60", names = ["PRINTER-3#20", "DESK-4#20"], every = "20s", from = "4min", distribution = "fixed", in_turn = true }
+workload.w.lookups = { hosts = "pc-60", names = ["PRINTER-3#20", "PC-4#20"], every = "20s", from = "4min", distribution = "fixed", in_turn = true }
 fault = [{ at = "3min", power_cut = "printer-3" }]
-expect = [{ always = "found", hosts_resolve = { hosts = "desk-60", name = "printer-3" } }]
+expect = [{ always = "found", hosts_resolve = { hosts = "pc-60", name = "printer-3" } }]
 [host.server]
 on = "a"
 profile = "w2k3"
-nbt.lmhosts = ["10.1.0.102 DESK-3 #PRE", "10.1.0.31 PRINTER-3"]
-wins.statics = [{ name = "DESK-5", addresses = ["10.1.0.104"] }, { name = "PRINTER-1", addresses = ["printer-1"] }]
-dns_server.zones = [{ name = "site.example", records = { desk-7 = "10.1.0.106", server = "10.1.0.2" } }]
-dhcp_server.scopes = [{ subnet = "a", range = "10.1.0.100..10.1.0.200", reserve."desk-{1..70}" = ["10.1.0.100..10.1.0.169"] }]
+nbt.lmhosts = ["10.1.0.102 PC-3 #PRE", "10.1.0.31 PRINTER-3"]
+wins.statics = [{ name = "PC-5", addresses = ["10.1.0.104"] }, { name = "PRINTER-1", addresses = ["printer-1"] }]
+dns_server.zones = [{ name = "site.example", records = { pc-7 = "10.1.0.106", server = "10.1.0.2" } }]
+dhcp_server.scopes = [{ subnet = "a", range = "10.1.0.100..10.1.0.200", reserve."pc-{1..70}" = ["10.1.0.100..10.1.0.169"] }]
 "#;
 
 #[test]
@@ -332,8 +332,8 @@ fn references_to_removed_hosts_are_no_configuration() {
     assert_contains(&fixture.read("tried.txt"), &["changes a configuration"]);
     let text = fixture.read("small.toml");
     assert_eq!(fixture.plan("small.toml").host_count(), 3, "{text}");
-    assert_contains(&text, &["desk-60 = [\"10.1.0.159\"]", "bob", "10.1.0.31 PRINTER-3"]);
-    for removed in ["\"ann\"", "DESK-3", "DESK-4", "DESK-5", "desk-7", "PRINTER-1", "annex"] {
+    assert_contains(&text, &["pc-60 = [\"10.1.0.159\"]", "bob", "10.1.0.31 PRINTER-3"]);
+    for removed in ["\"ann\"", "PC-3", "PC-4", "PC-5", "pc-7", "PRINTER-1", "annex"] {
         assert!(!text.contains(removed), "{removed} in {text}");
     }
 }

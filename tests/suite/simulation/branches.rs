@@ -266,6 +266,10 @@ fn a_run_ends_early_only_after_a_certain_failure_or_a_recovery() {
     assert_eq!(minutes(&format!("{knows}{EARLY_FAULT}"), recovery), (41, false));
     assert_eq!(minutes(&format!("{knows}{wipe}"), recovery), (120, true), "it never recovers");
     assert!(minutes(&format!("{EARLY_FAULT}{LATE_FAULT}"), recovery).0 > 80, "a fault is to come");
+    let permanent = "[[fault]]\nat = '5min'\nloss = { on = 'pc-1', odds = '1%' }\n";
+    assert_eq!(minutes(permanent, recovery).0, 120, "a fault is still active");
+    let share = "[[expect]]\nalways = 'found'\nlookup_success.at_least = '1%'\n";
+    assert_eq!(minutes(&format!("{share}{wipe}"), recovery).0, 120, "lookups still fail");
     let no_partner = "host.other = { on = 'lan', wins = true }\n";
     assert_eq!(minutes(&format!("{no_partner}{EARLY_FAULT}"), recovery).0, 120, "servers disagree");
 

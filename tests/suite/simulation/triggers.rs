@@ -318,6 +318,43 @@ fn expectations_treat_a_triggered_fault_like_one_at_a_fixed_time() {
 }
 
 #[test]
+fn an_unfinished_run_has_no_verdict_that_a_waiting_trigger_can_overturn() {
+    let entries = r#"
+        fault = [
+            { at = "3min", lasts = "1min", pause = "wins" },
+            { at = "30min", when.message = {}, lasts = "1min", pause = "wins" },
+        ]
+        expect = [
+            { goal = "a", after = "heal", within = "4min", registered.hosts = "client-1" },
+            { never = "b", from = "heal", registered.hosts = "client-1" },
+            { always = "c", until = "heal", one_holder = true },
+            { never = "d", until = "heal", registered.hosts = "client-1" },
+        ]"#;
+    let options = RunOptions { until: Some(crate::lab::time_at("20min")), ..RunOptions::default() };
+    let result = crate::lab::run_plan(&plan(&format!("{BUSY}{entries}")), options);
+    let verdicts = Vec::from_iter(result.expectations.iter().map(|outcome| outcome.verdict));
+    assert_eq!(verdicts[..3], [Verdict::Inconclusive; 3]);
+    assert_eq!(verdicts[3], Verdict::Fail, "a longer period cannot undo this");
+}
+
+#[test]
+fn a_fault_on_the_first_unanswered_query_does_not_take_the_blame_for_the_failover() {
+    let result = run(r#"
+        title = "a failover"
+        duration = "10min"
+        subnet.lan = "10.1.0.0/24"
+        host.wins-a = { on = "lan", wins.partners = ["wins-b"] }
+        host.wins-b = { on = "lan", wins.partners = ["wins-a"] }
+        host.client = { on = "lan", boot = "1min", nbt.servers = ["wins-a", "wins-b"] }
+        step = [{ at = "6min", lookup = { on = "client", name = "wins-b" } }]
+        fault = [
+            { label = "cut", at = "5min", power_cut = "wins-a" },
+            { at = "5min", duplicate_message = { kind = "query", nth = 1 } },
+        ]"#);
+    assert!(figure(&result, "fault.cut.failover_time") > 4.0);
+}
+
+#[test]
 fn invalid_triggers_get_pointed_errors() {
     for (entry, message) in [
         ("when.message.kind = 'regstration'\ncrash = 'wins'", "did you mean `registration`"),

@@ -480,7 +480,7 @@ impl Service for NetbiosNameService {
             keys: self.keys.clone(),
             lease: self.lease.clone(),
             carried: self.carried.clone(),
-            switch: self.switch.clone(),
+            switch: self.switch,
             own: self.own.clone(),
             extra_addresses: self.extra_addresses.clone(),
             wins,
