@@ -17,6 +17,8 @@ from pathlib import Path
 
 WINSTORM = os.environ["WINSTORM"]
 BUGS = tomllib.loads(Path("tests/injected_bugs.toml").read_text())
+# The shortest generated run of each swarm, in seconds. A cluster has far more events, and recovers sooner.
+SECONDS = {"addresses": 5400, "browsers": 5400, "cluster": 240, "names": 3600}
 
 
 def inline(value):
@@ -45,11 +47,12 @@ def generated(first_seed):
             bug = "nothing"
         entries = tomllib.loads(Path(path).read_text())["fault"]
         kinds = [fault for entry in entries for fault in entry.get("each_of", [entry])]
+        seconds = SECONDS[Path(path).stem]
         faults = []
         for kind in draw.sample(kinds, draw.randrange(3)):
             timeless = {key: value for key, value in kind.items() if key not in ("every", "between", "until", "family")}
-            faults.append(timeless | {"at": f"{draw.randrange(60, 2400)}s"})
-        duration = f"{draw.randrange(90, 240)}min"
+            faults.append(timeless | {"at": f"{draw.randrange(60, seconds // 2)}s"})
+        duration = f"{draw.randrange(seconds, seconds * 3 // 2)}s"
         settings = [f"vary.bug={bug}", "swarm=", "expect=", f"fault={inline(faults)}", f"duration={duration}"]
         yield f"seed {seed}: {Path(path).stem}, {bug}", [path, f"--seed={seed}", *(f"--set={one}" for one in settings)]
 
