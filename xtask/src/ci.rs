@@ -56,6 +56,7 @@ const SLOW_TESTS: &[&str] = &[
     "each_protocol_survives_a_search",
     "errors_are_reported_at_their_fields",
     "every_injected_bug_is_found_without_a_slow_disk",
+    "every_shipped_scenario_can_be_forked_from_a_snapshot",
     "generated_conformance_table_is_current",
     // The step `scenarios` compares the digests too, and `cargo test` runs the short scenarios.
     "generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold",
