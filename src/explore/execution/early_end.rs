@@ -65,7 +65,10 @@ impl EarlyEnd {
         let Some(disturbed_until) = self.on_recovery_from else { return false };
         // Damage often shows only when the scenario's own faults and steps put it to the test.
         let last_change = schedule.disturbed_until.max(driver.agenda.last_start);
-        let quiet_since = last_change.max(observers.evaluator.last_bad_lookup);
+        // The longer bad lookups have outlasted their cause, the less a gap between them proves.
+        let last_bad = observers.evaluator.last_bad_lookup;
+        let outlasted = last_bad.since(last_change.max(disturbed_until).min(last_bad));
+        let quiet_since = last_change.max(last_bad + outlasted);
         now >= disturbed_until + recovery_time(view.plan)
             && now >= quiet_since + SimDuration(recovery_time(view.plan).0 / SETTLING_SHARE)
             && !view.histories.iter().any(|history| history.is_recovering(now, view))

@@ -270,6 +270,9 @@ fn a_run_ends_early_only_after_a_certain_failure_or_a_recovery() {
     assert_eq!(minutes(permanent, recovery).0, 120, "a fault is still active");
     let share = "[[expect]]\nalways = 'found'\nlookup_success.at_least = '1%'\n";
     assert_eq!(minutes(&format!("{share}{wipe}"), recovery).0, 120, "lookups still fail");
+    let rare = OFFICE.replace("every = \"1min\"", "every = '12min'") + share + wipe;
+    let options = RunOptions { early_end: recovery, ..RunOptions::default() };
+    assert!(!run_plan(&plan(&rare), options).ends_early, "a gap between failures is no recovery");
     let no_partner = "host.other = { on = 'lan', wins = true }\n";
     assert_eq!(minutes(&format!("{no_partner}{EARLY_FAULT}"), recovery).0, 120, "servers disagree");
 
