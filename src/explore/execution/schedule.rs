@@ -5,6 +5,7 @@
 
 use super::swarm::thin_out;
 use super::triggers::due_time;
+use std::sync::Arc;
 use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::{
     AwaitedEvent, EntryRef, FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan,
@@ -43,7 +44,7 @@ pub(crate) struct PlannedOccurrence {
     pub fault: FaultRef,
     pub from: SimTime,
     pub until: Option<SimTime>,
-    pub hosts: Vec<HostId>,
+    pub hosts: Arc<[HostId]>,
     hits_one_message: bool,
 }
 
@@ -57,7 +58,7 @@ pub(crate) struct Schedule {
     pub step_times: Vec<Option<SimTime>>,
     pub waiting: Vec<WaitingEntry>,
     /// The hosts that each waiting fault is going to hit.
-    pub waiting_targets: Vec<Vec<HostId>>,
+    pub waiting_targets: Vec<Arc<[HostId]>>,
     /// The last time within the run at which a fault is active or a step occurs.
     pub disturbed_until: SimTime,
 }
@@ -99,7 +100,8 @@ impl WaitingEntry {
 impl PlannedOccurrence {
     /// Creates the state of the occurrence, which has this `index` in its run.
     pub(crate) fn to_occurrence(&self, index: usize) -> Occurrence {
-        let mut occurrence = Occurrence::new(self.fault, self.from, self.until, self.hosts.clone());
+        let mut occurrence =
+            Occurrence::new(self.fault, self.from, self.until, self.hosts.to_vec());
         occurrence.index = index;
         occurrence.hits_one_message = self.hits_one_message;
         occurrence
@@ -168,7 +170,7 @@ impl Schedule {
             let is_enabled = |swarm: &SwarmPlan| fault.is_enabled_by(&swarm.families_of(streams));
             if due.is_none() && plan.swarm.as_ref().is_none_or(is_enabled) {
                 self.waiting.push(course.waiting_entry(EntryRef::Fault(reference), starts[0]));
-                self.waiting_targets.push(draw_hosts());
+                self.waiting_targets.push(draw_hosts().into());
             }
             starts = Vec::from_iter(due);
         }
@@ -182,7 +184,12 @@ impl Schedule {
                 until = Some(from + SimDuration(1));
             }
             let _fresh = streams.activate_fork(from).filter(|_| from > course.fork.at);
-            let hosts = draw_hosts();
+            let drawn = draw_hosts();
+            // A fault that hits thousands of hosts every second would otherwise fill the memory.
+            let hosts = match self.occurrences.last() {
+                Some(previous) if *previous.hosts == *drawn => previous.hosts.clone(),
+                _ => Arc::from(drawn),
+            };
             self.occurrences.push(PlannedOccurrence {
                 fault: reference,
                 from,
