@@ -3,7 +3,9 @@
 //!
 //! The running cluster reads the database instead; see [`super::database`].
 
-use crate::{ClusterProfile, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
+use crate::{
+    ClusterProfile, ClusterVersion, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
+};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
@@ -36,6 +38,8 @@ pub struct NodeConfig {
     /// The node's address on each cluster network, in network order, or `None` where it has no
     /// adapter.
     pub addresses: Vec<Option<Ipv4Addr>>,
+    /// The site (fault domain) that the node is in, from Server 2016 on.
+    pub site: Option<String>,
 }
 
 /// The traffic that a network may carry. The discriminant is the `Role` value in the database.
@@ -80,6 +84,30 @@ pub enum QuorumKind {
     Local,
     /// A majority of the nodes has quorum (Windows Server 2003).
     MajorityNodeSet,
+    /// A majority of the votes of the nodes and the witness has quorum (Server 2008 R2 and later).
+    Majority(Voting),
+}
+
+/// The administrator's choices about the votes of a failover cluster.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Voting {
+    /// The nodes whose `NodeWeight` is 1.
+    pub weighted: NodeSet,
+    /// The nodes in the `PreferredSite`. Empty if there is none.
+    pub preferred: NodeSet,
+    /// The witness resource, which is in the Cluster Group.
+    pub witness: Option<ResourceId>,
+}
+
+/// The kind of witness of a failover cluster.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum WitnessKind {
+    /// A shared disk, which holds a copy of the database.
+    Disk(DiskId),
+    /// A file on an SMB share, which holds a paxos tag.
+    FileShare,
+    /// A blob in a storage account, which holds a paxos tag (Server 2016 and later).
+    Cloud,
 }
 
 /// The device that decides between partitions, apart from the nodes' votes.
@@ -89,6 +117,8 @@ pub(crate) enum Witness {
     None,
     /// The partition that can reserve this disk is the cluster.
     Disk(DiskId),
+    /// The witness has one vote, which goes to the partition that wins it.
+    Voter,
 }
 
 /// The place of the quorum log, the hive checkpoints and the registry checkpoints.
@@ -99,6 +129,9 @@ pub(crate) enum QuorumStore {
     OwnDisk,
     /// A share on every node.
     Replicas,
+    /// There are no such files. Each member stores every change in its own copy of the database, which
+    /// includes the registry checkpoints.
+    Database,
 }
 
 /// The configuration of a resource group.
@@ -181,6 +214,8 @@ pub enum ResourceKind {
     },
     /// The service that synchronizes the clocks of the nodes (NT 4.0).
     TimeService,
+    /// The witness of a failover cluster.
+    Witness(WitnessKind),
     /// The WINS service (Windows 2000 and later).
     Wins {
         /// The path of the WINS database, including the drive letter.
@@ -242,7 +277,7 @@ pub struct ResourceConfig {
 
 /// The default number of failovers allowed per failover period. Cluster Administrator proposed this
 /// value from NT 4.0 to Server 2003. No default is published for the cluster service itself.
-pub(crate) const FAILOVER_THRESHOLD: u32 = 10;
+const FAILOVER_THRESHOLD: u32 = 10;
 /// The default period over which failovers are counted (SDK, FailoverPeriod).
 pub(crate) const FAILOVER_PERIOD: SimDuration = SimDuration::from_hours(6);
 
@@ -252,7 +287,11 @@ impl QuorumStore {
     /// A quorum disk logs only while a node is down (Q217147). Replicas always do, because the
     /// nodes that are left after a failure may be too few to write to them.
     pub(crate) fn logs_changes(self, members: NodeSet, nodes: NodeSet) -> bool {
-        self == QuorumStore::Replicas || !members.is_superset(nodes)
+        match self {
+            QuorumStore::Replicas => true,
+            QuorumStore::SharedDisk(_) | QuorumStore::OwnDisk => !members.is_superset(nodes),
+            QuorumStore::Database => false,
+        }
     }
 }
 
@@ -308,6 +347,51 @@ impl ResourceConfig {
 }
 
 impl ClusterConfig {
+    /// Returns `true` for a *failover cluster* (Server 2008 R2 and later), and `false` for a *server
+    /// cluster* (up to Server 2003). These are Microsoft's names for the two generations.
+    #[inline]
+    pub fn is_failover_cluster(&self) -> bool {
+        self.profile.version >= ClusterVersion::W2008R2
+    }
+
+    /// Returns the number of failovers that a group is allowed by default (SDK, FailoverThreshold).
+    pub(crate) fn default_failover_threshold(&self) -> u32 {
+        if self.is_failover_cluster() {
+            self.nodes.len().saturating_sub(1) as u32
+        } else {
+            FAILOVER_THRESHOLD
+        }
+    }
+
+    /// Returns the settings of the votes, or `None` for a server cluster.
+    pub fn voting(&self) -> Option<Voting> {
+        let QuorumKind::Majority(voting) = self.quorum else { return None };
+        Some(voting)
+    }
+
+    /// Returns the witness resource of a failover cluster.
+    pub(crate) fn witness_resource(&self) -> Option<ResourceId> {
+        self.voting()?.witness
+    }
+
+    /// Returns the kind of witness that a failover cluster has.
+    pub fn witness_kind(&self) -> Option<WitnessKind> {
+        let resource = &self.resources[usize::from(self.witness_resource()?.0)];
+        let ResourceKind::Witness(kind) = resource.kind else { return None };
+        Some(kind)
+    }
+
+    /// Returns the disk witness of a failover cluster.
+    pub(crate) fn witness_disk(&self) -> Option<DiskId> {
+        let WitnessKind::Disk(disk) = self.witness_kind()? else { return None };
+        Some(disk)
+    }
+
+    /// Returns `true` if `resource` is the quorum disk or the witness, which cannot be deleted.
+    pub(crate) fn is_quorum_resource(&self, resource: ResourceId) -> bool {
+        self.quorum == QuorumKind::Disk(resource) || self.witness_resource() == Some(resource)
+    }
+
     pub(crate) fn witness(&self) -> Witness {
         self.quorum_disk().map_or(Witness::None, Witness::Disk)
     }
@@ -316,6 +400,7 @@ impl ClusterConfig {
         match self.quorum_disk() {
             Some(disk) => QuorumStore::SharedDisk(disk),
             None if self.quorum == QuorumKind::MajorityNodeSet => QuorumStore::Replicas,
+            None if self.is_failover_cluster() => QuorumStore::Database,
             None => QuorumStore::OwnDisk,
         }
     }

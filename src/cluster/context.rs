@@ -3,11 +3,11 @@
 //! The parts do not reference each other. A part queues a [`Notice`], and the node's state machine
 //! dispatches the notices in order until the queue is empty.
 
-use crate::wire::{Ballot, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
+use crate::wire::{Ballot, QuorumFileOperation, QuorumFileResult, RpcKind, Wire, WitnessResponse};
 use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterObservation, ClusterOutput, DiskId,
     FileLocation, FileOperation, GroupId, HaltReason, NodeId, NodeSet, RegistryAction,
-    ResourceCall, ResourceId, ResourceState, ScsiCommand, Ticket, Update,
+    ResourceCall, ResourceEvent, ResourceId, ResourceState, ScsiCommand, Ticket, Update,
 };
 use std::collections::VecDeque;
 use winstorm_base::{Now, Outbox, SimTime, TimerPhase};
@@ -25,6 +25,9 @@ pub(super) struct Context<'a> {
     pub started: SimTime,
     /// The phase with which heartbeats and health polls start.
     pub timer_phase: TimerPhase,
+    /// Whether the node is gathering with others to form a failover cluster. Observers do not hear of
+    /// such views, because they are no cluster yet.
+    pub is_forming: bool,
     /// The outputs for the host.
     pub out: &'a mut Outbox<ClusterOutput>,
     /// The notices queued for other parts.
@@ -86,6 +89,8 @@ pub(super) enum Notice {
     ShutdownAnnounced { node: NodeId },
     /// No member of a cluster answered, so this node should form one.
     NoSponsor,
+    /// This node should form a failover cluster, which the starting nodes `expected` are going to join.
+    Gather { expected: NodeSet },
     /// The join failed. Either the member that was asked to admit this node refused permanently,
     /// for example with error 5075 or 5, or too many attempts failed.
     JoinRefused { error: ClusterError },
@@ -123,7 +128,18 @@ pub(super) enum Notice {
     /// The result of a `QuorumFile` operation.
     QuorumFileDone { ticket: Ticket, result: QuorumFileResult },
 
+    // From the witness.
+    /// The latest request to the witness has ended.
+    WitnessResponded(Box<WitnessResponse>),
+    /// An event of the witness resource.
+    WitnessEvent(ResourceEvent),
+
     // From the global updates.
+    /// Call `GlobalUpdates::stored` once the update `sequence`, which `sender` has sent, is durable.
+    Store { sender: NodeId, sequence: u64 },
+    /// This node is the locker, and all members have the same updates. Call `GlobalUpdates::finish_repair`
+    /// if they turn out to have quorum.
+    CaughtUp,
     /// Apply this update now. Every member applies the updates in the same order.
     Apply { sequence: u64, update: Update },
     /// This node holds the update lock for a database change. Validate the change, and write it to the
@@ -134,6 +150,8 @@ pub(super) enum Notice {
     Proposed { asker: Proposer, result: Result<(), ClusterError> },
 
     // From the failover manager.
+    /// Call an entry point of the witness resource.
+    WitnessCall(ResourceCall),
     /// Propose a global update.
     Propose { asker: Proposer, update: Update },
     /// Restore the resource's checkpointed registry keys, then reply with `Restored`.
@@ -182,6 +200,10 @@ pub(super) enum Proposer {
     SponsorOf(NodeId),
     /// A control request, with its request ID.
     Control(u32),
+    /// The adjustment of the votes.
+    Votes,
+    /// A save of a registry checkpoint in the database, with the ticket of the `QuorumFile` notice.
+    CheckpointSave(Ticket),
 }
 
 impl Context<'_> {
@@ -201,7 +223,19 @@ impl Context<'_> {
     /// Emits an observation for metrics and invariants.
     #[inline]
     pub(crate) fn observe(&mut self, observation: ClusterObservation) {
-        self.out.push(ClusterOutput::Observe(observation));
+        use ClusterObservation::{Applied, Members, RegroupBegan, Repairs, Silent, UpdateSent};
+        let is_about_view = matches!(
+            observation,
+            Members(_)
+                | RegroupBegan
+                | Silent(_)
+                | Repairs { .. }
+                | UpdateSent { .. }
+                | Applied { .. }
+        );
+        if !(self.is_forming && is_about_view) {
+            self.out.push(ClusterOutput::Observe(observation));
+        }
     }
 
     /// Writes an entry to the event log.
@@ -216,7 +250,11 @@ impl Context<'_> {
 
     /// Calls an entry point of a resource's DLL.
     pub(crate) fn call(&mut self, resource: ResourceId, call: ResourceCall) {
-        self.out.push(ClusterOutput::Resource { resource, call });
+        if self.config.witness_resource() == Some(resource) {
+            self.notice(Notice::WitnessCall(call));
+        } else {
+            self.out.push(ClusterOutput::Resource { resource, call });
+        }
     }
 
     /// Emits an observation that a resource has changed state.

@@ -343,7 +343,7 @@ impl DiskDriver {
                     return self.break_reservation(disk, sent, cx);
                 }
             }
-            (ScsiCommand::Reset, ScsiResult::Done) => {
+            (ScsiCommand::Reset | ScsiCommand::ResetDisk, ScsiResult::Done) => {
                 self.waits.insert(disk, now + cx.config.profile.data_disk_wait);
             }
             (ScsiCommand::Mount { .. }, ScsiResult::Done) => state.mounted = state.held,
@@ -402,6 +402,10 @@ impl DiskDriver {
         state.breaks += 1;
         if state.breaks > BREAKS_MAX {
             return self.take_failed(disk, ScsiResult::Conflict, cx);
+        }
+        // Failover clusters preempt a persistent reservation, which leaves the other disks alone.
+        if cx.config.is_failover_cluster() {
+            return self.start(disk, ScsiCommand::ResetDisk, cx);
         }
         if !profile.reset_for_each_disk
             && let Some(reset) = reset_since

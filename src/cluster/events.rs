@@ -79,9 +79,18 @@ events! {
     1123 InterfaceLost { node: NodeId, network: NetworkId } "communication with a network interface was lost"
     /// The interface's node has been lost.
     1126 InterfaceUnreachable { node: NodeId, network: NetworkId } "a network interface is unreachable"
+    1127 InterfaceFailed { network: NetworkId } "a network interface has failed"
     1135 NodeRemoved { node: NodeId } "a node was removed from the cluster"
     /// `resource` identifies one of the resources that were running in the resource monitor when it
     /// died.
     1146 ResourceMonitorDied { resource: ResourceId } "a resource monitor terminated unexpectedly and is being restarted"
     1148 LogFatal "the cluster service cannot start because the quorum log is damaged or missing"
+    1177 QuorumLost "the cluster service stops because quorum was lost"
+    1561 DatabaseOutdated "the node's database is older than the tag on the witness"
+    1562 WitnessUnhealthy "the witness failed its health check"
+    1564 WitnessArbitrationFailed "the witness could not be used for an arbitration"
+    1572 JoinNoHeartbeats "the node cannot join, because it does not reach all members"
+    1650 HeartbeatsMissed { node: NodeId, network: NetworkId } "heartbeats on a route were missed"
+    1672 NodeQuarantined { node: NodeId } "a node was quarantined"
+    5398 TooFewVotesToStart "the cluster cannot start, because too few of its last voters are running"
 }

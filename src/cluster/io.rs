@@ -5,9 +5,10 @@
 //! has a reply carries a [`Ticket`], and the reply arrives, immediately or later, as an input with
 //! the same ticket. A reply to an unknown ticket, for example after a service restart, is ignored.
 
-use crate::wire::{ShareRequest, ShareResponse};
+use crate::wire::{ShareRequest, ShareResponse, Weights};
 use crate::{
     ClusterError, ClusterEvent, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
+    VoteRule,
 };
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -38,6 +39,8 @@ pub enum Part {
     Checkpoints,
     /// The failover manager.
     Failover,
+    /// The witness of a failover cluster.
+    Witness,
 }
 
 /// The command-line switches that the service is started with (KB 258078).
@@ -49,12 +52,25 @@ pub struct StartSwitches {
     pub no_quorum_logging: bool,
     /// Whether to create a new quorum log if it is missing or damaged.
     pub reset_quorum_log: bool,
-    /// The nodes that are forced to form a majority node set cluster even without a majority, or
+    /// The nodes that are forced to form a cluster even without a majority, or
     /// `None` for a normal start.
     pub force_quorum: Option<NodeSet>,
+    /// Whether the node may join a failover cluster, but not form one.
+    pub prevent_quorum: bool,
+    /// Whether the node's quarantine ends.
+    pub clear_quarantine: bool,
     /// A number that stands for the security token of the service account at startup. The number
     /// changes whenever the account's password changes.
     pub account: u32,
+}
+
+/// A host that keeps files for the quorum, and is reached over the network.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum ShareHost {
+    /// A node of a majority node set.
+    Node(NodeId),
+    /// The server of a file share or cloud witness.
+    Witness,
 }
 
 /// The contents of a node's copy of the database.
@@ -83,6 +99,8 @@ pub enum ClusterInput<'a> {
         /// offline (Q252974).
         shutting_down: bool,
     },
+    /// The service's process is about to be killed, on a host that keeps running.
+    Killed,
     /// A datagram arrived on the cluster port.
     Datagram {
         /// The network that the datagram arrived on.
@@ -116,8 +134,8 @@ pub enum ClusterInput<'a> {
     },
     /// A quorum share responded to the latest [`ClusterOutput::Share`], or could not be reached.
     Share {
-        /// The node that has the share.
-        node: NodeId,
+        /// The host that has the share.
+        host: ShareHost,
         /// The response.
         response: Box<ShareResponse>,
     },
@@ -170,8 +188,8 @@ pub enum ClusterOutput {
     },
     /// Send a request to a quorum share. An earlier request to that share then gets no response.
     Share {
-        /// The node that has the share, which may be the sender.
-        node: NodeId,
+        /// The host that has the share, which may be the sender.
+        host: ShareHost,
         /// The request.
         request: Box<ShareRequest>,
     },
@@ -183,6 +201,14 @@ pub enum ClusterOutput {
     },
     /// Call an entry point of a resource DLL.
     Resource { resource: ResourceId, call: ResourceCall },
+    /// The node's interface on a network counts as failed although its link may be up, or works again.
+    /// IP Address resources on a failed interface fail.
+    InterfaceState {
+        /// The interface's network.
+        network: NetworkId,
+        /// Whether the interface is in the state Failed.
+        is_failed: bool,
+    },
     /// Write an event log entry.
     Log(ClusterEvent),
     /// The answer to a [`ClusterInput::Control`].
@@ -492,6 +518,16 @@ pub enum HaltReason {
     Inconsistent,
     /// The node was evicted.
     Evicted,
+    /// The node's partition needed the vote of the witness, and could not get it in time.
+    WitnessUnavailable,
+    /// The witness has a newer paxos tag, because another partition has won it.
+    WitnessOutdated,
+    /// A starting node has a database from a later epoch.
+    NewerDatabase,
+    /// Another partition is running the cluster in a later epoch, as after forced quorum.
+    NewerCluster,
+    /// The node could not write its copy of the database.
+    DatabaseNotWritten,
 }
 
 /// The reason that a failed resource is not restarted (SDK: RestartAction, RestartThreshold,
@@ -581,6 +617,39 @@ pub enum ClusterObservation {
     },
     /// A regroup has begun.
     RegroupBegan,
+    /// The node has counted the votes of a new view of a failover cluster, or those of the nodes with
+    /// which it waits to form one.
+    VotesCounted {
+        /// The nodes in the view.
+        nodes: NodeSet,
+        /// The votes by which the view is judged.
+        weights: Weights,
+    },
+    /// The votes of this node's cluster are now `weights`.
+    VotesAssigned {
+        /// The parties with a vote.
+        weights: Weights,
+        /// The reason, or `None` if the votes are left from earlier members.
+        rule: Option<VoteRule>,
+    },
+    /// The node's view has quorum.
+    QuorumAchieved {
+        /// The epoch that the view has begun.
+        epoch: u64,
+        /// The number of changes in the database, which is the sequence number of its paxos tag.
+        changes: u64,
+    },
+    /// The global update that the node has just applied has advanced its paxos tag.
+    TagAdvanced {
+        /// The epoch of the update.
+        epoch: u64,
+        /// The new sequence number of the tag.
+        changes: u64,
+    },
+    /// The node has given up an attempt to form a failover cluster, and keeps waiting.
+    FormingFailed(HaltReason),
+    /// The given node may not join for the quarantine duration.
+    Quarantined(NodeId),
     /// A global update was applied on this node.
     Applied {
         /// The update's sequence number.

@@ -10,7 +10,8 @@
 //! | --- | --- |
 //! | `membership` | heartbeats, regroup and its stages, leave and poison messages; reliable messaging between nodes |
 //! | `votes` | the rule that decides which partition is the cluster |
-//! | `election` | the choice of the node that forms a cluster without a witness |
+//! | `election` | the choice of the node that forms a majority node set |
+//! | `witness` | the disk, file share or cloud witness of a failover cluster |
 //! | `disks` | the cluster disk driver: reservation renewal and mounts |
 //! | `quorum` | arbitration, the quorum log, hive checkpoints, and log replay by the forming node |
 //! | `global_update` | a single update order for all members, with recovery when the sender or locker fails |
@@ -18,6 +19,9 @@
 //! | `failover` | resources and groups: states, polling, restarts, failover and failback |
 //! | `checkpoint` | registry checkpoints of resources (Q174070) |
 //! | `node` | start, join, form and stop; routing of notices |
+//!
+//! *Server clusters* (up to Server 2003) keep quorum with `election` and `quorum`. *Failover clusters*
+//! (from Server 2008 R2) use `witness` and `node::majority` instead, and share all other parts.
 //!
 //! Sources: Q174070, Q217147, KB 309186, MS-CMRP, the SDK pages on server clusters, FTCS-28 (1998)
 //! on the design, US6163855 (global updates), US6449734 (duplicate sequence numbers in the log) and
@@ -49,16 +53,17 @@ mod quorum;
 mod votes;
 
 pub mod wire;
+mod witness;
 
 pub use crate::wire::{
     ClusterError, DbChange, DbData, DiskId, GroupId, NetworkId, NodeId, NodeSet, OwnerChange,
     ResourceId, Update,
 };
+pub(crate) use config::FAILOVER_PERIOD;
 pub use config::{
     ClusterConfig, DiskConfig, Failback, GroupConfig, NetworkConfig, NetworkRole, NodeConfig,
-    QuorumKind, ResourceConfig, ResourceKind, RestartAction,
+    QuorumKind, ResourceConfig, ResourceKind, RestartAction, Voting, WitnessKind,
 };
-pub(crate) use config::{FAILOVER_PERIOD, FAILOVER_THRESHOLD};
 pub use database::{Database, RegistryCheckpoint};
 pub use events::ClusterEvent;
 pub(crate) use io::CLUSDB;
@@ -66,11 +71,14 @@ pub use io::{
     ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
     FileOperation, FileResult, GiveUpReason, HaltReason, Inaction, Part, RegistryAction,
     RegistryReply, ResourceCall, ResourceEvent, ResourceState, SaveCause, ScsiCommand, ScsiResult,
-    StartSwitches, StoredHive, Ticket,
+    ShareHost, StartSwitches, StoredHive, Ticket,
 };
 pub use node::{ClusterNode, PORT};
 pub use profile::ClusterProfile;
-pub(crate) use profile::{BadLogPolicy, ClusterInjectedBugs, ClusterVersion, SurvivalRule};
+pub(crate) use profile::{
+    BadLogPolicy, ClusterInjectedBugs, ClusterVersion, OddVoteLoser, PruningRule, SurvivalRule,
+};
+pub use votes::VoteRule;
 
 #[cfg(test)]
 mod tests;

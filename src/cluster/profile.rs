@@ -19,6 +19,27 @@ pub(crate) enum ClusterVersion {
     W2k,
     /// Windows Server 2003.
     W2k3,
+    W2008R2,
+    W2012,
+    W2012R2,
+    W2016,
+    W2019,
+    W2022,
+    W2025,
+}
+
+/// The node that loses its vote when the number of votes is even and no setting decides.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum OddVoteLoser {
+    LowestId,
+    HighestId,
+}
+
+/// The measure by which a failover cluster chooses among fully connected sets of nodes.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum PruningRule {
+    MostVotes,
+    MostNodes,
 }
 
 /// The behaviour at startup when the quorum log is missing or damaged.
@@ -71,7 +92,7 @@ profile! {
     ///
     /// Larger clusters can still be simulated as experiments.
     #[key(range = 1..=64)]
-    nodes_max: u8 = match version { Nt40 => 2, W2k => 4, W2k3 => 8 };
+    nodes_max: u8 = match version { Nt40 => 2, W2k => 4, W2k3 => 8, W2008R2 => 16, _ => 64 };
 
     /// The interval between heartbeats on each network interface (KB 892422).
     #[key(kind = Interval)]
@@ -167,10 +188,10 @@ profile! {
     ///
     /// The next failure affects the group.
     #[key(range = 0..=1_000_000)]
-    restart_threshold: u32 = 3;
+    restart_threshold: u32 = if version >= W2008R2 { 1 } else { 3 };
 
     /// The period over which the restarts of a resource are counted.
-    restart_period: SimDuration = SimDuration::from_secs(900);
+    restart_period: SimDuration = SimDuration::from_secs(if version >= W2025 { 600 } else { 900 });
 
     /// The delay before a failed resource is restarted.
     restart_delay: SimDuration = SimDuration::from_millis(500);
@@ -180,7 +201,10 @@ profile! {
     retry_period: SimDuration = SimDuration::from_hours(1);
 
     /// The total time that resources are given to go offline at shutdown (Q252974).
-    shutdown_budget: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 15 } else { 9 });
+    ///
+    /// The value for Server 2008 R2 and later is a guess.
+    shutdown_budget: SimDuration =
+        SimDuration::from_secs(if version >= W2008R2 { 120 } else if from(W2k, 2) { 15 } else { 9 });
 
     /// The maximum number of resources that a node can monitor (Q185212).
     #[key(range = 1..=65_535)]
@@ -288,7 +312,8 @@ profile! {
     ///
     /// If the wait exceeds the renewal interval, an owner that is still alive keeps the disk. NT
     /// 4.0 does not wait; the value for later versions is not published.
-    data_disk_wait: SimDuration = SimDuration::from_secs(if from(W2k, 0) { 4 } else { 0 });
+    data_disk_wait: SimDuration =
+        SimDuration::from_secs(if version >= W2008R2 { 6 } else if from(W2k, 0) { 4 } else { 0 });
 
     /// Whether a node breaks another node's reservation of a data disk that it has lost, and keeps
     /// using the disk (Q289863).
@@ -309,7 +334,7 @@ profile! {
     ///
     /// The Windows 2000 event help states that an owner paused for that long loses the disk. How
     /// the owner detects this is not published.
-    late_renewal_is_loss: bool = from(W2k, 0);
+    late_renewal_is_loss: bool = matches!(version, W2k | W2k3);
 
     /// Whether a node that takes over several disks resets the bus once for each disk (Q234544).
     ///
@@ -318,7 +343,7 @@ profile! {
 
     /// Whether the quorum owner skips waiting for a challenge from a node that announced its
     /// shutdown (KB 309186).
-    trusts_announced_shutdown: bool = from(W2k3, 0);
+    trusts_announced_shutdown: bool = version == W2k3;
 
     /// Whether a quorum owner without a working client network lets another node take the quorum
     /// disk (KB 286342).
@@ -414,7 +439,7 @@ profile! {
     ///
     /// If `false`, only the failed resource stays down. This applies only to Server 2003 and is
     /// based on an excerpt of its documentation.
-    failover_threshold_takes_group_offline: bool = from(W2k3, 0);
+    failover_threshold_takes_group_offline: bool = version == W2k3;
 
     /// Whether the search for a group's next owner wraps around from the last node to the first (KB
     /// 299631).
@@ -442,6 +467,88 @@ profile! {
     ///
     /// NT 4.0 loads whatever it can read.
     checkpoint_checked: bool = from(W2k, 0);
+
+    // The rest applies only to failover clusters. docs/failover-clusters.md has the sources.
+    /// The interval between heartbeats on a route within one subnet, from 250ms to 2s.
+    #[key(kind = Interval)]
+    same_subnet_delay: SimDuration = SimDuration::from_secs(1);
+    /// The number of unanswered heartbeats after which a route within one subnet is down.
+    ///
+    /// The default of Server 2019 was seen, and is assumed for later versions.
+    #[key(range = 3..=120)]
+    same_subnet_threshold: u32 = if version >= W2019 { 20 } else if version == W2016 { 10 } else { 5 };
+    /// The interval between heartbeats on a route between subnets, from 250ms to 4s.
+    #[key(kind = Interval)]
+    cross_subnet_delay: SimDuration = SimDuration::from_secs(1);
+    /// The number of unanswered heartbeats after which a route between subnets is down.
+    #[key(range = 3..=120)]
+    cross_subnet_threshold: u32 = if version >= W2016 { 20 } else { 5 };
+    /// The interval between heartbeats on a route between sites, from 250ms to 4s.
+    ///
+    /// Within one subnet, the values for sites apply only if one of them was changed (recalled).
+    #[key(kind = Interval)]
+    cross_site_delay: SimDuration = SimDuration::from_secs(1);
+    /// The number of unanswered heartbeats after which a route between sites is down.
+    #[key(range = 3..=120)]
+    cross_site_threshold: u32 = 20;
+    /// Whether every pair of interfaces in different subnets gets a route.
+    ///
+    /// Otherwise only subnets that the two nodes do not share are joined, which is a guess.
+    plumb_all_cross_subnet_routes: bool = false;
+    /// Which nodes stay if not all can reach each other; the real order is unknown.
+    ///
+    /// Lower node IDs break a tie.
+    pruning_keeps: PruningRule = PruningRule::MostVotes;
+    /// The shortest time from the start of the service to its join; 1.4 to 4 s were seen.
+    join_delay: SimDuration = SimDuration::from_millis(1400);
+    /// The delay after which Windows restarts a cluster service that has halted or crashed.
+    #[key(kind = Interval)]
+    service_restart_delay: SimDuration = SimDuration::from_secs(if version >= W2025 { 15 } else { 60 });
+    /// The time after which a hung cluster service is ended; the value from Server 2016 on is recalled.
+    #[key(kind = Interval)]
+    clus_svc_hang_timeout: SimDuration = SimDuration::from_secs(if version >= W2016 { 135 } else { 60 });
+    /// The number of unannounced exits within an hour after which a node may not join; 0 means never.
+    #[key(range = 0..=1000)]
+    quarantine_threshold: u32 = if version >= W2016 { 3 } else { 0 };
+    /// How long a quarantined node may not join.
+    #[key(kind = Interval)]
+    quarantine_duration: SimDuration = SimDuration::from_secs(7200);
+    /// Whether the cluster takes the votes of lost nodes away, so that it can survive further failures.
+    dynamic_quorum: bool = version >= W2012;
+    /// The ID of the node that loses its vote to make the total odd; 0 means none.
+    #[key(range = 0..=64)]
+    lower_quorum_priority_node_id: u8 = 0;
+    /// The node that loses its vote to make the total odd, if no setting decides.
+    ///
+    /// Of two nodes, the lower ID was seen to lose it, but Microsoft calls it an even chance. For more
+    /// nodes, the choice is unknown.
+    odd_vote_loser: OddVoteLoser = OddVoteLoser::LowestId;
+    /// The delay from a change of the members to the change of the votes; the real value is unknown.
+    ///
+    /// A second failure within this time is judged by the old votes.
+    vote_adjustment_delay: SimDuration = SimDuration::from_secs(1);
+    /// The time from the start of a shutdown until the node gives up its vote, as seen in one log.
+    vote_handover_delay: SimDuration = SimDuration::from_millis(2700);
+    /// Whether the last node still needs a failed witness after the other has stopped cleanly; the real
+    /// behaviour is unknown.
+    last_node_needs_witness: bool = true;
+    /// How long a partition tries to win the witness before it stops.
+    ///
+    /// A file share or cloud witness raises the default to 90s.
+    #[key(kind = Interval)]
+    quorum_arbitration_time_max: SimDuration = SimDuration::from_secs(20);
+    /// How long a partition without the owner of a file share or cloud witness leaves it to that owner,
+    /// up to 60s.
+    ///
+    /// The value for a cloud witness is unknown.
+    arbitration_delay: SimDuration = SimDuration::from_secs(6);
+    /// Whether a failed witness is tried at once when its vote is needed (recalled).
+    tries_failed_witness: bool = true;
+    /// The delay before a witness that was left failed is tried again.
+    ///
+    /// It is unknown which versions use `retry_period` instead.
+    #[key(kind = Interval)]
+    witness_restart_interval: SimDuration = SimDuration::from_mins(15);
 }
 
 /// Switches that enable artificial bugs, which no real Windows version had. A scenario enables them
@@ -460,6 +567,12 @@ pub(crate) struct ClusterInjectedBugs {
     /// If the locker (the node that orders global updates) dies during an update, its successor
     /// does not complete the update.
     pub no_locker_succession: bool,
+    /// A partition takes the witness without comparing paxos tags.
+    pub ignores_witness_tag: bool,
+    /// A partition takes the votes of the lost nodes away before it counts its own.
+    pub adjusts_votes_first: bool,
+    /// A member of a failover cluster acknowledges a change before the change is on its disk.
+    pub lazy_database_write: bool,
 }
 
 impl ClusterProfile {
@@ -475,7 +588,7 @@ impl ClusterProfile {
     /// From Windows 2000 on, Setup configures the service control manager to restart it after one
     /// minute.
     pub(crate) fn service_restarts_after(&self) -> Option<SimDuration> {
-        (self.version > ClusterVersion::Nt40).then_some(SimDuration::from_secs(60))
+        (self.version > ClusterVersion::Nt40).then_some(self.service_restart_delay)
     }
 
     /// Returns the maximum amount of storage that a registry hive can leak when checkpoints are
@@ -483,6 +596,11 @@ impl ClusterProfile {
     /// which fixed the leak.
     pub fn storage_lost_max(&self) -> Option<u64> {
         ((self.version, self.service_pack) < (ClusterVersion::Nt40, 4)).then_some(STORAGE_LOST_MAX)
+    }
+
+    /// Returns the profile of a version that has no service packs.
+    pub(crate) fn of(version: ClusterVersion) -> ClusterProfile {
+        ClusterProfile::new(version, 0)
     }
 
     /// Returns the profile of Windows NT 4.0 Enterprise Edition with the given service pack, 3 to

@@ -5,10 +5,17 @@
 //! | none | has more than half of the voters | KB 947713, KB 258078 |
 //! | disk | holds the disk | KB 309186 |
 //! | disk, with [`SurvivalRule::PreviousMajority`] | holds the disk, and has most of the previous members | FTCS-28 (1998) |
+//! | one vote | has more than half of the votes, if necessary by winning the witness | Microsoft, "Understanding cluster and pool quorum" |
 //!
 //! Where the database is kept is a separate matter; see [`QuorumStore`](crate::config::QuorumStore).
 
+mod adjustment;
+
+pub(crate) use adjustment::Electorate;
+pub use adjustment::VoteRule;
+
 use crate::config::Witness;
+use crate::wire::{DynamicVotes, Weights};
 use crate::{ClusterConfig, NodeSet, SurvivalRule};
 
 /// The parties that have a say in which partition is the cluster.
@@ -32,8 +39,8 @@ pub(crate) struct Partition {
     pub owns_witness: bool,
 }
 
-/// The fate of a [`Partition`].
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+/// The fate of a [`Partition`], from best to worst.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Verdict {
     Continues,
     /// The partition continues only if it wins an arbitration for the witness.
@@ -56,9 +63,14 @@ impl Votes {
     /// Decides whether `partition` may form or remain the cluster.
     pub(crate) fn decide(&self, partition: Partition) -> Verdict {
         let Partition { nodes, previous, owns_witness } = partition;
-        if self.witness == Witness::None {
-            return if self.is_majority(nodes) { Verdict::Continues } else { Verdict::Stops };
+        let missing = self.majority().saturating_sub(nodes.intersection(self.voters).len());
+        match (self.witness, missing) {
+            (Witness::Disk(_), _) => {}
+            (_, 0) => return Verdict::Continues,
+            (Witness::Voter, 1) => return Verdict::Arbitrates,
+            _ => return Verdict::Stops,
         }
+
         let has_no_rival = match self.survival {
             _ if nodes.is_superset(previous) => true,
             SurvivalRule::QuorumOwner => false,
@@ -71,14 +83,49 @@ impl Votes {
         if has_no_rival && owns_witness { Verdict::Continues } else { Verdict::Arbitrates }
     }
 
-    /// Returns the smallest number of voters that is a majority.
-    pub(crate) fn majority(&self) -> usize {
-        self.voters.len() / 2 + 1
+    /// Returns the number of votes, including that of the witness.
+    pub(crate) fn total(&self) -> usize {
+        self.voters.len() + usize::from(self.witness == Witness::Voter)
     }
 
-    /// Returns `true` if `nodes` include more than half of the voters.
+    /// Returns the smallest number of votes that is a majority.
+    pub(crate) fn majority(&self) -> usize {
+        self.total() / 2 + 1
+    }
+
+    /// Returns `true` if `nodes` have more than half of the votes.
     pub(crate) fn is_majority(&self, nodes: NodeSet) -> bool {
         nodes.intersection(self.voters).len() >= self.majority()
+    }
+}
+
+impl From<Weights> for Votes {
+    fn from(weights: Weights) -> Votes {
+        let witness = if weights.witness { Witness::Voter } else { Witness::None };
+        Votes { voters: weights.nodes, witness, survival: SurvivalRule::default() }
+    }
+}
+
+impl Weights {
+    /// Decides whether `nodes` have quorum under these votes.
+    pub(crate) fn decide(self, nodes: NodeSet) -> Verdict {
+        Votes::from(self).decide(Partition::starting(nodes))
+    }
+}
+
+impl DynamicVotes {
+    /// Returns the votes by which `nodes` are judged. During a change, these are the less favorable ones.
+    pub(crate) fn binding(self, nodes: NodeSet) -> Weights {
+        if self.target.decide(nodes) > self.current.decide(nodes) {
+            self.target
+        } else {
+            self.current
+        }
+    }
+
+    /// Decides whether `nodes` have quorum.
+    pub(crate) fn decide(self, nodes: NodeSet) -> Verdict {
+        self.binding(nodes).decide(nodes)
     }
 }
 

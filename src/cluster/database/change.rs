@@ -1,9 +1,9 @@
 //! Translates requests from administrators and programs into hive changes, or into the Windows
 //! error that rejects them.
 
-use super::guid;
 use super::layout::{self, checkpoint_name, set_value};
 use super::read::{list, number};
+use super::{CHECKPOINTS, guid};
 use crate::wire::{DbRequest, errors};
 use crate::{
     ClusterConfig, ClusterError, Database, DbChange, DbData, GroupId, NodeId, ResourceConfig,
@@ -39,6 +39,7 @@ impl Database {
                 Err(errors::LAST_NODE)
             }
             DbRequest::EvictNode(node) => self.evict(*node),
+            DbRequest::SaveCheckpoint { file, bytes } => self.save_checkpoint(file, bytes.clone()),
         }
     }
 
@@ -217,6 +218,9 @@ impl Database {
         }
         let mut changes = vec![DbChange::DeleteKey(format!("Resources\\{guid}"))];
         changes.extend(self.retire("Resources", resource.0));
+        if self.key(CHECKPOINTS).is_some_and(|saved| saved.key(&guid).is_some()) {
+            changes.push(DbChange::DeleteKey(format!("{CHECKPOINTS}\\{guid}")));
+        }
         for (name, group) in self.subkeys("Groups") {
             changes.extend(remove_from_list(&format!("Groups\\{name}"), group, "Contains", &guid));
         }
@@ -317,7 +321,38 @@ impl Database {
         let (number, _) =
             listed.iter().find(|(_, other)| other == key).ok_or(errors::FILE_NOT_FOUND)?;
         let name = checkpoint_name(*number);
-        Ok(vec![DbChange::DeleteValue { key: self.reg_sync_path(resource), name }])
+        let mut changes = vec![DbChange::DeleteValue { key: self.reg_sync_path(resource), name }];
+        let file = self.checkpoint_file(resource, *number);
+        if self.saved_checkpoint(&file).is_some() {
+            let SavedValue { key, name } = SavedValue::of(&file);
+            changes.push(DbChange::DeleteValue { key, name });
+        }
+        Ok(changes)
+    }
+
+    /// Returns the changes that store `bytes` as the contents of the checkpoint `file`.
+    ///
+    /// # Errors
+    ///
+    /// Returns error 2 if the checkpoint is not listed, or 112 if the contents are too large for a value.
+    pub(crate) fn save_checkpoint(
+        &self,
+        file: &str,
+        bytes: Vec<u8>,
+    ) -> Result<Vec<DbChange>, ClusterError> {
+        let resource = file.split('\\').find_map(|name| guid::resource(self.instance(), name));
+        let resource = resource.ok_or(errors::FILE_NOT_FOUND)?;
+        if !self
+            .checkpoints(resource)
+            .iter()
+            .any(|(number, _)| self.checkpoint_file(resource, *number) == file)
+        {
+            return Err(errors::FILE_NOT_FOUND);
+        }
+        let SavedValue { key, name } = SavedValue::of(file);
+        let changes = vec![DbChange::SetValue { key, name, data: DbData::Bytes(bytes) }];
+        self.accepts(&changes).map_err(|_| errors::DISK_FULL)?;
+        Ok(changes)
     }
 
     /// Returns the path of the key that lists a resource's checkpoints.
@@ -354,6 +389,20 @@ impl Database {
             }
         }
         Ok(changes)
+    }
+}
+
+/// The value in which a failover cluster keeps what a server cluster keeps in a checkpoint file.
+struct SavedValue {
+    key: String,
+    name: String,
+}
+
+impl SavedValue {
+    fn of(file: &str) -> SavedValue {
+        let (folder, name) =
+            file.rsplit_once('\\').expect("a checkpoint file is in its resource's folder");
+        SavedValue { key: folder.replacen("MSCS", CHECKPOINTS, 1), name: name.into() }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::guid::{GuidKind, guid};
 use crate::{
     ClusterConfig, DbChange, DbData, Failback, GroupConfig, GroupId, NetworkConfig, NetworkId,
-    NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
+    NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind, WitnessKind,
 };
 use winstorm_base::SimDuration;
 
@@ -36,6 +36,9 @@ pub(super) fn type_name(kind: &ResourceKind) -> &'static str {
         ResourceKind::TimeService => 6,
         ResourceKind::Wins { .. } => 7,
         ResourceKind::Dhcp { .. } => 8,
+        ResourceKind::Witness(WitnessKind::Disk(_)) => return "Disk Witness",
+        ResourceKind::Witness(WitnessKind::FileShare) => return "File Share Witness",
+        ResourceKind::Witness(WitnessKind::Cloud) => return "Cloud Witness",
     }]
 }
 
@@ -265,7 +268,7 @@ fn parameters(
             key.text("ShareName", share);
             key.text("Path", path);
         }
-        ResourceKind::TimeService => {}
+        ResourceKind::TimeService | ResourceKind::Witness(_) => {}
         ResourceKind::Wins { database_path, backup_path }
         | ResourceKind::Dhcp { database_path, backup_path } => {
             key.text("DatabasePath", database_path);
@@ -287,6 +290,7 @@ fn quorum_key(config: &ClusterConfig, instance: &str) -> Vec<DbChange> {
                 key.text("Path", &format!("{}:\\MSCS\\", disk.letter));
             }
         }
+        QuorumKind::Majority(_) => key.text("Type", "Majority"),
         QuorumKind::Local => key.text("Type", "Local Quorum"),
         QuorumKind::MajorityNodeSet => key.text("Type", "Majority Node Set"),
     }

@@ -16,6 +16,7 @@
 //! | `Resources\<GUID>\RegSync` | checkpointed keys: eight digits, path below HKLM |
 //! | `ResourceTypes\<type>` | DllName, poll intervals |
 //! | `Quorum` | Type, Resource, Path, MaxQuorumLogSize |
+//! | `Checkpoints\<GUID>` | the saved keys of a resource, in a failover cluster |
 //!
 //! The names come from Q243195, Q184880, KB 299631 and the SDK pages on common properties. GUIDs
 //! are derived from the cluster's original name and a number, so a scenario always produces the
@@ -29,6 +30,8 @@ mod read;
 #[cfg(test)]
 mod tests;
 
+use crate::votes::Electorate;
+use crate::wire::{DynamicVotes, PaxosTag, QuorumRecord, Wire};
 use crate::{ClusterConfig, DbChange, DbData, ResourceId};
 use index::Index;
 pub(super) use layout::{affects_configuration, set_value};
@@ -44,6 +47,12 @@ const CALLER: Caller<'static> = Caller { process: "clussvc.exe", account: "SYSTE
 const HIVE: &str = "Cluster";
 /// The name of the value that stores the last update's sequence number in a saved hive.
 const SEQUENCE: &str = "Sequence";
+
+/// The name of the value that stores the [`QuorumRecord`] in a saved hive.
+const PAXOS_TAG: &str = "PaxosTag";
+
+/// The key under which a failover cluster stores the contents of its registry checkpoints.
+const CHECKPOINTS: &str = "Checkpoints";
 
 /// A registry key that follows a resource from node to node, as the database lists it.
 #[derive(Clone, PartialEq, Debug)]
@@ -66,6 +75,8 @@ impl RegistryCheckpoint {
 pub struct Database {
     /// The sequence number of the last global update applied.
     pub sequence: u64,
+    /// The paxos tag and the votes. A server cluster leaves them at their defaults.
+    pub quorum: QuorumRecord,
     hive: Registry,
     writer: HiveWriter,
     /// The index of `hive`, which is built on demand and dropped when the configuration changes.
@@ -77,13 +88,19 @@ impl Default for Database {
         let mut hive = Registry::new();
         let writer = HiveWriter::default();
         hive.create(&writer.root).expect("the path of the hive is valid");
-        Database { sequence: 0, hive, writer, index: OnceLock::new() }
+        Database {
+            sequence: 0,
+            quorum: QuorumRecord::default(),
+            hive,
+            writer,
+            index: OnceLock::new(),
+        }
     }
 }
 
 impl PartialEq for Database {
     fn eq(&self, other: &Database) -> bool {
-        self.sequence == other.sequence && self.hive == other.hive
+        self.sequence == other.sequence && self.quorum == other.quorum && self.hive == other.hive
     }
 }
 
@@ -93,6 +110,12 @@ impl Database {
         let mut database = Database::default();
         let changes = layout::initial(config);
         database.apply(&changes).expect("the initial keys and values are valid");
+        if config.is_failover_cluster() {
+            let weights = Electorate::initial(config).weights;
+            let votes =
+                DynamicVotes { current: weights, target: weights, is_witness_failed: false };
+            database.quorum = QuorumRecord { tag: PaxosTag::default(), votes };
+        }
         database
     }
 
@@ -143,7 +166,7 @@ impl Database {
         };
         let top = key.split('\\').next().unwrap_or_default();
         match top {
-            "" => is_any(&["ClusterName", "ClusterInstanceID", SEQUENCE]),
+            "" => is_any(&["ClusterName", "ClusterInstanceID", SEQUENCE, PAXOS_TAG]),
             _ if names_equal(top, "Quorum") => is_any(&["Type", "Resource", "Path"]),
             _ => names_equal(top, "Nodes"),
         }
@@ -169,23 +192,36 @@ impl Database {
         let mut database = Database::default();
         let how = RestoreOptions { checks, ..RestoreOptions::new(CALLER) };
         database.hive.restore(&database.writer.root, bytes, &how)?;
-        Ok(database.with_saved_sequence())
+        Ok(database.with_saved_version())
     }
 
     /// Returns what [`Database::load`] returns for the bytes of a [`Database::snapshot`].
     pub(crate) fn from_snapshot(file: &HiveFile) -> Database {
         let hive = file.to_registry();
         let writer = HiveWriter::default();
-        Database { sequence: 0, hive, writer, index: OnceLock::new() }.with_saved_sequence()
+        Database {
+            sequence: 0,
+            quorum: QuorumRecord::default(),
+            hive,
+            writer,
+            index: OnceLock::new(),
+        }
+        .with_saved_version()
     }
 
-    /// Moves the sequence number from a hive that has just been loaded into `sequence`.
-    fn with_saved_sequence(mut self) -> Database {
+    /// Moves the sequence number and the quorum record out of a hive that has just been loaded.
+    fn with_saved_version(mut self) -> Database {
         if let Some(Value::Binary(number)) = self.root().value(SEQUENCE)
             && let Ok(number) = <[u8; 8]>::try_from(&number[..])
         {
             self.sequence = u64::from_le_bytes(number);
             self.hive.delete_value(&self.writer.root, SEQUENCE).expect("the value exists");
+        }
+        if let Some(Value::Binary(bytes)) = self.root().value(PAXOS_TAG)
+            && let Ok(record) = QuorumRecord::decode(bytes)
+        {
+            self.quorum = record;
+            self.hive.delete_value(&self.writer.root, PAXOS_TAG).expect("the value exists");
         }
         self
     }
@@ -201,6 +237,10 @@ impl Database {
         let mut hive = self.hive.clone();
         let number = Value::binary(&self.sequence.to_le_bytes());
         hive.set(&self.writer.root, SEQUENCE, number).expect("a value of eight bytes");
+        if self.quorum != QuorumRecord::default() {
+            let record = Value::binary(&self.quorum.to_bytes());
+            hive.set(&self.writer.root, PAXOS_TAG, record).expect("the record is small");
+        }
         hive.save_file(&self.writer.root, CALLER).expect("the hive exists and is smaller than 4 GB")
     }
 

@@ -3,6 +3,7 @@
 //! A value of the wrong type is treated as missing. An object whose key name is not a GUID of this
 //! cluster is ignored.
 
+use super::CHECKPOINTS;
 use super::guid::{self, GuidKind};
 use super::layout::NONE;
 use crate::config::FAILOVER_PERIOD;
@@ -40,6 +41,9 @@ impl Database {
 
     /// Returns the votes of a service that was started with `switches`.
     pub(crate) fn votes(&self, config: &ClusterConfig, switches: StartSwitches) -> Votes {
+        if config.is_failover_cluster() {
+            return self.quorum.votes.current.into();
+        }
         Votes::new(config, switches.force_quorum.unwrap_or_else(|| self.nodes()))
     }
 
@@ -127,6 +131,26 @@ impl Database {
     /// Returns the path of a checkpoint file on the quorum resource.
     pub fn checkpoint_file(&self, resource: ResourceId, number: u32) -> String {
         format!("MSCS\\{}\\{number:08}.CPT", self.resource_guid(resource))
+    }
+
+    /// Returns the contents of a checkpoint that a failover cluster has saved in its database. `file` is
+    /// the result of [`Database::checkpoint_file`].
+    pub(crate) fn saved_checkpoint(&self, file: &str) -> Option<&[u8]> {
+        let mut names = file.rsplit('\\');
+        let name = names.next()?;
+        let Value::Binary(bytes) = self.key(CHECKPOINTS)?.key(names.next()?)?.value(name)? else {
+            return None;
+        };
+        Some(bytes)
+    }
+
+    /// Returns the files for which [`Database::saved_checkpoint`] has contents.
+    pub(crate) fn saved_checkpoints(&self) -> Vec<String> {
+        let mut files = Vec::new();
+        for (guid, key) in self.subkeys(CHECKPOINTS) {
+            files.extend(key.values().map(|(name, _)| format!("MSCS\\{guid}\\{name}")));
+        }
+        files
     }
 
     /// Returns the DLL file name recorded for a resource type.
@@ -251,6 +275,9 @@ impl Database {
             },
             "file share" => {
                 ResourceKind::FileShare { share: string("ShareName"), path: string("Path") }
+            }
+            "disk witness" | "file share witness" | "cloud witness" => {
+                ResourceKind::Witness(config.witness_kind()?)
             }
             "time service" => ResourceKind::TimeService,
             "wins service" => ResourceKind::Wins {

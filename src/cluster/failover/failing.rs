@@ -120,7 +120,10 @@ impl Failover {
 
     fn retry_later(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         self.set_hold(id, Hold::GivenUp);
-        let period = cx.config.profile.retry_period;
+        let profile = &cx.config.profile;
+        let is_witness = cx.config.witness_resource() == Some(id);
+        let period =
+            if is_witness { profile.witness_restart_interval } else { profile.retry_period };
         if !period.is_zero() {
             self.timers.set(Timer::Retry(id), cx.now.time + period);
         }

@@ -75,6 +75,8 @@ pub(super) struct Failover {
     /// All nodes of the cluster, whether up or not.
     nodes: NodeSet,
     stop: Option<Stop>,
+    /// Whether groups without an owner have to wait, because it is open whether the members have quorum.
+    awaits_quorum: bool,
 }
 
 /// The purpose of a proposal, which determines how its result is handled.
@@ -207,6 +209,25 @@ impl Failover {
         self.settle(cx);
     }
 
+    /// Claims no groups until [`Failover::quorum_achieved`]. The groups on this node keep running.
+    pub(crate) fn await_quorum(&mut self) {
+        self.awaits_quorum = true;
+    }
+
+    /// Finds owners for the groups that have none. `arbiter`, which has won the witness, takes the
+    /// Cluster Group.
+    pub(crate) fn quorum_achieved(&mut self, arbiter: Option<NodeId>, cx: &mut Context<'_>) {
+        self.awaits_quorum = false;
+        self.quorum_owner = arbiter;
+        self.settle_vacancies(cx);
+        self.settle(cx);
+    }
+
+    /// Returns the members that have announced that they are stopping.
+    pub(crate) fn stopping(&self) -> NodeSet {
+        self.stopping
+    }
+
     /// Returns a resource's configuration as loaded from the database.
     pub(crate) fn resource_config(&self, resource: ResourceId) -> Option<&ResourceConfig> {
         self.resources.get(&resource).map(|resource| &resource.config)
@@ -227,7 +248,12 @@ impl Failover {
     /// Returns the node that owns a resource's group as far as this node knows, or `None` if the
     /// group is vacant or the resource is unknown.
     pub(crate) fn owner_of_resource(&self, resource: ResourceId) -> Option<NodeId> {
-        let group = self.groups.get(&self.resources.get(&resource)?.config.group)?;
+        self.owner_of(self.resources.get(&resource)?.config.group)
+    }
+
+    /// Returns the member that owns `group`, as far as this node knows.
+    pub(crate) fn owner_of(&self, group: GroupId) -> Option<NodeId> {
+        let group = self.groups.get(&group)?;
         if self.is_vacant(group) { None } else { group.owner }
     }
 
@@ -331,7 +357,8 @@ impl Failover {
                 self.settle_vacancies(cx);
                 self.dirty.extend(self.groups.keys());
             }
-            Update::Database(_) | Update::Request(_) | Update::NodeUp { .. } => {}
+            Update::Database(_) | Update::Request(_) | Update::Votes(_) | Update::NodeUp { .. } => {
+            }
         }
         self.settle(cx);
     }

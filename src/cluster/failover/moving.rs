@@ -227,7 +227,7 @@ impl Failover {
     /// immediately if it is the group's first candidate. If it is a later candidate, it schedules a
     /// claim in case the earlier candidates do not act.
     pub(super) fn check_vacancies(&mut self, cx: &mut Context<'_>) {
-        if !self.members.contains(cx.me) {
+        if !self.members.contains(cx.me) || self.awaits_quorum {
             return;
         }
         while let Some(id) = self.unchecked.pop_first() {
@@ -267,7 +267,7 @@ impl Failover {
             return;
         };
         let is_candidate = self.claim_candidates(id, group, cx.config).contains(&cx.me);
-        if !is_candidate || !self.claims.insert(id) {
+        if !is_candidate || self.awaits_quorum || !self.claims.insert(id) {
             return;
         }
         let node = cx.me;

@@ -81,7 +81,7 @@ impl Failover {
         };
         let staying = self.members.without(self.stopping);
         let mut candidates = choose(&|node| self.can_take(group, node));
-        let random = config.profile.random_owner_on_node_failure;
+        let random = config.profile.random_owner_on_node_failure && group.owner.is_some();
         if random && group.config.preferred_owners.is_empty() && !candidates.is_empty() {
             let path = format!("{}/{}/{}", config.name, id.0, group.generation);
             let at = hash_path(&path) % candidates.len() as u64;

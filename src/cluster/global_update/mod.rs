@@ -13,6 +13,9 @@
 //! reported request the lock again. An update that one survivor has applied therefore reaches all
 //! of them in the same order, whether the sender, the locker or both died.
 //!
+//! A failover cluster has no quorum log. Each node sends its own changes, a member acknowledges an update
+//! only when it is on its disk, and a repair ends only when the members have found that they have quorum.
+//!
 //! The protocol relies on three guarantees of the transport: messages arrive in order, none is lost
 //! between members, and none is delivered from a node that has left.
 //!
@@ -160,6 +163,11 @@ impl GlobalUpdates {
     /// Returns `true` from the end of a regroup until all members have the same updates.
     pub(crate) fn is_repairing(&self) -> bool {
         self.repairing
+    }
+
+    /// Returns the member that grants the update lock.
+    pub(crate) fn locker(&self) -> Option<NodeId> {
+        self.locker
     }
 
     /// Initializes the state after this node has formed a cluster whose last update is `sequence`.
@@ -395,8 +403,13 @@ impl GlobalUpdates {
         while let Sending::Spreading { sequenced, remaining, waiting_for } = &mut self.sending {
             match remaining.pop_first() {
                 Some(next) if next == cx.me => {
+                    *waiting_for = next;
                     let sequenced = sequenced.clone();
+                    let sequence = sequenced.sequence;
                     self.apply(sequenced, cx);
+                    if cx.config.is_failover_cluster() {
+                        return cx.notice(Notice::Store { sender: next, sequence });
+                    }
                 }
                 Some(next) => {
                     *waiting_for = next;
@@ -497,6 +510,29 @@ impl GlobalUpdates {
         self.last = Some(sequenced);
     }
 
+    /// Acknowledges the update `sequence` to its `sender`, which may be this node.
+    pub(crate) fn stored(&mut self, sender: NodeId, sequence: u64, cx: &mut Context<'_>) {
+        if sender == cx.me {
+            self.acknowledged(sender, sequence, cx);
+        } else {
+            send(sender, UpdateMessage::Applied { sequence }, cx);
+        }
+    }
+
+    fn acknowledged(&mut self, from: NodeId, sequence: u64, cx: &mut Context<'_>) {
+        if let Sending::Spreading { sequenced, waiting_for, .. } = &self.sending
+            && sequenced.sequence == sequence
+            && *waiting_for == from
+            && !self.repairing
+        {
+            self.deliver_to_next(cx);
+        }
+        if sequence == self.sequence && self.catching_up.contains(from) {
+            self.catching_up.remove(from);
+            self.caught_up(cx);
+        }
+    }
+
     /// Handles a global update message from another node. Undecodable messages are ignored.
     pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], cx: &mut Context<'_>) {
         // Only a damaged or foreign node sends undecodable messages.
@@ -523,21 +559,13 @@ impl GlobalUpdates {
             UpdateMessage::Apply(sequenced) => {
                 let sequence = sequenced.sequence;
                 self.apply(sequenced, cx);
-                send(from, UpdateMessage::Applied { sequence }, cx);
-            }
-            UpdateMessage::Applied { sequence } => {
-                if let Sending::Spreading { sequenced, waiting_for, .. } = &self.sending
-                    && sequenced.sequence == sequence
-                    && *waiting_for == from
-                    && !self.repairing
-                {
-                    self.deliver_to_next(cx);
-                }
-                if sequence == self.sequence && self.catching_up.contains(from) {
-                    self.catching_up.remove(from);
-                    self.caught_up(cx);
+                if cx.config.is_failover_cluster() {
+                    cx.notice(Notice::Store { sender: from, sequence });
+                } else {
+                    self.stored(from, sequence, cx);
                 }
             }
+            UpdateMessage::Applied { sequence } => self.acknowledged(from, sequence, cx),
             UpdateMessage::Unlock { number } => self.unlocked(from, number, cx),
             UpdateMessage::Report(report) => {
                 self.reports.insert(from, report);
@@ -554,7 +582,7 @@ impl GlobalUpdates {
 
 /// Reports that every member has applied `update`, if it is a database change.
 fn observe_commit(update: &SequencedUpdate, cx: &mut Context<'_>) {
-    if let Update::Database(_) = update.update {
+    if let Update::Database(_) | Update::Votes(_) = update.update {
         let Summary { digest, is_routine } = summarize(&update.update, cx);
         cx.observe(ClusterObservation::Committed { sequence: update.sequence, digest, is_routine });
     }

@@ -139,6 +139,20 @@ impl GlobalUpdates {
         if !self.catching_up.is_empty() {
             return;
         }
+        if cx.config.is_failover_cluster() {
+            cx.notice(Notice::CaughtUp);
+        } else {
+            self.finish_repair(cx);
+        }
+    }
+
+    /// Completes no more updates until the repair that follows the current regroup has ended.
+    pub(crate) fn suspend(&mut self) {
+        self.repairing = true;
+    }
+
+    /// Tells all members that the repair has ended. Runs on the locker.
+    pub(crate) fn finish_repair(&mut self, cx: &mut Context<'_>) {
         for node in self.members.except(cx.me).iter() {
             send(node, UpdateMessage::Repaired { epoch: self.epoch }, cx);
         }

@@ -52,15 +52,17 @@ impl Membership {
     pub(super) fn cover_datagram(&self, bytes: &[u8], cells: &mut CellCounts) {
         let Ok(packet) = Packet::decode(bytes) else { return };
         let input = match packet.body {
-            ClusterBody::Heartbeat { .. } => Input::Heartbeat,
+            ClusterBody::Heartbeat { .. }
+            | ClusterBody::HeartbeatRequest(_)
+            | ClusterBody::HeartbeatResponse(_) => Input::Heartbeat,
             ClusterBody::Regroup(_) => Input::Regroup,
             ClusterBody::Segment(_) => Input::Segment,
             ClusterBody::Poison { .. } => Input::Poison,
-            ClusterBody::Leave { .. } => Input::Leave,
+            ClusterBody::Leave { .. } | ClusterBody::Reset => Input::Leave,
             ClusterBody::ShutsDown { .. } => Input::ShutsDown,
-            ClusterBody::Probe(_) => Input::Probe,
+            ClusterBody::Probe(_) | ClusterBody::Seek(_) => Input::Probe,
             ClusterBody::Join(_) => Input::Join,
-            ClusterBody::Offer { .. } => Input::Offer,
+            ClusterBody::Offer { .. } | ClusterBody::View(_) => Input::Offer,
             ClusterBody::Refusal { .. } => Input::Refusal,
             // Ballots count for the quorum.
             ClusterBody::Ballot(_) | ClusterBody::Unknown { .. } => return,

@@ -23,13 +23,14 @@
 //!   node without a channel are dropped.
 //! - Once `NodeUp` is proposed, only the result of that update or a new membership ends the join.
 
-use super::{Membership, Mode, index};
+use super::routes::RouteId;
+use super::{Membership, Mode, Standing, index};
 use crate::context::{Context, Notice, Proposer};
 use crate::wire::{
     Applicant, ClusterBody, ClusterHeader, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_OPENING,
     OFFER_READY, Packet, Wire, errors,
 };
-use crate::{ClusterError, ClusterEvent, ClusterObservation, NetworkId, NodeId, NodeSet, Update};
+use crate::{ClusterError, ClusterEvent, ClusterObservation, NodeId, NodeSet, Update};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The refusals after which a joining node does not try again.
@@ -182,7 +183,7 @@ impl Membership {
     pub(super) fn on_offer(
         &mut self,
         header: &ClusterHeader,
-        network: NetworkId,
+        route: RouteId,
         state: u8,
         cx: &mut Context<'_>,
     ) {
@@ -205,14 +206,25 @@ impl Membership {
             let busy_until = *joining.busy_until.get_or_insert(now + profile.join_timeout);
             joining.until = (now + profile.join_wait).min(busy_until);
         } else if state == OFFER_READY {
-            let sponsor = NodeId(header.from);
-            joining.phase = JoinPhase::Asked { sponsor };
-            joining.until = now + profile.join_timeout;
-            joining.next_send = now;
-            self.add_peer(sponsor, header.incarnation);
-            self.record_reception(sponsor, network, cx);
-            self.on_join_deadline(cx);
+            self.ask(NodeId(header.from), header.incarnation, route, cx);
         }
+    }
+
+    /// Asks this `incarnation` of `sponsor`, which was heard on `route`, to admit this node.
+    pub(super) fn ask(
+        &mut self,
+        sponsor: NodeId,
+        incarnation: u64,
+        route: RouteId,
+        cx: &mut Context<'_>,
+    ) {
+        let joining = self.joining.as_mut().expect("only a joining node chooses a sponsor");
+        joining.phase = JoinPhase::Asked { sponsor };
+        joining.until = cx.now.time + cx.config.profile.join_timeout;
+        joining.next_send = cx.now.time;
+        self.add_peer(sponsor, incarnation);
+        self.record_reception(route, cx);
+        self.on_join_deadline(cx);
     }
 
     pub(super) fn on_refusal(
@@ -246,12 +258,17 @@ impl Membership {
             }
             cx.log(ClusterEvent::JoinNoNetwork);
         }
-        if PERMANENT_ERRORS.contains(&error) || failed >= cx.config.profile.join_tries {
+        let keeps_trying = cx.config.is_failover_cluster();
+        if PERMANENT_ERRORS.contains(&error)
+            || !keeps_trying && failed >= cx.config.profile.join_tries
+        {
             self.reset();
             return cx.notice(Notice::JoinRefused { error });
         }
         // Back off by node index, so that joiners that collided retry one after the other.
-        let backoff = cx.config.profile.join_probe * (1 + index(cx.me) as u64);
+        // The joiners of a failover cluster have one sponsor, so one of them has succeeded.
+        let probe = cx.config.profile.join_probe;
+        let backoff = if keeps_trying { probe / 4 } else { probe * (1 + index(cx.me) as u64) };
         self.begin_attempt(JoinPhase::BackingOff, backoff, failed, cx);
     }
 
@@ -272,6 +289,18 @@ impl Membership {
             self.abort_join(errors::JOIN_ABORTED, cx);
         }
         let Some(joining) = &mut self.joining else { return };
+        if joining.phase == JoinPhase::Seeking && cx.config.is_failover_cluster() {
+            // The search has no time limit. The end of `join_wait` only allows the node to form a cluster.
+            if joining.until <= now {
+                joining.until = SimTime::MAX;
+            }
+            let has_waited = joining.until == SimTime::MAX;
+            if joining.next_send <= now {
+                joining.next_send = now + cx.config.profile.join_probe;
+                self.seek_cluster(has_waited, cx);
+            }
+            return;
+        }
         if joining.until <= now {
             let stayed_busy = joining.busy_until.is_some_and(|until| until <= now);
             let failed_attempts = joining.failed_attempts;
@@ -323,7 +352,7 @@ impl Membership {
     pub(super) fn on_probe(
         &mut self,
         header: &ClusterHeader,
-        network: NetworkId,
+        route: RouteId,
         cx: &mut Context<'_>,
     ) {
         let node = NodeId(header.from);
@@ -347,14 +376,14 @@ impl Membership {
             OFFER_READY
         };
         let body = ClusterBody::Offer { state, members: self.members.bits() };
-        self.send_packet(network, &Packet { header: self.reply_header(header), body }, cx);
+        self.send_packet(route, &Packet { header: self.reply_header(header), body }, cx);
     }
 
     /// Handles a join request, which the joiner repeats until it has the snapshot.
     pub(super) fn on_join(
         &mut self,
         header: &ClusterHeader,
-        network: NetworkId,
+        route: RouteId,
         applicant: Applicant,
         cx: &mut Context<'_>,
     ) {
@@ -370,7 +399,7 @@ impl Membership {
         }
         self.detect_restart(header, cx);
         match self.check_applicant(node, incarnation, applicant, cx) {
-            Ok(()) => self.sponsor(node, incarnation, network, cx),
+            Ok(()) => self.sponsor(node, incarnation, route, cx),
             Err(error) => self.refuse(header, error, cx),
         }
     }
@@ -404,15 +433,9 @@ impl Membership {
     }
 
     /// Starts sponsoring `joiner`. The members are notified before the joiner is sent anything.
-    fn sponsor(
-        &mut self,
-        joiner: NodeId,
-        incarnation: u64,
-        network: NetworkId,
-        cx: &mut Context<'_>,
-    ) {
+    fn sponsor(&mut self, joiner: NodeId, incarnation: u64, route: RouteId, cx: &mut Context<'_>) {
         self.add_peer(joiner, incarnation);
-        self.record_reception(joiner, network, cx);
+        self.record_reception(route, cx);
         let waiting = self.members.except(cx.me);
         let until = cx.now.time + cx.config.profile.join_timeout;
         let phase = SponsorPhase::Announced;
@@ -663,7 +686,7 @@ impl Membership {
     ///
     /// If the sender is a member, a regroup starts at once instead of after missed heartbeats. If
     /// the sender was joining through this node, its previous attempt is aborted.
-    fn detect_restart(&mut self, header: &ClusterHeader, cx: &mut Context<'_>) {
+    pub(super) fn detect_restart(&mut self, header: &ClusterHeader, cx: &mut Context<'_>) {
         let node = NodeId(header.from);
         let is_superseded =
             |join: &Sponsoring| join.joiner == node && join.incarnation < header.incarnation;
@@ -678,10 +701,11 @@ impl Membership {
 
     /// Returns `true` if this attempt of `node` has to wait. A node that still counts as a member
     /// must first be removed by a regroup.
-    fn is_busy(&self, node: NodeId, incarnation: u64, cx: &Context<'_>) -> bool {
+    pub(super) fn is_busy(&self, node: NodeId, incarnation: u64, cx: &Context<'_>) -> bool {
         let now = cx.now.time;
         self.regroup.is_some()
             || self.holds_joins
+            || self.quorum.standing == Standing::Undecided
             || self.members.contains(node)
             || self.sponsoring.as_ref().is_some_and(|join| !join.is_attempt(node, incarnation))
             || self.pending.as_ref().is_some_and(|join| join.blocks(node, now))

@@ -2,7 +2,10 @@
 //!
 //! | module | purpose |
 //! | --- | --- |
+//! | `routes` | the pairs of interfaces over which this node reaches the others |
 //! | `heartbeat` | heartbeats per interface; detection of lost and recovered interfaces, and of lost nodes |
+//! | `route_health` | the same for a failover cluster, by requests and responses |
+//! | `discovery`, `quarantine` | which failover cluster a starting node joins or forms, and whether it may |
 //! | `regroup` | the stages after a node is lost: survival, pruning and cleanup (FTCS-28 1998) |
 //! | `clique` | the largest set of nodes that can all communicate |
 //! | `join` | how a node finds a sponsor, and how the sponsor admits it |
@@ -10,7 +13,7 @@
 //!
 //! Every start of the service, and every new attempt to join, is a new *incarnation* of the node.
 //! Messages from or for another incarnation are rejected. A non-member that behaves like a member
-//! is sent a poison message and halts (error 5907).
+//! is sent a poison message and halts (error 5907), unless the cluster is a failover cluster.
 //!
 //! A change must keep these rules:
 //!
@@ -23,21 +26,31 @@
 mod channel;
 mod clique;
 pub(crate) mod coverage;
+mod discovery;
 mod heartbeat;
 mod join;
+mod quarantine;
 mod regroup;
+mod route_health;
+mod routes;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use discovery::{QuorumState, Standing};
+pub(crate) use routes::HeartbeatTiming;
 
 use super::context::{Context, Notice};
 use crate::votes::Votes;
 use crate::wire::{
     Ballot, ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Segment, Wire, errors,
 };
-use crate::{ClusterObservation, HaltReason, NetworkConfig, NetworkId, NodeId, NodeSet};
+use crate::{ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet};
 use channel::Channel;
+use discovery::Discovery;
 use join::{Joining, PendingJoin, Sponsoring};
+use quarantine::Quarantine;
 use regroup::{RegroupArbitration, RegroupState};
+use routes::{Route, RouteId, Routes};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, earliest, hash_path};
 
@@ -61,8 +74,7 @@ pub(super) struct Membership {
     epoch: u64,
     /// The state for every configured node, at the position that [`index`] returns.
     peers: Vec<Peer>,
-    /// The reception state of each peer interface, indexed by node and then by network.
-    last_received: Vec<LastReceived>,
+    routes: Routes,
     /// The networks on which this node's adapter is down.
     down: Vec<NetworkId>,
     heartbeat_due: Option<SimTime>,
@@ -96,6 +108,13 @@ pub(super) struct Membership {
     /// The nodes whose join through this node once failed, and which this node therefore refuses
     /// until its service restarts (the defect in Q238009).
     stale: NodeSet,
+
+    // Only for failover clusters.
+    quorum: QuorumState,
+    discovery: Discovery,
+    quarantine: Quarantine,
+    /// The networks on which this node's interface was last reported as failed.
+    failed_interfaces: Vec<NetworkId>,
 }
 
 /// This node's relation to the cluster.
@@ -117,21 +136,6 @@ struct Peer {
     /// service from another. Zero if the peer is neither a member nor joining.
     incarnation: u64,
     channel: Channel,
-}
-
-/// A network, and the address of a peer on it.
-#[derive(Copy, Clone, PartialEq)]
-struct Route {
-    network: NetworkId,
-    to: Ipv4Addr,
-}
-
-/// The time at which a peer was last heard from on a network, and whether that interface counts as
-/// lost.
-#[derive(Copy, Clone, Debug)]
-struct LastReceived {
-    at: SimTime,
-    lost: bool,
 }
 
 impl Membership {
@@ -235,6 +239,9 @@ impl Membership {
         self.down.retain(|&other| other != network);
         if !works {
             self.down.push(network);
+            if cx.config.is_failover_cluster() {
+                self.drop_routes(network, cx);
+            }
         }
     }
 
@@ -260,6 +267,11 @@ impl Membership {
     /// Starts a regroup that does not wait for the member `node`.
     fn declare_dead(&mut self, node: NodeId, cx: &mut Context<'_>) {
         self.dead.insert(node);
+        self.regroup_now(cx);
+    }
+
+    /// Starts a regroup, which supersedes any that is running.
+    pub(crate) fn regroup_now(&mut self, cx: &mut Context<'_>) {
         self.start_regroup(self.current_epoch() + 1, cx);
     }
 
@@ -280,8 +292,8 @@ impl Membership {
             return;
         }
         let sender = NodeId(header.from);
-        let is_configured = address(cx, sender, network) == Some(from) && is_internal(cx, network);
-        if !is_configured || header.to != cx.me.0 || sender == cx.me {
+        let Some(route) = self.routes.find(sender, network, from) else { return };
+        if header.to != cx.me.0 {
             return;
         }
         if header.instance != self.instance {
@@ -291,9 +303,18 @@ impl Membership {
             return;
         }
         match body {
-            ClusterBody::Heartbeat { epoch, .. } => self.on_heartbeat(&header, network, epoch, cx),
-            ClusterBody::Regroup(regroup) => self.on_regroup(&header, network, &regroup, cx),
-            ClusterBody::Segment(segment) => self.on_segment(&header, network, &segment, cx),
+            ClusterBody::Heartbeat { epoch, .. } => self.on_heartbeat(&header, route, epoch, cx),
+            ClusterBody::HeartbeatRequest(number) => self.on_request(&header, route, number, cx),
+            ClusterBody::HeartbeatResponse(number) => self.on_response(&header, route, number),
+            ClusterBody::Seek(seeker) => self.on_seek(&header, route, seeker, cx),
+            ClusterBody::View(view) => self.on_view(&header, route, view, cx),
+            ClusterBody::Reset => {
+                if self.is_current(&header) && self.members.without(self.dead).contains(sender) {
+                    self.on_reset(sender, cx);
+                }
+            }
+            ClusterBody::Regroup(regroup) => self.on_regroup(&header, route, &regroup, cx),
+            ClusterBody::Segment(segment) => self.on_segment(&header, route, &segment, cx),
             ClusterBody::Poison { .. } => {
                 let is_for_me = header.to_incarnation == self.incarnation;
                 if is_for_me && self.mode == Mode::Member {
@@ -309,9 +330,9 @@ impl Membership {
             ClusterBody::Ballot(ballot) => {
                 cx.notice(Notice::BallotArrived { from: sender, ballot })
             }
-            ClusterBody::Probe(_) => self.on_probe(&header, network, cx),
-            ClusterBody::Join(applicant) => self.on_join(&header, network, applicant, cx),
-            ClusterBody::Offer { state, .. } => self.on_offer(&header, network, state, cx),
+            ClusterBody::Probe(_) => self.on_probe(&header, route, cx),
+            ClusterBody::Join(applicant) => self.on_join(&header, route, applicant, cx),
+            ClusterBody::Offer { state, .. } => self.on_offer(&header, route, state, cx),
             ClusterBody::Refusal { error } => self.on_refusal(&header, error, cx),
             ClusterBody::Leave { .. } | ClusterBody::Unknown { .. } => {}
         }
@@ -322,7 +343,7 @@ impl Membership {
     fn on_segment(
         &mut self,
         header: &ClusterHeader,
-        network: NetworkId,
+        route: RouteId,
         segment: &Segment<'_>,
         cx: &mut Context<'_>,
     ) {
@@ -330,7 +351,7 @@ impl Membership {
         if !self.is_current(header) {
             return self.on_stray_segment(header, cx);
         }
-        self.record_reception(sender, network, cx);
+        self.record_reception(route, cx);
         let mut complete = std::mem::take(&mut self.complete);
         let channel = &mut self.peers[index(sender)].channel;
         channel.receive(segment, cx.now.time, &cx.config.profile, &mut complete, cx.buffers);
@@ -375,9 +396,16 @@ impl Membership {
     fn on_leave(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if self.members.contains(node) {
             self.left.insert(node);
-            self.start_regroup(self.current_epoch() + 1, cx);
+            self.regroup_now(cx);
         } else if self.sponsoring.as_ref().is_some_and(|join| join.joiner == node) {
             self.abort_join(errors::JOIN_ABORTED, cx);
+        }
+    }
+
+    fn on_reset(&mut self, node: NodeId, cx: &mut Context<'_>) {
+        // A node that halts because this regroup has pruned it is no news.
+        if self.partition().contains(node) {
+            self.declare_dead(node, cx);
         }
     }
 
@@ -398,18 +426,20 @@ impl Membership {
         self.instance = hash_path(&cx.config.name) as u32;
         let nodes = cx.config.nodes.len();
         self.peers.resize_with(nodes, Peer::default);
-        let never = LastReceived { at: SimTime::ZERO, lost: true };
-        self.last_received = vec![never; nodes * cx.config.networks.len()];
+        self.routes = Routes::new(cx.config, cx.me);
     }
 
     /// Discards all membership state. Only the incarnation number, the instance ID, the adapter
-    /// states, the voter and eviction lists and the account token are kept.
+    /// states, the routes, what the database says and the account token are kept.
     fn reset(&mut self) {
         *self = Membership {
             incarnation: self.incarnation,
             instance: self.instance,
             down: std::mem::take(&mut self.down),
             votes: self.votes,
+            routes: std::mem::take(&mut self.routes),
+            quorum: self.quorum,
+            failed_interfaces: std::mem::take(&mut self.failed_interfaces),
             evicted: self.evicted,
             account: self.account,
             ..Membership::default()
@@ -418,6 +448,7 @@ impl Membership {
 
     /// Resets the state and requests that the service halt.
     fn halt(&mut self, reason: HaltReason, cx: &mut Context<'_>) {
+        self.reset_connections(cx);
         self.reset();
         cx.notice(Notice::Halt(reason));
     }
@@ -470,11 +501,11 @@ impl Membership {
         }
     }
 
-    /// Sends a packet to a node on one network, if both nodes have an adapter there and this node's
-    /// is up.
-    fn send_on(&self, network: NetworkId, to: NodeId, body: ClusterBody<'_>, cx: &mut Context<'_>) {
-        let header = self.header(to, cx);
-        self.send_packet(network, &Packet { header, body }, cx);
+    /// Sends a packet on one route, unless this node's adapter is down.
+    #[inline]
+    fn send_on(&self, route: RouteId, body: ClusterBody<'_>, cx: &mut Context<'_>) {
+        let header = self.header(self.routes[route].peer, cx);
+        self.send_packet(route, &Packet { header, body }, cx);
     }
 
     /// Returns the header for a reply to the packet with the header `request`. The reply names the
@@ -493,14 +524,14 @@ impl Membership {
     /// Replies to a packet on all internal networks.
     fn reply(&self, request: &ClusterHeader, body: ClusterBody<'_>, cx: &mut Context<'_>) {
         let packet = Packet { header: self.reply_header(request), body };
-        for network in cx.config.internal_networks() {
-            self.send_packet(network, &packet, cx);
+        for route in self.routes.to(NodeId(request.from)) {
+            self.send_packet(route, &packet, cx);
         }
     }
 
-    fn send_packet(&self, network: NetworkId, packet: &Packet<'_>, cx: &mut Context<'_>) {
-        let Some(to) = address(cx, NodeId(packet.header.to), network) else { return };
-        if !self.works(network, cx) {
+    fn send_packet(&self, route: RouteId, packet: &Packet<'_>, cx: &mut Context<'_>) {
+        let Route { network, to, .. } = self.routes[route];
+        if self.is_down(network) {
             return;
         }
         let bytes = cx.out.write(|out| packet.encode(out));
@@ -509,8 +540,8 @@ impl Membership {
 
     /// Sends a packet to a node on all internal networks.
     fn send_everywhere(&self, to: NodeId, body: ClusterBody<'_>, cx: &mut Context<'_>) {
-        for network in cx.config.internal_networks() {
-            self.send_on(network, to, body.clone(), cx);
+        for route in self.routes.to(to) {
+            self.send_on(route, body.clone(), cx);
         }
     }
 
@@ -524,10 +555,10 @@ impl Membership {
             return self.schedule_messages();
         }
         let header = self.header(to, cx);
-        let route = self.route(to, cx);
+        let route = self.best_route(to);
         let mut spares = Vec::new();
         if self.peers[index(to)].channel.is_repeating(cx.now.time) {
-            spares.extend(self.routes(to, cx).filter(|&spare| Some(spare) != route));
+            spares.extend(self.usable_routes(to).filter(|&spare| Some(spare) != route));
         }
         let now = cx.now.time;
         let profile = &cx.config.profile;
@@ -535,7 +566,8 @@ impl Membership {
         self.peers[index(to)].channel.poll(now, profile, |segment| {
             // Without a route the segment is lost, and is retransmitted later.
             let packet = Packet { header, body: ClusterBody::Segment(segment) };
-            for &Route { network, to } in route.iter().chain(&spares) {
+            for &id in route.iter().chain(&spares) {
+                let Route { network, to, .. } = self.routes[id];
                 let bytes = out.write(|out| packet.encode(out));
                 out.push(super::ClusterOutput::Send { network, to, bytes });
             }
@@ -550,25 +582,20 @@ impl Membership {
     }
 
     /// Returns the first route on which `to` is heard, or else the first of all.
-    fn route(&self, to: NodeId, cx: &Context<'_>) -> Option<Route> {
-        let is_heard = |route: &Route| !self.last_received[interface(cx, to, route.network)].lost;
-        self.routes(to, cx).find(is_heard).or_else(|| self.routes(to, cx).next())
+    fn best_route(&self, to: NodeId) -> Option<RouteId> {
+        self.usable_routes(to)
+            .find(|&id| !self.routes[id].is_lost)
+            .or_else(|| self.usable_routes(to).next())
     }
 
     /// Returns the routes to a node over this node's working adapters, by priority.
-    fn routes(&self, to: NodeId, cx: &Context<'_>) -> impl Iterator<Item = Route> {
-        let working = cx.config.internal_networks().filter(|&network| self.works(network, cx));
-        working.filter_map(move |network| Some(Route { network, to: address(cx, to, network)? }))
+    fn usable_routes(&self, to: NodeId) -> impl Iterator<Item = RouteId> {
+        self.routes.to(to).filter(|&id| !self.is_down(self.routes[id].network))
     }
 
     #[inline]
     fn is_down(&self, network: NetworkId) -> bool {
         !self.down.is_empty() && self.down.contains(&network)
-    }
-
-    /// Returns `true` if this node has an adapter on `network` that is not known to be down.
-    fn works(&self, network: NetworkId, cx: &Context<'_>) -> bool {
-        !self.is_down(network) && address(cx, cx.me, network).is_some()
     }
 }
 
@@ -577,20 +604,4 @@ impl Membership {
 #[inline]
 fn index(node: NodeId) -> usize {
     (node.0 as usize).wrapping_sub(1)
-}
-
-/// Returns the index of a node's interface in `Membership::last_received`.
-#[inline]
-fn interface(cx: &Context<'_>, node: NodeId, network: NetworkId) -> usize {
-    index(node) * cx.config.networks.len() + network.0 as usize
-}
-
-#[inline]
-fn address(cx: &Context<'_>, node: NodeId, network: NetworkId) -> Option<Ipv4Addr> {
-    cx.config.node(node)?.addresses.get(network.0 as usize).copied().flatten()
-}
-
-#[inline]
-fn is_internal(cx: &Context<'_>, network: NetworkId) -> bool {
-    cx.config.networks.get(usize::from(network.0)).is_some_and(NetworkConfig::is_internal)
 }

@@ -21,16 +21,20 @@
 //! and the quorum lets only one of two disjoint ones survive. A further failure starts a regroup
 //! with a higher epoch, which supersedes the current one on every node.
 //!
+//! In a failover cluster, every partition installs its membership. It counts its votes afterwards, when
+//! its members have the same database.
+//!
 //! Packets only add to what a node knows (`RegroupState::merge`). Stages advance only at a tick,
 //! where `evaluate_stage` decides and `enter` acts. A node's own row must not change after the
 //! activate stage, nor its proposal after the closing stage, because the other nodes rely on both.
 
+use super::routes::RouteId;
 use super::{Membership, Mode, clique, index};
 use crate::config::Witness;
 use crate::context::{Context, Notice};
 use crate::votes::{Partition, Verdict};
 use crate::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
-use crate::{ClusterEvent, ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet};
+use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, NodeSet, PruningRule};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The value of a node field of a [`Proposal`] that names no node.
@@ -168,7 +172,7 @@ impl Membership {
     pub(super) fn on_regroup(
         &mut self,
         header: &ClusterHeader,
-        network: NetworkId,
+        route: RouteId,
         packet: &Regroup,
         cx: &mut Context<'_>,
     ) {
@@ -182,7 +186,7 @@ impl Membership {
         if !self.is_current(header) {
             return self.poison(header, cx);
         }
-        self.record_reception(from, network, cx);
+        self.record_reception(route, cx);
         let reported = NodeSet::from_bits(packet.members);
         let counts_both_as_members = reported.contains(cx.me) && reported.contains(from);
         if !self.members.contains(from) && !counts_both_as_members {
@@ -206,7 +210,7 @@ impl Membership {
             }
             // The sender is still in a regroup that this node has left behind.
             None if packet.stage != RegroupStage::Stabilized => {
-                self.send_on(network, from, ClusterBody::Regroup(self.status()), cx);
+                self.send_on(route, ClusterBody::Regroup(self.status()), cx);
             }
             _ => {}
         }
@@ -264,7 +268,8 @@ impl Membership {
     fn evaluate_stage(&mut self, regroup: &mut RegroupState, cx: &mut Context<'_>) -> Outcome {
         // Another partition may have taken over this node's groups long ago. Only the owner of the
         // witness would know.
-        let owns_witness = self.votes.witness != Witness::None && self.quorum_owner == Some(cx.me);
+        let owns_witness =
+            matches!(self.votes.witness, Witness::Disk(_)) && self.quorum_owner == Some(cx.me);
         if !owns_witness
             && cx.now.time.since(regroup.unsettled_since) >= cx.config.profile.regroup_max()
         {
@@ -276,7 +281,13 @@ impl Membership {
             RegroupStage::Activate => {
                 let expected = self.members.union(regroup.extra).without(regroup.left);
                 let expected = expected.without(self.dead).except(cx.me);
-                if regroup.rows[index(cx.me)].is_superset(expected) || waited >= timeout {
+                // Logs show that even a node that is left alone takes two ticks.
+                let is_early = cx.config.is_failover_cluster()
+                    && expected.is_empty()
+                    && waited < cx.config.profile.regroup_tick * 2;
+                if regroup.rows[index(cx.me)].is_superset(expected) && !is_early
+                    || waited >= timeout
+                {
                     regroup.frozen.insert(cx.me);
                     return Outcome::Enter(RegroupStage::Closing);
                 }
@@ -337,7 +348,7 @@ impl Membership {
         let set = NodeSet::from_bits(proposal.set);
         if set.is_empty() {
             return Outcome::Halt(match self.votes.witness {
-                Witness::None => HaltReason::LostMajority,
+                Witness::None | Witness::Voter => HaltReason::LostMajority,
                 Witness::Disk(_) => HaltReason::LostRegroup,
             });
         }
@@ -372,6 +383,25 @@ impl Membership {
         let two_way = clique::symmetric(&regroup.rows);
         let reached = clique::component(&two_way, cx.me);
         let candidates = reached.without(regroup.left);
+        let is_tie_breaker = reached.lowest() == Some(cx.me);
+        let by = cx.me.0;
+        if cx.config.is_failover_cluster() {
+            let first = match cx.config.profile.pruning_keeps {
+                PruningRule::MostVotes => candidates.intersection(self.votes.voters),
+                PruningRule::MostNodes => candidates,
+            };
+            let set = clique::largest(
+                &two_way,
+                candidates,
+                clique::largest(&two_way, first, NodeSet::EMPTY),
+            );
+            return is_tie_breaker.then_some(Proposal {
+                by,
+                set: set.bits(),
+                ..Proposal::default()
+            });
+        }
+
         // The winner of an arbitration takes precedence over a node that claims to be the owner.
         let holders =
             [regroup.won.intersection(candidates), regroup.owners.intersection(candidates)];
@@ -382,12 +412,11 @@ impl Membership {
             set = clique::largest(&two_way, candidates, NodeSet::EMPTY);
             holder = holder.filter(|&node| set.contains(node));
         }
-        let by = cx.me.0;
         // The nodes take turns with the replicas, so that those that cannot reach them do not keep
         // handing them to each other.
         let next_in_turn = match self.votes.witness {
             Witness::None => set.iter().find(|&node| Some(node) > self.quorum_owner),
-            Witness::Disk(_) => None,
+            Witness::Disk(_) | Witness::Voter => None,
         };
         let owner = holder.or(next_in_turn).or(set.lowest())?.0;
         let previous = regroup.previous.without(regroup.left);
@@ -397,7 +426,6 @@ impl Membership {
             Verdict::Arbitrates => owner,
             Verdict::Continues => NO_NODE,
         };
-        let is_tie_breaker = reached.lowest() == Some(cx.me);
         is_tie_breaker.then_some(Proposal { by, arbiter, owner, set: set.bits() })
     }
 
@@ -438,23 +466,36 @@ impl Membership {
         cx.notice(Notice::Removed { nodes: self.members.without(set), epoch: self.epoch });
         self.epoch = epoch;
         for node in self.members.without(set).iter() {
-            if !self.left.contains(node) {
-                for network in cx.config.internal_networks() {
-                    cx.log(ClusterEvent::InterfaceUnreachable { node, network });
-                }
-            }
-            cx.log(ClusterEvent::NodeRemoved { node });
+            self.log_removal(node, cx);
             self.forget(node);
         }
         for node in set.without(self.members).iter() {
             self.restart_silence_timers(node, cx);
+        }
+        if !cx.is_forming {
+            self.quarantine.add_dropped(self.members.without(set).without(self.left));
         }
         self.members = set;
         self.left = NodeSet::EMPTY;
         self.dead = NodeSet::EMPTY;
         self.forget_joiner(cx);
         self.schedule_heartbeat(cx);
+        self.review_interfaces(cx);
         cx.observe(ClusterObservation::Members(set));
+    }
+
+    fn log_removal(&self, node: NodeId, cx: &mut Context<'_>) {
+        let was_announced = self.left.contains(node);
+        if cx.config.is_failover_cluster() {
+            if was_announced || cx.is_forming {
+                return;
+            }
+        } else if !was_announced {
+            for network in cx.config.internal_networks() {
+                cx.log(ClusterEvent::InterfaceUnreachable { node, network });
+            }
+        }
+        cx.log(ClusterEvent::NodeRemoved { node });
     }
 }
 

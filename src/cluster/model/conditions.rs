@@ -7,26 +7,28 @@
 //! condition tells the investigator what to explain if the condition fails.
 
 use super::current::{
-    self, at_owner, crashed_resource, group_serves, group_state, is_service_exit, name_of,
-    owner_host_of, owner_impediment, resource, serves_on, state_of,
+    self, at_owner, crashed_resource, group_serves, group_state, is_service_exit, member_service,
+    name_of, owner_host_of, owner_impediment, resource, serves_on, state_of,
 };
-use super::explain::{describe_group, describe_resource, node_names};
+use super::explain::{describe_group, describe_resource, describe_votes, node_names};
 use super::grammar::SelectorKeys;
 use super::history::observed;
 use super::interval_conditions::{
     DowntimeKeys, LostChangesKeys, downtime, lost_changes, no_violation, violation_condition,
 };
 use super::keywords::ANY_CLUSTER;
-use super::lowering::node_of;
+use super::lowering::features::require_version;
 use super::lowering::refs::{
     all_named, cluster_named, group_named, node_target, read_member, resource_named,
 };
+use super::lowering::{node_list, node_of};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{ClusterCheck, Subject};
 use super::steps::checkpointed_key;
 use super::storage::own_path;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
+use crate::wire::Weights;
+use crate::{ClusterObservation, ClusterVersion, GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::SortedSet;
 use winstorm_language::document::{Entry, Item, Span, Table};
 use winstorm_language::grammar::Kind::*;
@@ -35,8 +37,8 @@ use winstorm_language::{Keys, Spanned, values};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
 use winstorm_scenario::observation::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
-    Condition, CountRange, DependsOnHistory, Keyword, Offenders, PlanBuilder, View, amounts,
-    hosts_by_name, keyword, table_keyword,
+    Condition, CountRange, DependsOnHistory, Keyword, Offenders, PlanBuilder, View, WorldPlan,
+    amounts, hosts_by_name, keyword, table_keyword,
 };
 use winstorm_sim::{Host, HostEventKind, HostId, HostState, World};
 
@@ -86,6 +88,15 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         ),
         "Cluster Administrator shows these nodes without a red cross.",
         |builder, entry| nodes_up(builder, entry.node.table()?, entry.key_span),
+    ),
+    table_keyword(
+        key(
+            "votes",
+            Table(VotesKeys::SPEC),
+            "A failover cluster is running, and exactly these nodes have a vote.",
+        ),
+        "`Get-ClusterNode` shows a `DynamicWeight` of 1 for these nodes.",
+        votes,
     ),
     table_keyword(
         key("checkpoint_equals", Table(CheckpointEqualsKeys::SPEC), CHECKPOINT_DOC),
@@ -569,6 +580,61 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
         Some(describe_nodes(&wanted, range, site, view))
     });
     Some(Condition { about: Vec::new(), ..condition.with_offenders(missing) })
+}
+
+#[derive(Keys)]
+#[keys(table = "a set of votes")]
+struct VotesKeys<'a> {
+    /// The nodes that have a vote.
+    #[key(required, kind = Hosts)]
+    nodes: Option<&'a Item>,
+    /// Whether the witness has a vote.
+    #[key(default = false)]
+    witness: bool,
+}
+
+fn votes(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
+    let keys = VotesKeys::read(table);
+    let item = keys.nodes?;
+    let (cluster, _) = node_target(builder, item)?;
+    let plan = builder.plan.cluster(cluster).clone();
+    require_version(
+        builder,
+        item.span,
+        "votes",
+        ClusterVersion::W2008R2,
+        plan.config.profile.version,
+    );
+    let wanted = Weights {
+        nodes: node_list(builder, &plan, item).into_iter().collect(),
+        witness: keys.witness,
+    };
+
+    let describe = move |weights, world: &WorldPlan| {
+        let plan = world.cluster(cluster);
+        format!(
+            "cluster {} has {}",
+            plan.name,
+            describe_votes(weights, None, &|node| world.name_of(plan.host(node)))
+        )
+    };
+    let current = |site: &ClusterSite, world: &World| {
+        Some(member_service(site, world)?.database().quorum.votes.current)
+    };
+    let holds = move |site: &ClusterSite, world: &World| current(site, world) == Some(wanted);
+    Some(on_state(
+        builder,
+        cluster,
+        Subject::Votes,
+        describe(wanted, &builder.plan),
+        holds,
+        move |site, view| {
+            Some(
+                current(site, view.world)
+                    .map_or("no node is up".into(), |weights| describe(weights, view.plan)),
+            )
+        },
+    ))
 }
 
 /// Names the `wanted` nodes that are down or, if there are none, all nodes that are up.

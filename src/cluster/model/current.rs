@@ -41,10 +41,17 @@ pub(super) fn votes(site: &ClusterSite, world: &World) -> Votes {
         return service.votes();
     }
     let spec = site.spec();
-    let disks = spec.hosts.iter().filter_map(|&host| world.host(host).disk());
-    let stored = disks.filter_map(|disk| Database::load(&disk.peek(&own_path(CLUSDB))).ok());
-    let newest = stored.max_by_key(|database| database.sequence);
+    let stored = spec.hosts.iter().filter_map(|&host| stored_database(host, world));
+    let newest = stored.max_by_key(|database| {
+        let tag = database.quorum.tag;
+        (tag.last_update_epoch, tag.sequence, database.sequence)
+    });
     newest.unwrap_or_else(|| Database::initial(&spec.config)).votes(&spec.config, spec.switches)
+}
+
+/// Returns the copy of the database on the disk of `host`, unless it is missing or damaged.
+pub(super) fn stored_database(host: HostId, world: &World) -> Option<Database> {
+    Database::load(&world.host(host).disk()?.peek(&own_path(CLUSDB))).ok()
 }
 
 /// Returns the nodes whose local disks pass `test`.

@@ -54,7 +54,10 @@ impl ClusterHost {
                 ClusterOutput::File { ticket, place, path, operation } => {
                     self.file(ticket, place, &path, operation, cx);
                 }
-                ClusterOutput::Share { node, request } => self.request_share(node, *request, cx),
+                ClusterOutput::Share { host, request } => self.request_share(host, *request, cx),
+                ClusterOutput::InterfaceState { network, is_failed } => {
+                    self.set_interface_state(network, is_failed, cx)
+                }
                 ClusterOutput::Registry { ticket, action } => self.registry(ticket, action, cx),
                 ClusterOutput::Resource { resource, call } => self.call(resource, call, cx),
                 ClusterOutput::Log(event) => {
@@ -64,7 +67,15 @@ impl ClusterHost {
                         }
                         _ => None,
                     };
-                    let entry = LogEntry { name, is_rare: name.is_some(), ..entry(event.id()) };
+                    let is_milestone = matches!(
+                        event,
+                        ClusterEvent::NodeRemoved { .. }
+                            | ClusterEvent::QuorumLost
+                            | ClusterEvent::NodeQuarantined { .. }
+                    );
+                    let is_rare =
+                        name.is_some() || is_milestone && self.spec.config.is_failover_cluster();
+                    let entry = LogEntry { name, is_rare, ..entry(event.id()) };
                     cx.emit(HostEventKind::Logged(entry));
                 }
                 ClusterOutput::Answer { request, result } => {

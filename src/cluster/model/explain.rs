@@ -3,10 +3,12 @@
 
 use super::grammar::StartSwitch;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, SharedDiskPlan};
+use crate::votes::Electorate;
+use crate::wire::Weights;
 use crate::{
-    ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, DiskId, FAILOVER_PERIOD,
-    FAILOVER_THRESHOLD, Failback, GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig,
-    ResourceId, ResourceKind, RestartAction, StartSwitches,
+    ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, DiskId, FAILOVER_PERIOD, Failback,
+    GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
+    RestartAction, StartSwitches, VoteRule, WitnessKind,
 };
 use winstorm_base::keyword_of;
 use winstorm_netbios::wins::model::descriptions::server_lines;
@@ -32,6 +34,14 @@ pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells
         QuorumKind::Disk(id) => format!("quorum: resource {}", cluster.resource(id).name),
         QuorumKind::Local => "quorum: local".to_string(),
         QuorumKind::MajorityNodeSet => "quorum: majority node set".to_string(),
+        QuorumKind::Majority(_) => {
+            let initial = Electorate::initial(config);
+            let name = |node| describer.host(cluster.host(node));
+            format!(
+                "quorum: a majority of {}",
+                describe_votes(initial.weights, Some(initial.rule), &name)
+            )
+        }
     });
     let switches = start_switches(&cluster.switches);
     let with = if switches.is_empty() { switches } else { format!(" with {switches}") };
@@ -58,7 +68,8 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
         }
     });
     if let Some(threshold) = group.failover_threshold
-        && (threshold, group.failover_period) != (FAILOVER_THRESHOLD, FAILOVER_PERIOD)
+        && (threshold, group.failover_period)
+            != (cluster.config.default_failover_threshold(), FAILOVER_PERIOD)
     {
         let period = time(group.failover_period);
         policy.push(format!("at most {} in {period}", plural(threshold as usize, "failover")));
@@ -105,6 +116,9 @@ fn resource_line(
 ) -> String {
     let config = &cluster.config;
     let mut text = format!("{}: {}", resource.name, kind(config, &resource.kind));
+    if let (ResourceKind::Witness(_), Some(host)) = (&resource.kind, cluster.witness) {
+        text.push_str(&format!(" on {}", describer.host(host)));
+    }
     let name = |id: &ResourceId| cluster.resource(*id).name.as_str();
     if !resource.depends_on.is_empty() {
         let names: Vec<&str> = resource.depends_on.iter().map(name).collect();
@@ -166,6 +180,11 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
             format!("Generic Application {command_line}{}", virtual_name(*use_network_name))
         }
         ResourceKind::FileShare { share, path } => format!("File Share {share} at {path}"),
+        ResourceKind::Witness(WitnessKind::Disk(disk)) => {
+            format!("Disk Witness on {}", config.disks[usize::from(disk.0)].name)
+        }
+        ResourceKind::Witness(WitnessKind::FileShare) => "File Share Witness".to_string(),
+        ResourceKind::Witness(WitnessKind::Cloud) => "Cloud Witness".to_string(),
         ResourceKind::TimeService => "Time Service".to_string(),
         ResourceKind::Wins { database_path, backup_path } => {
             format!("WINS, database in {database_path}, backups in {backup_path}")
@@ -215,6 +234,33 @@ pub(crate) fn describe_disks(builder: &PlanBuilder<'_>, of: ClusterRef, ids: &[D
     format!("disk {}", names.join(", "))
 }
 
+/// Describes the votes as in `3 votes (a, b, the witness)`, followed by the reason if `rule` has one.
+pub(super) fn describe_votes<'a>(
+    weights: Weights,
+    rule: Option<VoteRule>,
+    name: &dyn Fn(NodeId) -> &'a str,
+) -> String {
+    let mut voters = Vec::from_iter(weights.nodes.iter().map(name));
+    voters.extend(weights.witness.then_some("the witness"));
+    let votes = format!("{} ({})", plural(voters.len(), "vote"), voters.join(", "));
+    let reason = match rule {
+        None | Some(VoteRule::Members) => return votes,
+        Some(VoteRule::Fixed) => "without dynamic quorum, nodes that are down keep theirs".into(),
+        Some(VoteRule::WitnessSpare) => {
+            "the witness has none while the number of nodes is odd".into()
+        }
+        Some(VoteRule::AtLeastThree) => "a cluster with a witness keeps at least three".into(),
+        Some(VoteRule::LowerPriority(node)) => {
+            format!("{} has none, as the node with lower quorum priority", name(node))
+        }
+        Some(VoteRule::OutsidePreferredSite(node)) => {
+            format!("{} has none, as a node outside the preferred site", name(node))
+        }
+        Some(VoteRule::OddVote(node)) => format!("{} has none, to make the total odd", name(node)),
+    };
+    format!("{votes}; {reason}")
+}
+
 /// Lists the start switches that are set, separated by commas.
 pub(crate) fn start_switches(switches: &StartSwitches) -> String {
     let mut words = Vec::new();
@@ -226,6 +272,12 @@ pub(crate) fn start_switches(switches: &StartSwitches) -> String {
     }
     if switches.reset_quorum_log {
         words.push(keyword_of(StartSwitch::ResetQuorumLog));
+    }
+    if switches.prevent_quorum {
+        words.push(keyword_of(StartSwitch::PreventQuorum));
+    }
+    if switches.clear_quarantine {
+        words.push(keyword_of(StartSwitch::ClearQuarantine));
     }
     if switches.force_quorum.is_some() {
         words.push("forcequorum");
@@ -248,5 +300,12 @@ pub(super) fn version_name(version: ClusterVersion) -> &'static str {
         ClusterVersion::Nt40 => "NT 4.0",
         ClusterVersion::W2k => "Windows 2000",
         ClusterVersion::W2k3 => "Server 2003",
+        ClusterVersion::W2008R2 => "Server 2008 R2",
+        ClusterVersion::W2012 => "Server 2012",
+        ClusterVersion::W2012R2 => "Server 2012 R2",
+        ClusterVersion::W2016 => "Server 2016",
+        ClusterVersion::W2019 => "Server 2019",
+        ClusterVersion::W2022 => "Server 2022",
+        ClusterVersion::W2025 => "Server 2025",
     }
 }

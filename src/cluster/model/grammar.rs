@@ -15,7 +15,8 @@ use winstorm_netbios::wins::model::keywords::ServerKeys;
 /// The names of the Windows versions that a cluster can emulate.
 pub(crate) const CLUSTER_PROFILES: &[&str] = &[
     "nt40", "nt40-sp3", "nt40-sp4", "nt40-sp5", "nt40-sp6", "w2k", "w2k-sp0", "w2k-sp1", "w2k-sp2",
-    "w2k-sp3", "w2k-sp4", "w2k3", "w2k3-sp0", "w2k3-sp1", "w2k3-sp2",
+    "w2k-sp3", "w2k-sp4", "w2k3", "w2k3-sp0", "w2k3-sp1", "w2k3-sp2", "w2008r2", "w2012",
+    "w2012r2", "w2016", "w2019", "w2022", "w2025",
 ];
 
 /// The keys that clusters contribute to the scenario language.
@@ -55,9 +56,11 @@ pub(crate) struct ClusterKeys<'a> {
     #[key(required, kind = Named("network", &NetworkRole::KIND))]
     pub networks: Option<&'a Item>,
     /// The quorum resource, which decides which nodes form the cluster: the name of a shared disk,
-    /// "local" or "majority-node-set".
-    #[key(required)]
+    /// "local" or "majority-node-set". Required up to Server 2003. Default: "node-majority", with the witness if
+    /// there is one.
     pub quorum: Spanned<'a, Option<&'a str>>,
+    #[key(flatten)]
+    pub voting: VotingKeys<'a>,
     /// The version of the cluster service to emulate. Default: the version of the hosts (on NT 4.0
     /// with their service pack, otherwise with the last service pack).
     #[key(kind = Keyword(CLUSTER_PROFILES))]
@@ -77,8 +80,8 @@ pub(crate) struct ClusterKeys<'a> {
     #[key(default = "5s")]
     pub starts_after: DurationRange,
     /// The command-line switches with which the cluster service starts (KB 258078). Default: none.
-    pub switches: Vec<StartSwitch>,
-    /// The nodes on which a majority node set quorum is forced. Default: none.
+    pub switches: Spanned<'a, Vec<StartSwitch>>,
+    /// The nodes on which quorum is forced. Default: none.
     #[key(kind = Hosts)]
     pub force_quorum: Option<&'a Item>,
     /// Whether the cluster may have more nodes than its Windows version supports.
@@ -88,18 +91,48 @@ pub(crate) struct ClusterKeys<'a> {
     pub parameters: Overrides<'a, ClusterProfile>,
 }
 
+/// The keys for the votes of a failover cluster.
+#[derive(Keys)]
+pub(crate) struct VotingKeys<'a> {
+    /// The shared disk that is the witness (Server 2008 R2 and later). Default: none.
+    #[key(kind = Ref("disk"))]
+    pub disk_witness: Option<&'a Item>,
+    /// The host whose file share is the witness (Server 2008 R2 and later). Default: none.
+    #[key(kind = Ref("host"))]
+    pub file_share_witness: Option<&'a Item>,
+    /// The host that stands for the storage account of a cloud witness (Server 2016 and later). Default:
+    /// none.
+    #[key(kind = Ref("host"))]
+    pub cloud_witness: Option<&'a Item>,
+    /// The weight of each node, such as `{ dr = 0 }`. A node with the weight 0 never has a vote. Default: 1
+    /// for every node.
+    #[key(kind = Named("host", &Number(0, 1)))]
+    pub node_weight: Option<&'a Item>,
+    /// The nodes in each site, such as `{ east = ["a", "b"], west = "c" }` (Server 2016 and later).
+    /// Default: none.
+    #[key(kind = Named("site", &Hosts))]
+    pub sites: Option<&'a Item>,
+    /// The site whose nodes keep their votes if one vote has to go. Default: none.
+    #[key(kind = Text)]
+    pub preferred_site: Option<&'a Item>,
+}
+
 /// A switch of the cluster service that takes no argument (KB 258078).
 #[derive(Copy, Clone, PartialEq)]
 pub(crate) enum StartSwitch {
     FixQuorum,
     NoQuorumLogging,
     ResetQuorumLog,
+    PreventQuorum,
+    ClearQuarantine,
 }
 
 keyword_enum! { StartSwitch {
     "fixquorum" => FixQuorum,
     "noquorumlogging" => NoQuorumLogging,
     "resetquorumlog" => ResetQuorumLog,
+        "preventquorum" => PreventQuorum,
+        "clearquarantine" => ClearQuarantine,
 } }
 
 #[derive(Keys)]
@@ -130,9 +163,10 @@ pub(crate) struct GroupKeys<'a> {
     /// "22:00-06:00".
     #[key(default = "never")]
     pub failback: Spanned<'a, String>,
-    /// The maximum number of failovers within `failover_period`.
-    #[key(range = 0..=1_000_000, default = 10)]
-    pub failover_threshold: u32,
+    /// The maximum number of failovers within `failover_period`. Default: 10, or from Server 2008 R2 one less
+    /// than the number of nodes.
+    #[key(range = 0..=1_000_000)]
+    pub failover_threshold: Option<u32>,
     /// The period over which failovers are counted.
     #[key(kind = Interval, default = "6h")]
     pub failover_period: SimDuration,
@@ -253,7 +287,6 @@ mod tests {
     fn groups_have_the_defaults_of_cluster_administrator() {
         let keys = GroupKeys::read(Default::default());
         let config = GroupConfig::new("files");
-        assert_eq!(Some(keys.failover_threshold), config.failover_threshold);
         assert_eq!(keys.failover_period, config.failover_period);
         assert_eq!(keys.online_at_start, config.online_at_start);
     }

@@ -16,6 +16,7 @@ pub(super) const ALL: &[Invariant] = &[
     ONE_OWNER,
     ONE_HOLDER,
     QUORUM_HELD,
+    ONE_PARTITION_COMMITS,
     ONE_WRITER,
     UPDATE_ORDER,
     NOTHING_COMMITTED_LOST,
@@ -42,6 +43,11 @@ pub(super) const ONE_HOLDER: Invariant = Invariant {
 pub(super) const QUORUM_HELD: Invariant = Invariant {
     name: "quorum-held",
     description: "no cluster keeps running without its quorum disk or a majority of its voters",
+};
+
+pub(super) const ONE_PARTITION_COMMITS: Invariant = Invariant {
+    name: "one-partition-commits",
+    description: "two partitions of a failover cluster never both commit updates",
 };
 
 pub(super) const ONE_WRITER: Invariant = Invariant {

@@ -1,8 +1,8 @@
 //! The scenario keywords and profile parameters of the cluster service.
 
 use crate::{
-    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, NetworkRole, ResourceState, RestartAction,
-    SurvivalRule,
+    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, NetworkRole, OddVoteLoser, PruningRule,
+    ResourceState, RestartAction, SurvivalRule,
 };
 use winstorm_language::defaults::ToScenarioValue;
 use winstorm_language::document::Item;
@@ -19,6 +19,8 @@ keyword_enum! { ResourceState {
     "online-pending" => OnlinePending,
     "offline-pending" => OfflinePending,
 } }
+keyword_enum! { OddVoteLoser { "lowest-id" => LowestId, "highest-id" => HighestId } }
+keyword_enum! { PruningRule { "most-votes" => MostVotes, "most-nodes" => MostNodes } }
 keyword_enum! { BadLogPolicy { "rebuild" => Rebuild, "refuse" => Refuse } }
 keyword_enum! { SurvivalRule {
     "quorum-owner" => QuorumOwner,
@@ -26,12 +28,15 @@ keyword_enum! { SurvivalRule {
 } }
 
 /// The names of the bugs that can be injected.
-const INJECTED_BUGS: [&str; 5] = [
+const INJECTED_BUGS: [&str; 8] = [
     "late-rearm",
     "restore-after-online",
     "keeps-earlier-record",
     "hasty-challenger",
     "no-locker-succession",
+    "ignores-witness-tag",
+    "adjusts-votes-first",
+    "lazy-database-write",
 ];
 
 impl winstorm_language::Value<'_> for ClusterInjectedBugs {
@@ -46,6 +51,9 @@ impl winstorm_language::Value<'_> for ClusterInjectedBugs {
             keeps_earlier_record: on[2],
             hasty_challenger: on[3],
             no_locker_succession: on[4],
+            ignores_witness_tag: on[5],
+            adjusts_votes_first: on[6],
+            lazy_database_write: on[7],
         })
     }
 }
@@ -58,6 +66,9 @@ impl ToScenarioValue for ClusterInjectedBugs {
             self.keeps_earlier_record,
             self.hasty_challenger,
             self.no_locker_succession,
+            self.ignores_witness_tag,
+            self.adjusts_votes_first,
+            self.lazy_database_write,
         ];
         let names = INJECTED_BUGS.iter().zip(on).filter(|(_, on)| *on);
         Vec::from_iter(names.map(|(name, _)| name.to_string())).to_scenario_value(kind)

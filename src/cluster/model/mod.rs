@@ -38,7 +38,7 @@ pub use admin::{ClusterWorld, ClusteredHost};
 pub use events::{ClusterProtocolEvent, KeyEvent};
 pub(crate) use service::CLUSTER_KEY;
 pub use service::ClusterHost;
-pub use site::{ClusterSite, ClusterSpec};
+pub use site::{ClusterSite, ClusterSpec, WitnessServer};
 
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
@@ -55,7 +55,8 @@ pub static CLUSTER: Plugin = Plugin {
             (&["online", "bring_online"], &["online_group", "group_online", "online_at_start"]),
             (&["offline", "take_offline"], &["offline_group"]),
             (&["members", "owners", "owner"], &["nodes", "preferred", "possible_owners"]),
-            (&["witness", "quorum_disk"], &["quorum"]),
+            (&["witness", "share_witness", "fsw"], &["file_share_witness"]),
+            (&["quorum_disk"], &["quorum"]),
             (&["dependencies", "requires", "needs", "after"], &["depends_on"]),
             (&["kind"], &["type"]),
             (&["type"], &["kind", "node_type"]),

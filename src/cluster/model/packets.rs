@@ -11,9 +11,10 @@ use super::plan::ClusterPlanExt;
 use crate::PORT;
 use crate::config::QuorumStore;
 use crate::wire::{
-    Ballot, ClusterBody, DbChange, DbRequest, FailoverMessage, FileMessage, JoinMessage, KIND_JOIN,
-    NodeSet, OFFER_BUSY, OFFER_OPENING, OFFER_READY, Packet, QuorumFileOperation, QuorumFileResult,
-    RpcKind, SHARE_PORT, Segment, Update, UpdateMessage, Wire,
+    Ballot, CLOUD_PORT, ClusterBody, DbChange, DbRequest, EpochMessage, EpochStep, FailoverMessage,
+    FileMessage, JoinMessage, KIND_JOIN, NodeSet, OFFER_BUSY, OFFER_OPENING, OFFER_READY, Packet,
+    QuorumFileOperation, QuorumFileResult, RpcKind, SHARE_PORT, Segment, Update, UpdateMessage,
+    Wire,
 };
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
@@ -64,6 +65,8 @@ const KINDS: &[&str] = &[
     "withdrawal",
     "share request",
     "share response",
+    "connection reset",
+    "epoch",
 ];
 
 /// Describes a packet, or returns `None` if it is no cluster packet that can be decoded.
@@ -72,7 +75,7 @@ fn describe_packet(
     header: &PacketHeader,
     payload: &[u8],
 ) -> Option<PacketDescription> {
-    if header.has_port(SHARE_PORT) {
+    if header.has_port(SHARE_PORT) || header.has_port(CLOUD_PORT) {
         return describe_share_segment(plan, header, payload);
     }
     if !header.has_port(PORT) {
@@ -82,7 +85,10 @@ fn describe_packet(
     // Mix in the instance, to keep the transactions of different clusters apart.
     let transaction_id = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
     let (label, description) = match packet.body {
-        ClusterBody::Heartbeat { .. } => {
+        ClusterBody::HeartbeatResponse(_) => {
+            return Some(PacketDescription::routine("heartbeat", "a response to a heartbeat"));
+        }
+        ClusterBody::Heartbeat { .. } | ClusterBody::HeartbeatRequest(_) => {
             return Some(PacketDescription::routine("heartbeat", "a heartbeat"));
         }
         ClusterBody::Regroup(message) => {
@@ -102,6 +108,11 @@ fn describe_packet(
         ClusterBody::ShutsDown { .. } => ("shutdown", "a shutdown notice".into()),
         ClusterBody::Probe(_) => ("probe", "a probe for a join sponsor".into()),
         ClusterBody::Offer { .. } => ("offer", "a sponsor's offer".into()),
+        ClusterBody::Seek(seeker) => {
+            ("probe", format!("a probe for a cluster (tag {})", seeker.tag))
+        }
+        ClusterBody::View(view) => ("offer", format!("its view of the cluster (tag {})", view.tag)),
+        ClusterBody::Reset => ("connection reset", "a connection reset".into()),
         ClusterBody::Ballot(ballot) => return Some(describe_ballot(ballot)),
         ClusterBody::Join(_) => ("join", "a join request".into()),
         ClusterBody::Refusal { error } => ("refusal", format!("a join refusal: {error}")),
@@ -139,12 +150,14 @@ fn describe_share_segment(
     payload: &[u8],
 ) -> Option<PacketDescription> {
     let mut clusters = plan.clusters().iter();
-    let has_shares = clusters.any(|cluster| cluster.config.store() == QuorumStore::Replicas);
+    let has_shares = clusters.any(|cluster| {
+        cluster.config.store() == QuorumStore::Replicas || cluster.witness.is_some()
+    });
     if payload.is_empty() || !has_shares {
         return None;
     }
     let (label, message) = match header.destination.port() {
-        SHARE_PORT => ("share request", "a request to"),
+        SHARE_PORT | CLOUD_PORT => ("share request", "a request to"),
         _ => ("share response", "a response of"),
     };
     Some(PacketDescription::new(
@@ -163,10 +176,28 @@ fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
         RpcKind::GlobalUpdate => describe_update_message(UpdateMessage::decode(bytes).ok()?),
         RpcKind::QuorumFile => describe_file_message(FileMessage::decode(bytes).ok()?),
         RpcKind::Failover => describe_failover_message(FailoverMessage::decode(bytes).ok()?),
+        RpcKind::Epoch => PacketDescription::new(
+            "epoch",
+            describe_epoch_step(EpochMessage::decode(bytes).ok()?.step),
+        ),
         RpcKind::Checkpoint => {
             PacketDescription::new("recover", "a request to recreate all checkpoints".to_string())
         }
     })
+}
+
+fn describe_epoch_step(step: EpochStep) -> String {
+    match step {
+        EpochStep::Lead { .. } => "a request to count the votes".into(),
+        EpochStep::Prepare { epoch } => format!("a request to promise epoch {epoch}"),
+        EpochStep::Promised { epoch } => format!("a promise of epoch {epoch}"),
+        EpochStep::Refused { epoch } => format!("a notice that epoch {epoch} is taken"),
+        EpochStep::Accept { epoch } => format!("a request to begin epoch {epoch}"),
+        EpochStep::Accepted => "a confirmation of the new epoch".into(),
+        EpochStep::Established => "a notice that the members have quorum".into(),
+        EpochStep::TooFewVotes => "a notice that the members have too few votes".into(),
+        EpochStep::Outdated => "a notice that the witness has a newer tag".into(),
+    }
 }
 
 fn describe_join_message(bytes: &[u8]) -> Option<PacketDescription> {
@@ -261,6 +292,10 @@ fn describe_update(update: &Update) -> String {
             format!("remove the checkpoint of {key}")
         }
         Update::Request(DbRequest::EvictNode(node)) => format!("evict node {}", node.0),
+        Update::Request(DbRequest::SaveCheckpoint { .. }) => "save a checkpoint".into(),
+        Update::Votes(change) => {
+            format!("the voting nodes become {}", nodes(change.to.target.nodes.bits()))
+        }
         Update::NodePaused { node, paused: true } => format!("node {} is paused", node.0),
         Update::NodePaused { node, paused: false } => format!("node {} is resumed", node.0),
         Update::NodeUp { node, .. } => format!("node {} is up", node.0),
@@ -293,7 +328,7 @@ fn describe_file_message(message: FileMessage) -> PacketDescription {
 
 /// Appends the fields of a packet. An RPC message is summarized in one field.
 fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
-    if header.has_port(SHARE_PORT) {
+    if header.has_port(SHARE_PORT) || header.has_port(CLOUD_PORT) {
         out.heading(0, "Quorum share (winstorm's own wire format, not SMB)")
             .length("Length", payload.len());
         return;
@@ -315,6 +350,23 @@ fn body_fields(body: &ClusterBody<'_>, out: &mut PacketFields) {
         ClusterBody::Heartbeat { epoch, members } => {
             out.heading(1, "Heartbeat").field("Epoch", epoch).field("Members", nodes(*members))
         }
+        ClusterBody::HeartbeatRequest(number) => {
+            out.heading(1, "Heartbeat request").field("Number", number)
+        }
+        ClusterBody::HeartbeatResponse(number) => {
+            out.heading(1, "Heartbeat response").field("Number", number)
+        }
+        ClusterBody::Seek(seeker) => out
+            .heading(1, "Probe")
+            .field("Paxos tag", seeker.tag)
+            .field("Starting nodes", nodes(seeker.hears.bits()))
+            .field("Can form", seeker.is_candidate),
+        ClusterBody::View(view) => out
+            .heading(1, "View")
+            .field("Paxos tag", view.tag)
+            .field("Members", nodes(view.members.bits()))
+            .field("Admits the receiver", view.admits),
+        ClusterBody::Reset => out.heading(1, "Connection reset"),
         ClusterBody::Poison { epoch, members } => {
             out.heading(1, "Poison packet").field("Epoch", epoch).field("Members", nodes(*members))
         }

@@ -34,6 +34,8 @@ pub struct ClusterPlan {
     pub config: ClusterConfig,
     /// The host of each node, indexed by node number minus one.
     pub hosts: Vec<HostId>,
+    /// The host of the file share or cloud witness.
+    pub witness: Option<HostId>,
     /// The subnet of each network, indexed by network number.
     pub subnets: Vec<SubnetId>,
     /// The disk properties that `config` does not hold, indexed by disk number.

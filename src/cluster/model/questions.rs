@@ -25,6 +25,8 @@ pub(super) enum Subject {
     /// The nodes are members, and the number of members is within the range.
     Members(Vec<NodeId>, CountRange),
     OneOwner,
+    /// The votes of a failover cluster.
+    Votes,
     Checkpoint(ResourceId),
     LostChanges(Option<ResourceId>, CountRange),
     Downtime(GroupId, Bounds<SimDuration>),
@@ -45,7 +47,10 @@ impl Subject {
             Subject::Checkpoint(id) | Subject::LostChanges(Some(id), _) => {
                 plan.resource(*id).checkpoints.iter().map(ToString::to_string).collect()
             }
-            Subject::Members(..) | Subject::OneOwner | Subject::LostChanges(None, _) => Vec::new(),
+            Subject::Members(..)
+            | Subject::OneOwner
+            | Subject::Votes
+            | Subject::LostChanges(None, _) => Vec::new(),
         }
     }
 }

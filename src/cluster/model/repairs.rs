@@ -6,6 +6,7 @@ use super::current::service;
 use super::explain::{describe_disks, describe_resource};
 use super::grammar::{SelectorKeys, StartSwitch};
 use super::keywords::ANY_CLUSTER;
+use super::lowering::features::require_server_cluster;
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::site::Clusters;
 use super::steps::checkpointed_key;
@@ -209,8 +210,8 @@ struct StartKeys<'a> {
     #[key(required, kind = Hosts)]
     on: Option<&'a Item>,
     /// The command-line switches with which the service starts (KB 258078). Default: none.
-    switches: Vec<StartSwitch>,
-    /// The nodes on which a majority node set quorum is forced. A node that finds a running cluster
+    switches: Spanned<'a, Vec<StartSwitch>>,
+    /// The nodes on which quorum is forced. A node that finds a running cluster
     /// joins it and counts its voters instead. Default: none.
     #[key(kind = Hosts)]
     force_quorum: Option<&'a Item>,
@@ -399,6 +400,9 @@ fn change_file(
         Some((cluster, _)) => *cluster,
         None => cluster_named(builder, keys.selector.cluster, span)?,
     };
+    if ["quorum-log", "hive-checkpoint"].contains(&text) {
+        require_quorum_files(builder, cluster, text, node.span);
+    }
     let plan = builder.plan.cluster(cluster);
     let name = &plan.name;
     let (description, find): (String, FileLocator) = match text {
@@ -455,6 +459,7 @@ fn change_checkpoint(
         return None;
     };
     let (cluster, resource) = resource_named(builder, of)?;
+    require_quorum_files(builder, cluster, "checkpoint", span);
     let key = checkpointed_key(builder, cluster, resource, keys.key)?;
 
     let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
@@ -464,6 +469,22 @@ fn change_checkpoint(
         Some((quorum_disk_index(site)?, checkpoints(resource, key.as_deref(), site, world)))
     });
     Some(tamper(cluster, description, find, edit))
+}
+
+fn require_quorum_files(
+    builder: &mut PlanBuilder<'_>,
+    cluster: ClusterRef,
+    file: &str,
+    span: Span,
+) {
+    let version = builder.plan.cluster(cluster).config.profile.version;
+    require_server_cluster(
+        builder,
+        span,
+        file,
+        "everything is stored in each node's `clusdb`",
+        version,
+    );
 }
 
 fn unknown_file(text: &str, span: Span) -> Diagnostic {

@@ -2,11 +2,13 @@
 //! installation in a world.
 
 use super::plan::{ClusterPlan, ClusterPlanExt};
-use super::{ClusterSpec, ClusterWorld, explain, faults, grammar, invariant};
-use crate::ClusterProfile;
+use super::{ClusterSpec, ClusterWorld, WitnessServer, explain, faults, grammar, invariant};
 use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
 use crate::model::lowering::servers::{check_ineffective_cluster_settings, clustered_servers};
 use crate::model::lowering::{read_clusters, reserve_virtual_addresses};
+use crate::wire::{CLOUD_PORT, SHARE_PORT};
+use crate::{ClusterProfile, WitnessKind};
+use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::{Item, Span, text_node};
@@ -130,6 +132,7 @@ impl Setup for ClusterSetup {
                 code_page: cluster.code_page,
                 config: Arc::new(cluster.config.clone()),
                 hosts: cluster.hosts.clone(),
+                witness: witness_server(plan, cluster),
                 subnets: cluster.subnets.clone(),
                 bus: bus(cluster),
                 disks: disks(cluster),
@@ -157,6 +160,13 @@ impl Setup for ClusterSetup {
             }
         }
     }
+}
+
+fn witness_server(plan: &WorldPlan, cluster: &ClusterPlan) -> Option<WitnessServer> {
+    let host = cluster.witness?;
+    let port =
+        if cluster.config.witness_kind()? == WitnessKind::Cloud { CLOUD_PORT } else { SHARE_PORT };
+    Some(WitnessServer { host, address: SocketAddrV4::new(plan.hosts[host.index()].address, port) })
 }
 
 fn disks(cluster: &ClusterPlan) -> Vec<SharedDiskSpec> {

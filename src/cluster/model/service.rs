@@ -24,8 +24,8 @@ use crate::database::HiveWriter;
 use crate::wire::errors::CALL_FAILED;
 use crate::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
-    HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
-    StoredHive, Ticket,
+    HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, ShareHost,
+    StartSwitches, StoredHive, Ticket,
 };
 use std::any::Any;
 use std::collections::VecDeque;
@@ -88,6 +88,10 @@ pub struct ClusterHost {
     pub(super) out: SpareOutbox<ClusterOutput>,
     /// Whether the service is hung, in which case only its drivers run.
     pub(super) hung: bool,
+    /// The time at which the cluster driver ends the hung service of a failover cluster.
+    hang_limit: Option<SimTime>,
+    /// The networks on which the service counts this node's interface as failed.
+    pub(super) failed_interfaces: SortedSet<NetworkId>,
     /// Whether a fault has crashed the service, and nothing has started the service since.
     has_crashed: bool,
     resumed_at: Option<SimTime>,
@@ -111,8 +115,8 @@ pub struct ClusterHost {
     pub(super) due: VecDeque<(SimTime, ScheduledWork)>,
     /// The time at which the first of `due` is expected, on the host's clock.
     next_due: Option<SimTime>,
-    /// The connections to the quorum shares of other nodes.
-    pub(super) sessions: SortedMap<NodeId, ShareSession>,
+    /// The connections to the quorum shares of other nodes, and to the witness.
+    pub(super) sessions: SortedMap<ShareHost, ShareSession>,
     pub(super) watches: KeyWatches,
     pub(super) hive_writer: HiveWriter,
     /// The code of each resource, indexed by resource.
@@ -150,6 +154,8 @@ impl ClusterHost {
             machine: None,
             out: SpareOutbox::default(),
             hung: false,
+            hang_limit: None,
+            failed_interfaces: SortedSet::new(),
             has_crashed: false,
             resumed_at: None,
             start_at: None,
@@ -393,6 +399,7 @@ impl ClusterHost {
     /// Kills the service's process. The service control manager may restart it.
     pub(super) fn kill(&mut self, cx: &mut HostContext<'_>) {
         if self.machine.is_some() {
+            self.input(ClusterInput::Killed, cx);
             self.on_process_exit(None, cx);
             self.restart_later(cx);
         }
@@ -406,6 +413,9 @@ impl ClusterHost {
         let Some(machine) = &mut self.machine else { return };
         machine.hang(hung);
         self.hung = hung;
+        let config = &self.spec.config;
+        self.hang_limit = (hung && config.is_failover_cluster())
+            .then(|| cx.time() + config.profile.clus_svc_hang_timeout);
         cx.emit_event(Hung(hung));
         if !hung {
             self.resumed_at = Some(cx.sim_time());
@@ -447,6 +457,12 @@ impl ClusterHost {
         if self.stop_by.take().is_some() {
             cx.stopped();
         } else if why.is_some() && !self.is_stop_requested {
+            // The nodes that give way to another cluster must not form their own again.
+            if why == Some(HaltReason::NewerCluster) {
+                self.switches =
+                    Some(StartSwitches { prevent_quorum: true, ..StartSwitches::default() });
+            }
+
             self.restart_later(cx);
         }
     }
@@ -458,6 +474,8 @@ impl ClusterHost {
             return;
         }
         self.hung = false;
+        self.hang_limit = None;
+        self.failed_interfaces.clear();
         self.answers.clear();
         self.due.clear();
         self.next_due = None;
@@ -547,7 +565,7 @@ impl Service for ClusterHost {
         } else {
             self.sessions.values().filter_map(|session| session.deadline).min()
         };
-        earliest(&[machine, self.next_due, sessions, self.start_at, self.stop_by])
+        earliest(&[machine, self.next_due, sessions, self.start_at, self.stop_by, self.hang_limit])
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
@@ -561,6 +579,9 @@ impl Service for ClusterHost {
         if !self.sessions.is_empty() {
             self.time_out_sessions(cx);
             self.drain(cx);
+        }
+        if is_due(self.hang_limit) {
+            self.kill(cx);
         }
         if is_due(self.start_at) {
             self.start(cx);

@@ -1,6 +1,6 @@
 //! Installs a cluster in a world: the shared bus, and the service and database on each node.
 
-use super::events::KeyEvent;
+use super::events::{ClusterProtocolEvent, KeyEvent};
 use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::shares::ShareServer;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::TcpConfig;
-use winstorm_sim::{BusSpec, World};
+use winstorm_sim::{BusSpec, HostId, World};
 
 /// Creates a cluster from powered-off hosts and returns its index. Events of the cluster's shared
 /// SCSI bus are delivered to `actor`.
@@ -35,14 +35,26 @@ pub(super) fn set_up(
         let system = world.host(host).system().expect("a cluster node has a system");
         database.import(system.registry());
     }
+    let first = first_checkpoints(world, &spec, &database);
+    if spec.config.store() == QuorumStore::Database {
+        for FirstCheckpoint { file, bytes, .. } in &first {
+            // An imported hive may have removed the checkpoint from its list.
+            let changes = database.save_checkpoint(file, bytes.clone()).unwrap_or_default();
+            database.apply(&changes).expect("the changes have been checked");
+        }
+    }
+    if let Some(witness) = spec.witness {
+        add_share_server(world, witness.host);
+    }
     let clusdb = Arc::new(database.snapshot());
     let cards: Arc<[_]> = (0..spec.hosts.len()).map(|place| cards(world, &spec, place)).collect();
     let spec = Arc::new(spec);
     let site = world.shared_mut::<Clusters>().0.len();
     for (&host, node) in spec.hosts.iter().zip(1..) {
         if spec.config.store() == QuorumStore::Replicas {
+            add_share_server(world, host);
+        } else if spec.witness.is_some() {
             world.add_streams(host, TcpConfig::W2K);
-            world.add_service(host, Box::<ShareServer>::default());
         }
         let service = ClusterHost::new(site, NodeId(node), spec.clone(), cards.clone());
         world.add_service(host, Box::new(service));
@@ -64,8 +76,23 @@ pub(super) fn set_up(
         changes: GroupChanges::default(),
         spec: spec.clone(),
     });
-    first_checkpoints(world, &spec, &database, bus, sched);
+    for FirstCheckpoint { host, file, bytes, event } in first {
+        if let Some(signature) = spec.quorum_signature() {
+            world.with_bus(bus, |bus, _| bus.tamper(signature, &file, |_| Some(bytes)), sched);
+        }
+        world
+            .with(host, sched, |_: &mut ClusterHost, cx| cx.emit_event(event))
+            .expect("a node has the cluster service");
+    }
     site
+}
+
+/// Makes `host` serve quorum shares and witnesses. Several clusters may use the same host.
+fn add_share_server(world: &mut World, host: HostId) {
+    if world.host(host).service::<ShareServer>().is_none() {
+        world.add_streams(host, TcpConfig::W2K);
+        world.add_service(host, Box::<ShareServer>::default());
+    }
 }
 
 /// Returns the adapter on each cluster network of the node at index `place`. An entry is `None`
@@ -82,23 +109,31 @@ fn cards(world: &World, spec: &ClusterSpec, place: usize) -> Vec<Card> {
     .collect()
 }
 
-/// Writes the checkpoint files for the registry keys that are already configured as checkpoints
+/// A registry key as it was saved before the run.
+struct FirstCheckpoint {
+    host: HostId,
+    file: String,
+    bytes: Vec<u8>,
+    event: ClusterProtocolEvent,
+}
+
+/// Returns the contents of the registry keys that are already configured as checkpoints
 /// when the run starts.
 ///
 /// In a real cluster, a key is saved as soon as it is added, from the registry of the node on which
 /// the administrator added it (Q174070). The model assumes that this node is the group's first
 /// preferred owner, or else the first node.
 fn first_checkpoints(
-    world: &mut World,
+    world: &World,
     spec: &ClusterSpec,
     database: &Database,
-    bus: usize,
-    sched: &mut Kernel,
-) {
+) -> Vec<FirstCheckpoint> {
     let config = &spec.config;
-    // Without a quorum disk each node has its own quorum, so there is no shared place for the
-    // files.
-    let Some(signature) = spec.quorum_signature() else { return };
+    let mut all = Vec::new();
+    // These stores do not exist until the cluster has formed.
+    if matches!(config.store(), QuorumStore::OwnDisk | QuorumStore::Replicas) {
+        return all;
+    }
     for RegistryCheckpoint { resource, number, key } in Database::initial_checkpoints(config) {
         let group = config.resources[usize::from(resource.0)].group;
         let preferred = config.groups[usize::from(group.0)].preferred_owners.first();
@@ -108,11 +143,8 @@ fn first_checkpoints(
         let digest = registry.digest(&key);
         // A key that is missing or inaccessible to the service could not have been added.
         let Ok(bytes) = saved else { continue };
-        let path = database.checkpoint_file(resource, number);
-        world.with_bus(bus, |bus, _| bus.tamper(signature, &path, |_| Some(bytes)), sched);
-        let event = KeyEvent::Saved.on(&key, digest);
-        world
-            .with(host, sched, |_: &mut ClusterHost, cx| cx.emit_event(event))
-            .expect("a node has the cluster service");
+        let file = database.checkpoint_file(resource, number);
+        all.push(FirstCheckpoint { host, file, bytes, event: KeyEvent::Saved.on(&key, digest) });
     }
+    all
 }

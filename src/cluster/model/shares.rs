@@ -1,10 +1,10 @@
-//! Carries the requests to quorum shares over TCP: the file server of a node, and its client side.
+//! Carries the requests to quorum shares and witnesses over TCP: the file server, and its client side.
 
 use super::service::{ClusterHost, ScheduledWork};
 use super::storage::on_own_disk;
 use crate::quorum::share;
-use crate::wire::{SHARE_PORT, ShareRequest, ShareResponse, frame, take_frame};
-use crate::{ClusterInput, NodeId};
+use crate::wire::{CLOUD_PORT, SHARE_PORT, ShareRequest, ShareResponse, frame, take_frame};
+use crate::{ClusterInput, ShareHost};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -16,7 +16,7 @@ use winstorm_sim::{Cloner, HostContext, Received, Service, StopKind};
 /// is longer than the redirector's 45 s, because one request stands for several SMB operations.
 const RESPONSE_TIMEOUT: SimDuration = SimDuration::from_mins(2);
 
-/// The file server that offers a node's quorum share. It runs whenever the host does.
+/// The file server that offers a node's quorum share, or witnesses. It runs whenever the host does.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ShareServer {
     clients: SortedMap<TcpStreamId, Client>,
@@ -39,7 +39,7 @@ struct Served {
     at: SimTime,
 }
 
-/// A node's connection to the share of one node.
+/// A node's connection to the share of one host.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ShareSession {
     /// One stream for each network while connecting, and then the one that connected first.
@@ -116,6 +116,7 @@ impl Service for ShareServer {
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
         cx.accept_streams(SHARE_PORT);
+        cx.accept_streams(CLOUD_PORT);
     }
 
     fn on_host_down(&mut self, _how: StopKind, _cx: &mut HostContext<'_>) {
@@ -125,27 +126,27 @@ impl Service for ShareServer {
 
 /// The client side.
 impl ClusterHost {
-    /// Sends `request` to the share of `node`, and abandons the previous request to that share.
+    /// Sends `request` to the share of `host`, and abandons the previous request to that share.
     pub(super) fn request_share(
         &mut self,
-        node: NodeId,
+        host: ShareHost,
         request: ShareRequest,
         cx: &mut HostContext<'_>,
     ) {
         let is_obsolete = |input: &ClusterInput<'_>| match input {
-            ClusterInput::Share { node: from, .. } => *from == node,
+            ClusterInput::Share { host: from, .. } => *from == host,
             _ => false,
         };
         self.answers.retain(|answer| !is_obsolete(answer));
-        if node == self.node {
+        if self.is_own_share(host) {
             self.due.retain(
                 |(_, work)| !matches!(work, ScheduledWork::Answer(answer) if is_obsolete(answer)),
             );
             let Served { response, at } = serve(request, cx);
-            let answer = ClusterInput::Share { node, response: Box::new(response) };
+            let answer = ClusterInput::Share { host, response: Box::new(response) };
             return self.later(at, ScheduledWork::Answer(answer), cx);
         }
-        let mut session = self.sessions.remove(&node).unwrap_or_default();
+        let mut session = self.sessions.remove(&host).unwrap_or_default();
         if session.deadline.is_some() {
             std::mem::take(&mut session).close(cx);
         }
@@ -153,12 +154,12 @@ impl ClusterHost {
         let is_under_way = if let Some(&stream) = session.streams.first() {
             cx.stream_send(stream, &frame(&request))
         } else {
-            (session.streams, session.unsent) = (self.connect(node, cx), frame(&request));
+            (session.streams, session.unsent) = (self.connect(host, cx), frame(&request));
             !session.streams.is_empty()
         };
-        self.sessions.insert(node, session);
+        self.sessions.insert(host, session);
         if !is_under_way {
-            self.end_session(node, cx);
+            self.end_session(host, cx);
         }
     }
 
@@ -169,10 +170,10 @@ impl ClusterHost {
         cx: &mut HostContext<'_>,
     ) {
         let mut sessions = self.sessions.iter_mut();
-        let Some((&node, session)) = sessions.find(|(_, own)| own.streams.contains(&stream)) else {
+        let Some((&host, session)) = sessions.find(|(_, own)| own.streams.contains(&stream)) else {
             return;
         };
-        let works = match event {
+        let stays_open = match event {
             StreamEvent::Connected => {
                 for other in session.streams.extract_if(.., |other| *other != stream) {
                     cx.stream_close(other);
@@ -185,8 +186,9 @@ impl ClusterHost {
                     Ok(Some(response)) => {
                         session.deadline = None;
                         self.answers
-                            .push_back(ClusterInput::Share { node, response: Box::new(response) });
-                        true
+                            .push_back(ClusterInput::Share { host, response: Box::new(response) });
+                        // A witness is used so rarely that an open connection could go stale unnoticed.
+                        host != ShareHost::Witness
                     }
                     Ok(None) => true,
                     Err(_) => false,
@@ -197,8 +199,8 @@ impl ClusterHost {
                 !session.streams.is_empty()
             }
         };
-        if !works {
-            self.end_session(node, cx);
+        if !stays_open {
+            self.end_session(host, cx);
         }
     }
 
@@ -206,27 +208,42 @@ impl ClusterHost {
     pub(super) fn time_out_sessions(&mut self, cx: &mut HostContext<'_>) {
         let now = cx.time();
         let is_late = |session: &ShareSession| session.deadline.is_some_and(|at| at <= now);
-        while let Some((&node, _)) = self.sessions.iter().find(|(_, session)| is_late(session)) {
-            self.end_session(node, cx);
+        while let Some((&host, _)) = self.sessions.iter().find(|(_, session)| is_late(session)) {
+            self.end_session(host, cx);
         }
     }
 
-    /// Closes the connection to `node`, and fails the request that is outstanding on it.
-    fn end_session(&mut self, node: NodeId, cx: &mut HostContext<'_>) {
-        let session = self.sessions.remove(&node).expect("the caller has found the session");
+    /// Closes the connection to `host`, and fails the request that is outstanding on it.
+    fn end_session(&mut self, host: ShareHost, cx: &mut HostContext<'_>) {
+        let session = self.sessions.remove(&host).expect("the caller has found the session");
         if session.deadline.is_some() {
             let response = Box::new(ShareResponse::Failed);
-            self.answers.push_back(ClusterInput::Share { node, response });
+            self.answers.push_back(ClusterInput::Share { host, response });
         }
         session.close(cx);
     }
 
-    /// Connects to `node` on all networks at once, so that a dead network costs no time.
-    fn connect(&self, node: NodeId, cx: &mut HostContext<'_>) -> Vec<TcpStreamId> {
+    fn is_own_share(&self, host: ShareHost) -> bool {
+        match host {
+            ShareHost::Node(node) => node == self.node,
+            ShareHost::Witness => self
+                .spec
+                .witness
+                .is_some_and(|server| server.host == self.spec.hosts[usize::from(self.node.0) - 1]),
+        }
+    }
+
+    /// Connects to `host` on all networks at once, so that a dead network costs no time.
+    fn connect(&self, host: ShareHost, cx: &mut HostContext<'_>) -> Vec<TcpStreamId> {
         let mut streams = Vec::new();
-        for cards in self.cards_of(self.node).iter().zip(self.cards_of(node)) {
-            if let (&Some((_, own)), &Some((_, theirs))) = cards {
-                streams.extend(cx.connect(own, SocketAddrV4::new(theirs, SHARE_PORT)));
+        for (network, card) in self.cards_of(self.node).iter().enumerate() {
+            let server = match host {
+                ShareHost::Node(node) => self.cards_of(node)[network]
+                    .map(|(_, address)| SocketAddrV4::new(address, SHARE_PORT)),
+                ShareHost::Witness => self.spec.witness.map(|server| server.address),
+            };
+            if let (&Some((_, own)), Some(server)) = (card, server) {
+                streams.extend(cx.connect(own, server));
             }
         }
         streams
@@ -243,7 +260,7 @@ impl ShareSession {
 
 /// Carries out a request to the share of this host.
 fn serve(request: ShareRequest, cx: &HostContext<'_>) -> Served {
-    let disk = cx.disk().expect("a cluster node has a disk");
+    let disk = cx.disk().expect("the host of a share has a disk");
     let now = cx.sim_time();
     let mut at = now;
     let response = share::serve(request, &mut |path, operation| {

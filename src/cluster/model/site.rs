@@ -1,6 +1,7 @@
 //! A cluster's specification, and the state that its nodes share apart from the bus.
 
 use crate::{ClusterConfig, DiskId, GroupId, NodeId, NodeSet, StartSwitches};
+use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_sim::net::SubnetId;
@@ -18,6 +19,8 @@ pub struct ClusterSpec {
     /// The host of each node, indexed by node number minus one. Each host has a
     /// [`SystemSpec`](winstorm_sim::SystemSpec) with its additional adapters.
     pub hosts: Vec<HostId>,
+    /// The host of the file share or cloud witness, and its address.
+    pub witness: Option<WitnessServer>,
     /// The subnet of each network.
     pub subnets: Vec<SubnetId>,
     /// The parameters of the shared bus.
@@ -32,6 +35,13 @@ pub struct ClusterSpec {
     /// The delay before the service control manager restarts a failed service. `None` disables
     /// restarts.
     pub restarts_after: Option<SimDuration>,
+}
+
+/// The server of a file share or cloud witness. The nodes reach it by its address, without resolving a name.
+#[derive(Copy, Clone, Debug)]
+pub struct WitnessServer {
+    pub host: HostId,
+    pub address: SocketAddrV4,
 }
 
 /// The run-time state of a cluster, shared by its nodes and visible to observers.

@@ -5,11 +5,12 @@ use super::current::{at_owner, group_online, member, service, state_of};
 use super::explain::{describe_group, describe_resource, node_names};
 use super::grammar::SelectorKeys;
 use super::keywords::ANY_CLUSTER;
+use super::lowering::features::require_server_cluster;
 use super::lowering::refs::{cluster_named, group_named, node_named, read_member, resource_named};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{FailsResource, MovesGroup};
 use super::{ClusterSite, ClusterWorld, configuration};
-use crate::{ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
+use crate::{ClusterNode, Control, GroupId, NodeId, ResourceId, ResourceState};
 use std::sync::Arc;
 use winstorm_language::Keys;
 use winstorm_language::diagnose::Diagnostic;
@@ -350,7 +351,7 @@ fn refuse_quorum(
     error: u32,
     span: Span,
 ) {
-    if builder.plan.cluster(cluster).config.quorum == QuorumKind::Disk(resource) {
+    if builder.plan.cluster(cluster).config.is_quorum_resource(resource) {
         let message = format!("the quorum resource cannot be {action}");
         builder.out.refuse(
             span,
@@ -417,6 +418,8 @@ struct QuorumLogKeys<'a> {
 fn set_quorum_log_max(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let keys = QuorumLogKeys::read(entry.node.table()?);
     let cluster = cluster_named(builder, keys.selector.cluster, entry.key_span)?;
+    let version = builder.plan.cluster(cluster).config.profile.version;
+    require_server_cluster(builder, entry.key_span, &entry.key, "there is no quorum log", version);
     let bytes = keys.size?;
     let what = format!("the quorum log size limit is set to {}", amounts::size(u64::from(bytes)));
     Some(Recipient::any(cluster).step(what, Control::SetQuorumLogMax(bytes), |_| None))

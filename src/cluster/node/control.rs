@@ -7,10 +7,8 @@ use super::Service;
 use crate::checkpoint_slots::ListedCheckpoint;
 use crate::context::{Context, Proposer};
 use crate::database::set_value;
-use crate::wire::{CheckpointMessage, DbRequest, RpcKind, Wire, errors};
-use crate::{
-    ClusterError, Control, DbChange, DbData, QuorumKind, RegistryCheckpoint, ResourceId, Update,
-};
+use crate::wire::{CheckpointMessage, DbRequest, QuorumFileResult, RpcKind, Wire, errors};
+use crate::{ClusterError, Control, DbChange, DbData, RegistryCheckpoint, ResourceId, Update};
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
 
@@ -27,7 +25,7 @@ impl Service {
                     key: key.as_str().into(),
                 })
             }
-            Control::DeleteResource(id) if cx.config.quorum == QuorumKind::Disk(*id) => {
+            Control::DeleteResource(id) if cx.config.is_quorum_resource(*id) => {
                 return cx.answer(request, Err(errors::INVALID_ON_QUORUM));
             }
             Control::CreateResource(changes) | Control::ChangeDatabase(changes) => {
@@ -79,6 +77,15 @@ impl Service {
             Proposer::Failover(number) => self.failover.proposed(number, result, cx),
             Proposer::Checkpoints(number) => self.checkpoints.proposed(number, result, cx),
             Proposer::Control(request) => cx.answer(request, result),
+            Proposer::Votes => self.votes_proposed(cx),
+            Proposer::CheckpointSave(ticket) => {
+                let result = match result {
+                    Ok(()) => QuorumFileResult::Done,
+                    Err(errors::DISK_FULL) => QuorumFileResult::Full,
+                    Err(_) => QuorumFileResult::Failed,
+                };
+                self.checkpoints.file_done(ticket, result, cx);
+            }
             Proposer::SponsorOf(joiner) => {
                 if let Err(error) = result {
                     self.membership.join_failed(joiner, error, cx);

@@ -9,7 +9,7 @@ use crate::{
     Ticket, Update,
 };
 
-/// The ticket of every write to this node's copy of the database. The replies are ignored.
+/// The ticket of every write to this node's copy of the database.
 const TICKET: Ticket = Ticket { part: Part::Database, number: 0 };
 
 impl Service {
@@ -27,13 +27,18 @@ impl Service {
                 cx.registry(TICKET, RegistryAction::ClusterHive(changes));
                 let flush = cx.now.time + cx.config.profile.database_flush;
                 self.flush.get_or_insert(flush);
+                if cx.config.is_failover_cluster() {
+                    self.store_hive_change(cx);
+                }
                 if let Some(properties) = properties {
                     self.failover.load_properties(&properties, &self.database, cx);
                     cx.observe(ClusterObservation::Reloaded(Some(properties.0)));
                 } else if reload {
                     self.reload(cx);
+                    self.review_quorum(cx);
                 }
             }
+            Update::Votes(change) => self.apply_votes(*change, cx),
             Update::NodeUp { node, .. } => self.node_up(node, cx),
             other => self.failover.apply(&other, cx),
         }
@@ -70,6 +75,9 @@ impl Service {
 
     pub(super) fn write_database(&mut self, cx: &mut Context<'_>) {
         self.flush = None;
+        if cx.config.is_failover_cluster() {
+            self.database_write_began();
+        }
         let put = if cx.config.profile.database_atomic {
             FileOperation::ReplaceHive(self.database.snapshot().into())
         } else {

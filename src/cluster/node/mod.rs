@@ -8,7 +8,8 @@
 //! ```
 //!
 //! A node always tries to join before it forms a cluster, and forming requires only the quorum disk
-//! (Q217147), or without one an [election](crate::election).
+//! (Q217147), or without one an [election](crate::election). A failover cluster forms as `majority`
+//! describes.
 //!
 //! A service that halts ends immediately: its resources are terminated and its disks
 //! released. It does not restart by itself.
@@ -28,6 +29,7 @@
 
 mod control;
 mod database;
+mod majority;
 mod quorum_disk;
 mod startup;
 
@@ -39,13 +41,15 @@ use super::failover::Failover;
 use super::global_update::GlobalUpdates;
 use super::membership::Membership;
 use super::quorum::Quorum;
-use super::votes::Votes;
-use crate::wire::{DbRequest, RpcKind, Snapshot, Wire, errors};
+use super::votes::{Verdict, Votes};
+use crate::wire::{DbRequest, RpcKind, ShareResponse, Snapshot, Wire, WitnessResponse, errors};
+use crate::witness::WitnessAccess;
 use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, GroupId,
-    HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches, StoredHive,
-    Update,
+    HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, ShareHost, StartSwitches,
+    StoredHive, Update,
 };
+use majority::Majority;
 use quorum_disk::{Handover, LogQueue};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -70,7 +74,8 @@ enum Phase {
     Joining,
     /// The node has found no sponsor, and competes for the right to form a cluster.
     Arbitrating,
-    /// The node has won that right, and recovers the database from the quorum.
+    /// The node has won that right, and recovers the database from the quorum. In a failover cluster, the
+    /// node is in a view that has never had quorum.
     Forming,
     Member,
     /// First step of a graceful stop: the groups go offline, and then the quorum log is closed.
@@ -101,6 +106,8 @@ struct Service {
     election: Election,
     disks: DiskDriver,
     quorum: Quorum,
+    majority: Majority,
+    witness: WitnessAccess,
     updates: GlobalUpdates,
     failover: Failover,
     checkpoints: Checkpoints,
@@ -227,7 +234,16 @@ impl ClusterNode {
 
     /// Returns the node that owns the quorum resource, as far as this node knows.
     pub fn quorum_owner(&self) -> Option<NodeId> {
-        self.service.quorum.owner()
+        if self.config.is_failover_cluster() {
+            self.service.failover.owner_of(GroupId(0))
+        } else {
+            self.service.quorum.owner()
+        }
+    }
+
+    /// Decides whether this node's view of a failover cluster has quorum by its votes.
+    pub(crate) fn verdict(&self) -> Verdict {
+        self.service.verdict()
     }
 }
 
@@ -243,10 +259,22 @@ impl Machine for ClusterNode {
         let ClusterNode { config, me, hung, started, timer_phase, notices, buffers, service } =
             self;
         let (me, started, timer_phase) = (*me, *started, *timer_phase);
-        let cx = &mut Context { now, config, me, started, timer_phase, out, notices, buffers };
+        let is_forming = service.is_forming(config);
+        let cx = &mut Context {
+            now,
+            config,
+            me,
+            started,
+            timer_phase,
+            is_forming,
+            out,
+            notices,
+            buffers,
+        };
         match input {
             // The order of the arms matters: a hung service does not even refuse a request.
             ClusterInput::Start { hive, switches } => service.start(hive, switches, cx),
+            ClusterInput::Killed => return service.membership.reset_connections(cx),
             _ if *hung => return service.driver_input(input, cx),
             ClusterInput::Control { request, .. } if service.phase == Phase::Stopped => {
                 cx.answer(request, Err(errors::SERVICE_NOT_ACTIVE));
@@ -269,7 +297,18 @@ impl Machine for ClusterNode {
         let ClusterNode { config, me, hung, started, timer_phase, notices, buffers, service } =
             self;
         let (me, started, timer_phase) = (*me, *started, *timer_phase);
-        let cx = &mut Context { now, config, me, started, timer_phase, out, notices, buffers };
+        let is_forming = service.is_forming(config);
+        let cx = &mut Context {
+            now,
+            config,
+            me,
+            started,
+            timer_phase,
+            is_forming,
+            out,
+            notices,
+            buffers,
+        };
         match (service.phase, hung) {
             (Phase::Stopped, _) => {}
             (_, true) => service.driver_deadline(cx),
@@ -302,6 +341,14 @@ impl Service {
         matches!(self.phase, Phase::Member | Phase::Leaving | Phase::ReleasingQuorum)
     }
 
+    /// See [`Context::is_forming`].
+    #[inline]
+    fn is_forming(&self, config: &ClusterConfig) -> bool {
+        let joins_cluster =
+            || self.snapshot.as_ref().is_some_and(|snapshot| snapshot.quorum_owner.is_some());
+        !self.is_member() && config.is_failover_cluster() && !joins_cluster()
+    }
+
     /// Returns the earliest deadline of the components other than membership and the disk driver.
     ///
     /// Each deadline in this list needs a branch in [`Service::on_deadline`].
@@ -310,7 +357,18 @@ impl Service {
         let failover = self.failover.next_deadline();
         let checkpoints = self.checkpoints.next_deadline();
         let election = self.election.next_deadline();
-        earliest(&[quorum, failover, checkpoints, election, self.flush, self.handover.deadline()])
+        let majority = self.majority.next_deadline();
+        let witness = self.witness.next_deadline();
+        earliest(&[
+            quorum,
+            majority,
+            witness,
+            failover,
+            checkpoints,
+            election,
+            self.flush,
+            self.handover.deadline(),
+        ])
     }
 
     /// Runs the timers that are due: those of the drivers, then those that concern the quorum, and
@@ -338,6 +396,14 @@ impl Service {
             self.quorum.on_deadline(&self.database, &mut self.disks, cx);
         }
         self.dispatch_notices(cx);
+        if due(self.witness.next_deadline()) && self.phase != Phase::Stopped {
+            self.witness.on_deadline(&mut self.disks, cx);
+            self.dispatch_notices(cx);
+        }
+        if due(self.majority.next_deadline()) && self.phase != Phase::Stopped {
+            self.majority_deadline(cx);
+            self.dispatch_notices(cx);
+        }
         if due(self.failover.next_deadline()) {
             self.failover.on_deadline(cx);
         }
@@ -361,9 +427,7 @@ impl Service {
         if self.phase != Phase::Stopped {
             return;
         }
-        // Two starts of a service never fall within the same 10 ms.
-        let updates = GlobalUpdates::new((cx.now.time.0 / 10_000_000) as u32);
-        *self = Service { updates, switches, starts: 1, ..Service::default() };
+        *self = Service { updates: new_updates(cx), switches, starts: 1, ..Service::default() };
         cx.notices.clear();
         let database = match hive {
             None => Ok(Database::initial(cx.config)),
@@ -380,13 +444,19 @@ impl Service {
         self.phase = Phase::Joining;
         self.membership.set_account(switches.account);
         self.membership.set_votes(self.database.votes(cx.config, switches));
+        if cx.config.is_failover_cluster() {
+            // Quorum is forced on each node separately.
+            let forced = switches.force_quorum.filter(|nodes| nodes.contains(cx.me));
+            self.switches.force_quorum = forced.map(|_| NodeSet::only(cx.me));
+            self.publish_quorum_state();
+        }
         self.membership.join(cx);
     }
 
     /// Passes an input to its component. The caller must dispatch the notices afterwards.
     fn input(&mut self, input: ClusterInput<'_>, cx: &mut Context<'_>) {
         match input {
-            ClusterInput::Start { .. } | ClusterInput::Datagram { .. } => {
+            ClusterInput::Start { .. } | ClusterInput::Killed | ClusterInput::Datagram { .. } => {
                 unreachable!("`handle` takes this input itself")
             }
             ClusterInput::Stop { shutting_down } => self.stop(shutting_down, cx),
@@ -401,13 +471,26 @@ impl Service {
             ClusterInput::File { ticket, result } if ticket.part == Part::Quorum => {
                 self.quorum.file(ticket, result, &self.database, cx);
             }
-            ClusterInput::Share { node, response } => {
+            ClusterInput::File { ticket, result } if ticket.part == Part::Witness => {
+                self.witness.file(ticket, result, &mut self.disks, cx)
+            }
+            ClusterInput::File { result, .. } if cx.config.is_failover_cluster() => {
+                self.database_written(&result, cx)
+            }
+            ClusterInput::Share { host: ShareHost::Witness, response } => {
+                let response = match *response {
+                    ShareResponse::Witness(response) => response,
+                    _ => WitnessResponse::Failed,
+                };
+                self.witness.responded(response, &mut self.disks, cx);
+            }
+            ClusterInput::Share { host: ShareHost::Node(node), response } => {
                 self.quorum.share(node, *response, &self.database, cx)
             }
             ClusterInput::Registry { ticket, reply } if ticket.part == Part::Checkpoints => {
                 self.checkpoints.registry(ticket, reply, cx);
             }
-            // Nothing waits for the writes to this node's own copy of the database.
+            // A server cluster does not wait for the writes to this node's own copy of the database.
             ClusterInput::File { .. } | ClusterInput::Registry { .. } => {}
             ClusterInput::Resource { resource, event } => {
                 self.failover.resource(resource, event, cx);
@@ -424,6 +507,7 @@ impl Service {
         match self.phase {
             Phase::Stopped | Phase::Leaving | Phase::ReleasingQuorum => {}
             Phase::Joining | Phase::Arbitrating | Phase::Forming => {
+                self.membership.reset_connections(cx);
                 self.disks.halt(cx);
                 self.stopped(cx);
             }
@@ -432,7 +516,9 @@ impl Service {
                 if shutting_down && cx.config.profile.trusts_announced_shutdown {
                     self.membership.announce_shutdown(cx);
                 }
-                if shutting_down {
+                if shutting_down && cx.config.is_failover_cluster() {
+                    self.shutdown_began(cx);
+                } else if shutting_down {
                     self.membership.stop_heartbeats();
                 }
                 self.failover.stop(shutting_down, cx);
@@ -450,12 +536,21 @@ impl Service {
 
     /// Ends the service immediately.
     fn halt(&mut self, reason: HaltReason, cx: &mut Context<'_>) {
+        let is_fatal = matches!(reason, HaltReason::Evicted | HaltReason::DatabaseNotWritten);
+        if self.phase == Phase::Forming && cx.config.is_failover_cluster() && !is_fatal {
+            return self.forming_failed(reason, cx);
+        }
+        self.membership.reset_connections(cx);
         self.failover.halt(cx);
         self.disks.halt(cx);
         if reason == HaltReason::CannotStart {
             cx.log(ClusterEvent::CannotJoinOrForm);
         }
-        cx.log(ClusterEvent::HadToStop);
+        cx.log(if cx.config.is_failover_cluster() {
+            majority::halt_event(reason)
+        } else {
+            ClusterEvent::HadToStop
+        });
         self.phase = Phase::Stopped;
         cx.notices.clear();
         cx.out.push(ClusterOutput::Halted(reason));
@@ -517,6 +612,12 @@ impl Service {
                 cx.notices.clear();
                 return;
             }
+            if cx.config.is_failover_cluster() {
+                if let Some(common) = self.majority_notice(notice, cx) {
+                    self.notice(common, cx);
+                }
+                continue;
+            }
             cx.out.cover(|cells| {
                 self.quorum.cover_notice(&notice, cx.config.quorum_disk(), cx.me, cells)
             });
@@ -542,6 +643,9 @@ impl Service {
     fn finish_dispatch(&mut self, cx: &mut Context<'_>) {
         self.membership.hold_joins(self.quorum.is_log_unread(cx), cx);
         self.watch_quorum_disk(cx);
+        if cx.config.is_failover_cluster() {
+            self.publish_quorum_state();
+        }
         // This comes last, because `watch_quorum_disk` sets one of the deadlines.
         self.threads_deadline = self.find_threads_deadline();
     }
@@ -651,6 +755,12 @@ impl Service {
                 self.add_checkpoint(asker, resource, &key, cx);
             }
             Notice::Halt(reason) => self.halt(reason, cx),
+            Notice::Gather { .. }
+            | Notice::CaughtUp
+            | Notice::Store { .. }
+            | Notice::WitnessCall(_)
+            | Notice::WitnessEvent(_)
+            | Notice::WitnessResponded(_) => unreachable!("`majority_notice` takes this notice"),
         }
     }
 
@@ -671,7 +781,7 @@ impl Service {
             hive: self.database.save(),
             updates: self.updates.snapshot(),
             failover: self.failover.snapshot(),
-            quorum_owner: self.quorum.owner(),
+            quorum_owner: self.quorum.owner().or(self.majority.leader()),
             absent_nodes: self.quorum.absent_nodes(),
         };
         let sequence = self.updates.sequence();
@@ -683,7 +793,14 @@ impl Service {
             RpcKind::GlobalUpdate => self.updates.rpc(from, body, cx),
             RpcKind::Failover => self.failover.rpc(from, body, cx),
             RpcKind::QuorumFile => self.quorum.rpc(from, body, cx),
+            RpcKind::Epoch => self.epoch_rpc(from, body, cx),
             RpcKind::Checkpoint => self.checkpoint_rpc(body, cx),
         }
     }
+}
+
+/// Returns the state of the global updates for a service that starts now.
+fn new_updates(cx: &Context<'_>) -> GlobalUpdates {
+    // Two starts of a service never fall within the same 10 ms.
+    GlobalUpdates::new((cx.now.time.0 / 10_000_000) as u32)
 }

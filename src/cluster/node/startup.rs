@@ -37,7 +37,7 @@ impl Service {
     fn may_try_again(&self, cx: &Context<'_>) -> bool {
         match self.membership.votes().witness {
             Witness::Disk(_) => self.starts < cx.config.profile.start_tries,
-            Witness::None => cx.now.time.since(cx.started) < WAIT_FOR_VOTERS,
+            Witness::None | Witness::Voter => cx.now.time.since(cx.started) < WAIT_FOR_VOTERS,
         }
     }
 
@@ -112,6 +112,15 @@ impl Service {
             // The sponsor's database is unusable. Send no answer, so that the join starts over.
             return;
         };
+        // A node of a failover cluster could form a second cluster from a copy that it got without being a
+        // member, so it takes the database only when it is admitted.
+        if cx.config.is_failover_cluster() {
+            if !self.database.quorum.tag.is_newer_than(database.quorum.tag) {
+                self.snapshot = Some(snapshot);
+                self.membership.on_snapshot_loaded(sequence, cx);
+            }
+            return;
+        }
         database.sequence = sequence;
         self.database = database;
         // All members must count the same voters.
@@ -132,6 +141,9 @@ impl Service {
         if !members.contains(node) {
             // A regroup has ended this join in the meantime.
             return self.updates.not_admitted(node, cx);
+        }
+        if cx.config.is_failover_cluster() {
+            return if node == cx.me { self.admitted(cx) } else { self.member_joined(node, cx) };
         }
         if node != cx.me {
             self.quorum.members_changed(members, epoch, &self.database, cx);

@@ -204,6 +204,7 @@ impl Quorum {
                 self.mounted(cx);
             }
             QuorumStore::Replicas => self.open_replicas(database, cx),
+            QuorumStore::Database => unreachable!("a failover cluster has no quorum files"),
         }
     }
 

@@ -20,6 +20,7 @@ use crate::votes::Votes;
 use crate::wire::{FileChange, ShareFile, ShareRequest, ShareResponse, Stamp};
 use crate::{
     ClusterObservation, ClusterOutput, FileOperation, FileResult, HaltReason, NodeId, NodeSet,
+    ShareHost,
 };
 use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -179,7 +180,7 @@ impl Replicas {
         let Some(share) = self.shares.get_mut(&node) else { return };
         let Some(request) = share.in_flight.take() else { return };
         match response {
-            ShareResponse::Failed => {
+            ShareResponse::Failed | ShareResponse::Witness(_) => {
                 let failures = share.failures + 1;
                 let retry_at = Some(cx.now.time + RETRY_DELAY);
                 *share = Share { failures, retry_at, ..Share::default() };
@@ -338,7 +339,10 @@ impl Replicas {
             };
             let installs = matches!(request, ShareRequest::Install { .. });
             share.in_flight = Some(InFlight { epoch, operations, installs });
-            cx.out.push(ClusterOutput::Share { node, request: Box::new(request) });
+            cx.out.push(ClusterOutput::Share {
+                host: ShareHost::Node(node),
+                request: Box::new(request),
+            });
         }
     }
 

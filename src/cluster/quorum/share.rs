@@ -5,6 +5,7 @@
 
 use super::log::LOG;
 use crate::wire::{FileChange, ShareFile, ShareRequest, ShareResponse, Stamp, Wire};
+use crate::witness::{self, Served};
 use crate::{FileOperation, FileResult};
 
 /// The folder with the files of the quorum.
@@ -27,6 +28,14 @@ fn try_serve(request: ShareRequest, disk: FileAccess<'_>) -> Option<ShareRespons
     let (promised, stored): (u64, Stamp) = Wire::decode(&read(STATE, disk)?).unwrap_or_default();
     let superseded = Some(ShareResponse::Superseded { epoch: promised });
     let stamp = match request {
+        ShareRequest::Witness { cluster, request } => {
+            let path = format!("{cluster}\\{}", witness::FILE);
+            let Served { response, contents } = witness::serve(request, &read(&path, disk)?);
+            if let Some(bytes) = contents {
+                apply(FileChange::Replace(ShareFile { path, bytes }), disk)?;
+            }
+            return Some(ShareResponse::Witness(response));
+        }
         ShareRequest::Claim { epoch } if epoch <= promised => return superseded,
         ShareRequest::Claim { epoch } => {
             write_state(epoch, stored, disk)?;

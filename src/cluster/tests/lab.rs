@@ -72,6 +72,7 @@ impl<A: Harness> Lab<A> {
         let (mut out, mut notices) = (Outbox::default(), VecDeque::new());
         let now = Now { time: self.now, wall: WallTime(self.now.0) };
         let mut cx = Context {
+            is_forming: false,
             now,
             config: &self.config,
             me,
@@ -180,6 +181,7 @@ pub(crate) fn cluster(
     profile: ClusterProfile,
 ) -> ClusterConfig {
     let node = |n| NodeConfig {
+        site: None,
         name: format!("node-{n}"),
         addresses: (0..networks).map(|network| Some(address(NodeId(n), network))).collect(),
     };

@@ -314,7 +314,9 @@ impl WholeLab {
                 let what = Event::File { ticket: *ticket, place: *place, path, operation };
                 self.later(after, host, what);
             }
-            ClusterOutput::Share { .. } => unreachable!("these clusters have a quorum disk"),
+            ClusterOutput::Share { .. } | ClusterOutput::InterfaceState { .. } => {
+                unreachable!("these clusters have a quorum disk")
+            }
             ClusterOutput::Registry { ticket, action } => {
                 if let Some(reply) = self.hosts[host].keys.act(*ticket, action) {
                     self.input(host, ClusterInput::Registry { ticket: *ticket, reply });

@@ -74,7 +74,8 @@ pub struct Snapshot {
     pub updates: Vec<u8>,
     /// The owner of each group, as an encoded [`OwnerTable`](super::OwnerTable).
     pub failover: Vec<u8>,
-    /// The node that owns the quorum resource, if any.
+    /// The node that owns the quorum resource, if any. In a failover cluster, this is the leader of the
+    /// epoch, and `None` while the cluster is still forming.
     pub quorum_owner: Option<NodeId>,
     /// The voters if quorum has been forced, or else no nodes.
     pub forced_voters: NodeSet,

@@ -218,6 +218,16 @@ impl Wire<'_> for String {
     }
 }
 
+impl<'a, T: Wire<'a>> Wire<'a> for Box<T> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        T::encode(self, out);
+    }
+
+    fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
+        T::read(reader).map(Box::new)
+    }
+}
+
 impl<'a, A: Wire<'a>, B: Wire<'a>> Wire<'a> for (A, B) {
     fn encode(&self, out: &mut Vec<u8>) {
         self.0.encode(out);

@@ -8,7 +8,7 @@
 //! | --- | --- | --- |
 //! | 0 | 4 | `WSMC` |
 //! | 4 | 1 | layout version: 2 |
-//! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment, 10 shutdown, 11 ballot |
+//! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment, 10 shutdown, 11 ballot, 12 and 13 heartbeat request and response, 14 seek, 15 view, 16 reset |
 //! | 6 | 1 | source node |
 //! | 7 | 1 | destination node |
 //! | 8 | 4 | cluster instance; datagrams from other clusters are ignored |
@@ -28,6 +28,9 @@
 //! | refusal | Windows error 4 |
 //! | segment | see [`Segment`] |
 //! | ballot | see [`Ballot`] |
+//! | heartbeat request, response | number 8 |
+//! | seek, view | see [`Seeker`] and [`ViewStatus`] |
+//! | reset | none |
 //!
 //! A datagram that is too short, too long or damaged is an error; one of unknown type is preserved.
 //! Segments carry the reliable messages listed in [`RpcKind`].
@@ -39,6 +42,7 @@ mod global_update;
 mod ids;
 mod join;
 mod layout;
+mod paxos;
 mod regroup;
 mod segment;
 mod share;
@@ -51,11 +55,16 @@ pub use global_update::{RepairReport, SequencedUpdate, UpdateMessage, UpdateOrde
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 pub use join::{AbsentNode, Ballot, JoinMessage, Snapshot};
 pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire};
+pub use paxos::{
+    DynamicVotes, EpochMessage, EpochStep, PaxosTag, QuorumRecord, Seeker, ViewStatus, VoteChange,
+    Weights, WitnessRecord, WitnessRequest, WitnessResponse,
+};
 pub use regroup::{Proposal, Regroup, RegroupStage};
 pub(crate) use segment::FRAGMENT_MAX;
 pub use segment::Segment;
 pub use share::{
-    FileChange, SHARE_PORT, ShareFile, ShareRequest, ShareResponse, Stamp, frame, take_frame,
+    CLOUD_PORT, FileChange, SHARE_PORT, ShareFile, ShareRequest, ShareResponse, Stamp, frame,
+    take_frame,
 };
 pub use update::{DbChange, DbData, DbRequest, OwnerChange, Update};
 
@@ -90,8 +99,11 @@ pub enum RpcKind {
     QuorumFile,
     /// Checkpointed registry keys that another node must save: a [`CheckpointMessage`].
     Checkpoint,
+    /// The quorum of a failover cluster: an [`EpochMessage`].
+    Epoch,
 }
-layout!(enum RpcKind { 1 => GlobalUpdate, 2 => Failover, 3 => QuorumFile, 5 => Checkpoint, });
+layout!(enum RpcKind { 1 => GlobalUpdate, 2 => Failover, 3 => QuorumFile, 5 => Checkpoint,    6 => Epoch,
+});
 
 /// The header of a cluster datagram, which identifies the sender and the receiver.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -176,6 +188,16 @@ pub enum ClusterBody<'a> {
     Segment(Segment<'a>),
     /// A message of the election among starting nodes.
     Ballot(Ballot),
+    /// A heartbeat of a failover cluster, with its number on the route.
+    HeartbeatRequest(u64),
+    /// The response to the heartbeat with this number.
+    HeartbeatResponse(u64),
+    /// A starting node of a failover cluster looks for the others.
+    Seek(Seeker),
+    /// A member of a failover cluster describes its view to a node outside it.
+    View(ViewStatus),
+    /// The sender's service has ended abruptly. This stands for the reset of its TCP connections.
+    Reset,
     /// A datagram of unrecognised type.
     Unknown {
         /// The datagram's type code, which matches none of the known types.
@@ -198,6 +220,11 @@ layout!(enum ClusterBody<'a> {
     9 => Segment(segment),
     10 => ShutsDown { epoch },
     11 => Ballot(ballot),
+    12 => HeartbeatRequest(number),
+    13 => HeartbeatResponse(number),
+    14 => Seek(seeker),
+    15 => View(status),
+    16 => Reset,
     else Unknown
 });
 

@@ -1,4 +1,5 @@
-//! Messages between the quorum owner of a majority node set and the nodes' quorum shares.
+//! Messages between the quorum owner of a majority node set and the nodes' quorum shares, and between
+//! a node and a file share or cloud witness.
 //!
 //! Windows reaches the shares by SMB (KB 258750). These messages use its TCP port, so that the same
 //! filters apply, but their format is winstorm's own. On the stream, each has a frame:
@@ -7,11 +8,14 @@
 //! frame = length:u32 (big-endian, of the rest)  crc32:u32  message
 //! ```
 
-use super::NodeSet;
 use super::layout::*;
+use super::{NodeSet, WitnessRequest, WitnessResponse};
 
 /// The TCP port of the quorum shares.
 pub const SHARE_PORT: u16 = 445;
+
+/// The TCP port of a cloud witness, which Windows reaches by HTTPS.
+pub const CLOUD_PORT: u16 = 443;
 
 /// The maximum length of a frame in bytes, as in SMB over TCP.
 const FRAME_MAX: u32 = (1 << 24) - 1;
@@ -58,6 +62,8 @@ pub enum ShareRequest {
     /// Takes the replica from the version `base` to `stamp`. Without `changes`, the request only
     /// confirms that the sender is still the owner.
     Update { base: Stamp, stamp: Stamp, changes: Vec<FileChange> },
+    /// A `request` to the witness of the `cluster` with this name.
+    Witness { cluster: String, request: WitnessRequest },
 }
 
 /// The response of a share. It is sent when everything that the request wrote is durable.
@@ -72,6 +78,8 @@ pub enum ShareResponse {
     Superseded { epoch: u64 },
     /// The share is unreachable, its disk is full, or its replica is not the expected version.
     Failed,
+    /// The response of a witness.
+    Witness(WitnessResponse),
 }
 
 layout!(struct Stamp { epoch, version, nodes });
@@ -85,12 +93,14 @@ layout!(enum ShareRequest {
     1 => Claim { epoch },
     2 => Install { stamp, files },
     3 => Update { base, stamp, changes },
+    4 => Witness { cluster, request },
 });
 layout!(enum ShareResponse {
     1 => Claimed { stamp, files },
     2 => Stored,
     3 => Superseded { epoch },
     4 => Failed,
+    5 => Witness(response),
 });
 
 /// Returns `message` in a frame.

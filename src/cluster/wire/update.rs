@@ -1,7 +1,7 @@
 //! Global updates, which every member applies in the same order, and their binary encoding.
 
 use super::layout::*;
-use super::{GroupId, NodeId, ResourceId};
+use super::{GroupId, NodeId, ResourceId, VoteChange};
 use std::sync::Arc;
 use winstorm_base::hash_bytes;
 
@@ -14,6 +14,8 @@ pub enum Update {
     /// A request whose changes depend on the database. The quorum owner turns it into
     /// [`Update::Database`] while it holds the update lock, so no member ever applies this variant.
     Request(DbRequest),
+    /// The votes of a failover cluster change.
+    Votes(Box<VoteChange>),
     /// A node was paused or resumed.
     NodePaused {
         node: NodeId,
@@ -53,6 +55,8 @@ pub enum DbRequest {
     DeleteCheckpoint { resource: ResourceId, key: String },
     /// Removes the node, and with it its vote.
     EvictNode(NodeId),
+    /// Stores `bytes` as the contents of the checkpoint `file`, in a cluster without quorum files.
+    SaveCheckpoint { file: String, bytes: Vec<u8> },
 }
 
 /// The reason why a group changes its owner.
@@ -107,6 +111,7 @@ layout!(enum Update {
     3 => NodeUp { node, after },
     4 => GroupOwner { group, node, generation, reason },
     5 => Request(request),
+    6 => Votes(change),
 });
 
 layout!(enum DbRequest {
@@ -114,6 +119,7 @@ layout!(enum DbRequest {
     2 => AddCheckpoint { resource, number, key },
     3 => DeleteCheckpoint { resource, key },
     4 => EvictNode(node),
+    5 => SaveCheckpoint { file, bytes as Counted },
 });
 layout!(enum OwnerChange { 0 => Moved, 1 => FailedOver, 2 => Claimed, });
 layout!(enum DbChange {

@@ -175,7 +175,9 @@ impl CheckpointChecker {
         }
         let file = self.files.entry((resource, number)).or_default();
         file.final_save = None;
-        if file.completed.take().is_some() && cx.plan.config.store() == QuorumStore::Replicas {
+        if file.completed.take().is_some()
+            && matches!(cx.plan.config.store(), QuorumStore::Replicas | QuorumStore::Database)
+        {
             let name = cx.cluster.resource(cx.node, resource);
             let action =
                 format!("finds no file for checkpoint {number} of {name}, which was saved");

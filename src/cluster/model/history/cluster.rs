@@ -1,6 +1,6 @@
 //! The history of one cluster. It passes each event to its parts, and writes the timeline.
 
-use super::describe::{describe_give_up, describe_halt, describe_overwrite};
+use super::describe::{describe_count, describe_give_up, describe_halt, describe_overwrite};
 use super::groups::{GaveUp, GroupHistory};
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::invariants::Invariants;
@@ -9,6 +9,7 @@ use super::membership::Membership;
 use super::node_events::NodeEvents;
 use crate::model::ClusterProtocolEvent::{Down, Observed};
 use crate::model::current::{is_service_exit, name_of, resource};
+use crate::model::explain::describe_votes;
 use crate::model::metrics;
 use crate::model::plan::ClusterPlan;
 use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
@@ -64,8 +65,9 @@ impl ObservedCluster {
             self.events.record(event, node, now.site, now.world);
         }
         metrics::count(event.kind, &mut self.counts);
+        let is_news = self.membership.is_news(event.kind, node);
         self.membership.record(event.kind, node, now.at);
-        if let Some(text) = timeline_entry(event.kind, now) {
+        if is_news && let Some(text) = timeline_entry(event.kind, now) {
             match timeline_subject(event.kind, now) {
                 Some(subject) => run.note_about(event.host, text, &[&subject]),
                 None => run.note(event.host, text),
@@ -186,6 +188,20 @@ fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String
         (_, Some(&Observed(observation))) => match observation {
             ClusterObservation::Formed => "forms the cluster".into(),
             ClusterObservation::Joined => "joins the cluster".into(),
+            ClusterObservation::VotesCounted { nodes, weights } => {
+                format!("counts {}", describe_count(nodes, weights, &|node| now.node(node)))
+            }
+            ClusterObservation::VotesAssigned { weights, rule } => {
+                format!("the cluster has {}", describe_votes(weights, rule, &|node| now.node(node)))
+            }
+            ClusterObservation::FormingFailed(why) => {
+                format!("cannot form the cluster: {}", describe_halt(why))
+            }
+            ClusterObservation::Quarantined(node) => format!(
+                "quarantines {} for {}",
+                now.node(node),
+                now.plan.config.profile.quarantine_duration
+            ),
             ClusterObservation::ArbitrationEnded { won } => {
                 format!("{} the quorum arbitration", if won { "wins" } else { "loses" })
             }

@@ -2,11 +2,14 @@
 //! expectations.
 
 use super::groups::{Outage, OutageCause};
+use crate::model::explain::describe_votes;
 use crate::model::{ClusterProtocolEvent, KeyEvent};
+use crate::votes::{Verdict, Votes};
+use crate::wire::Weights;
 use crate::wire::errors::CALL_FAILED;
 use crate::{
     ClusterConfig, ClusterError, ClusterObservation, GiveUpReason, GroupId, HaltReason, Inaction,
-    NodeId, ResourceId, ResourceState,
+    NodeId, NodeSet, ResourceId, ResourceState,
 };
 use winstorm_sim::shared::Signature;
 
@@ -32,6 +35,30 @@ pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
             "the quorum log is unusable, or newer than the node's database (event 1073)"
         }
         HaltReason::Evicted => "the node was evicted",
+        HaltReason::WitnessUnavailable => {
+            "the node needs the vote of the witness and cannot get it"
+        }
+        HaltReason::WitnessOutdated => {
+            "the witness shows that other nodes have continued without this one"
+        }
+        HaltReason::NewerDatabase => "a starting node has a newer database",
+        HaltReason::NewerCluster => "other nodes are running the cluster with a newer database",
+        HaltReason::DatabaseNotWritten => "the node cannot write its copy of the cluster database",
+    }
+}
+
+/// Describes a count of the votes of `nodes`, as in `1 of 3 votes (a, b, the witness), and needs 2`.
+pub(in crate::model) fn describe_count<'a>(
+    nodes: NodeSet,
+    weights: Weights,
+    name: &dyn Fn(NodeId) -> &'a str,
+) -> String {
+    let present = nodes.intersection(weights.nodes).len();
+    let count = format!("{present} of {}", describe_votes(weights, None, name));
+    match weights.decide(nodes) {
+        Verdict::Continues => format!("{count}, a majority"),
+        Verdict::Arbitrates => format!("{count}, and needs that of the witness"),
+        Verdict::Stops => format!("{count}, and needs {}", Votes::from(weights).majority()),
     }
 }
 

@@ -7,8 +7,10 @@ use crate::model::plan::ClusterPlan;
 use crate::model::storage::own_path;
 use crate::model::{ClusterSite, ClusteredHost};
 use crate::quorum::share::FOLDER;
-use crate::votes::Votes;
-use crate::{ClusterNode, ClusterProfile, Database, GroupId, NodeId, NodeSet, ResourceId};
+use crate::votes::{Verdict, Votes};
+use crate::{
+    ClusterNode, ClusterProfile, ClusterVersion, Database, GroupId, NodeId, NodeSet, ResourceId,
+};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_registry::{KeyPath, Registry};
 use winstorm_scenario::metrics::{Excuse, Violation};
@@ -50,6 +52,8 @@ pub(super) trait ClusterInspector {
     fn holds_quorum(&self, node: NodeId) -> bool;
     /// Returns the nodes that have not been evicted, according to a node's database.
     fn nodes(&self, node: NodeId) -> NodeSet;
+    /// Returns the nodes in a node's view, even if that is not a cluster yet.
+    fn members(&self, node: NodeId) -> NodeSet;
     /// Returns the resources in a node's database.
     fn resources(&self, node: NodeId) -> Vec<ResourceId>;
     /// Returns the checkpoints in a node's database, including those of deleted resources.
@@ -68,6 +72,8 @@ pub(super) trait ClusterInspector {
     fn files(&self, node: NodeId) -> Vec<String>;
     /// Returns the time at which a node's local disks were last wiped or restored from an image.
     fn lost_disks_at(&self, node: NodeId) -> Option<SimTime>;
+    /// Returns the same for the server of a file share or cloud witness.
+    fn witness_lost_disks_at(&self) -> Option<SimTime>;
     /// Returns `true` if a node is a member of a cluster whose members are no majority of the voters, or
     /// if it is the quorum owner and `holds_disk` is not set. The switch `fixquorum` exempts the node.
     fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool;
@@ -231,6 +237,10 @@ impl ClusterInspector for ClusterStateView<'_> {
         self.plan.config.node_ids().collect::<NodeSet>().without(service.evicted())
     }
 
+    fn members(&self, node: NodeId) -> NodeSet {
+        self.service(node).map(ClusterNode::members).unwrap_or_default()
+    }
+
     fn resources(&self, node: NodeId) -> Vec<ResourceId> {
         let service = self.service(node);
         let known = service.map(|service| service.database().resources(service.config()));
@@ -264,6 +274,9 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 
     fn has_file(&self, node: NodeId, file: &str) -> Option<bool> {
+        if self.plan.config.is_failover_cluster() {
+            return Some(self.database(node)?.saved_checkpoint(file).is_some());
+        }
         if let Some(disk) = self.site.spec().quorum_signature() {
             let names = self.site.bus(self.world).file_names(disk, file);
             return Some(names.iter().any(|name| name == file));
@@ -279,6 +292,9 @@ impl ClusterInspector for ClusterStateView<'_> {
     fn files(&self, node: NodeId) -> Vec<String> {
         let mut names = match self.site.spec().quorum_signature() {
             Some(disk) => self.site.bus(self.world).file_names(disk, FOLDER),
+            None if self.plan.config.is_failover_cluster() => {
+                self.database(node).map(Database::saved_checkpoints).unwrap_or_default()
+            }
             None => {
                 let root = own_path("");
                 let disks = self.plan.hosts.iter().filter_map(|&host| self.world.host(host).disk());
@@ -296,6 +312,10 @@ impl ClusterInspector for ClusterStateView<'_> {
         self.hosts.latest_disk_loss(self.site.host(node)?)
     }
 
+    fn witness_lost_disks_at(&self) -> Option<SimTime> {
+        self.hosts.latest_disk_loss(self.plan.witness?)
+    }
+
     fn switches(&self, node: NodeId) -> crate::StartSwitches {
         self.service(node).map(|service| service.switches()).unwrap_or_default()
     }
@@ -305,9 +325,12 @@ impl ClusterInspector for ClusterStateView<'_> {
         if !service.is_member() || service.switches().fix_quorum {
             return false;
         }
+        if self.plan.config.is_failover_cluster() {
+            return service.verdict() == Verdict::Stops;
+        }
         match service.votes().witness {
             Witness::Disk(_) => self.holds_quorum(node) && !holds_disk,
-            Witness::None => {
+            Witness::None | Witness::Voter => {
                 // The nodes that have elected this one may still be joining.
                 let all = self.plan.config.node_ids();
                 let starting =
@@ -344,7 +367,16 @@ impl ClusterInspector for ClusterStateView<'_> {
 
 /// Returns the longest time that a node needs to learn that it has been removed from the cluster.
 ///
-/// This is the sum of the heartbeat timeout and the limit of a regroup.
+/// This is the sum of the heartbeat timeout and the limits of a regroup and its arbitration.
 pub(super) fn removal_detection_time(profile: &ClusterProfile) -> SimDuration {
-    profile.heartbeat * u64::from(profile.node_lost_after + 2) + profile.regroup_max()
+    if profile.version < ClusterVersion::W2008R2 {
+        return profile.heartbeat * u64::from(profile.node_lost_after + 2) + profile.regroup_max();
+    }
+    let delay =
+        profile.same_subnet_delay.max(profile.cross_subnet_delay).max(profile.cross_site_delay);
+    let threshold = profile
+        .same_subnet_threshold
+        .max(profile.cross_subnet_threshold)
+        .max(profile.cross_site_threshold);
+    delay * u64::from(threshold + 2) + profile.regroup_max() + profile.quorum_arbitration_time_max
 }

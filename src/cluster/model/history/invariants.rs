@@ -13,6 +13,7 @@
 //! the suspicion, or sets a new deadline if the node is not up. When a node's service ends, the
 //! suspicions against the node must be dropped.
 
+mod epochs;
 mod updates;
 
 use super::checkpoint_invariants::CheckpointChecker;
@@ -182,6 +183,7 @@ pub(super) struct Invariants {
     /// The nodes that watch the key of each checkpoint.
     watchers: SortedMap<CheckpointId, NodeSet>,
     checkpoints: CheckpointChecker,
+    epochs: epochs::Epochs,
 }
 
 impl Invariants {
@@ -214,6 +216,9 @@ impl Invariants {
             }
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
                 self.on_observation(cx, observation);
+                if plan.config.is_failover_cluster() {
+                    self.check_epochs(cx, observation);
+                }
                 self.checkpoints.observed(cx, observation);
             }
             _ if event.protocol_event::<DiskRestored>().is_some() => {
@@ -492,7 +497,7 @@ impl Invariants {
         let mut violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(owner)]);
         // Forcing quorum, or losing the record of evictions, lets two nodes count different voters.
         let voters = |node| cluster.switches(node).force_quorum.unwrap_or(cluster.nodes(node));
-        if voters(owner) != voters(removed) {
+        if voters(owner) != voters(removed) || plan.config.is_failover_cluster() {
             violation.excuse = self.lost_store.as_ref().map(|lost| lost.excuse.clone());
         }
         cx.report(violation.with_object(name).since(since), self.split_quirk(cx.profile()));

@@ -6,7 +6,7 @@
 
 use super::exports::CALLER;
 use super::key_parts::{PartContent, differences};
-use crate::model::current::{member_service, name_of};
+use crate::model::current::{member_service, name_of, stored_database};
 use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use crate::model::storage::own_path;
 use crate::model::topology::{checkpointed_keys, display_name};
@@ -56,6 +56,8 @@ pub(super) fn file_bytes(view: &HostView<'_>, site: &ClusterSite, file: &str) ->
             let bus = site.bus(view.world);
             bus.signatures().nth(usize::from(disk.0)).map(|disk| bus.file_bytes(disk, file))
         }
+        None if site.spec().config.is_failover_cluster() => stored_database(view.me, view.world)
+            .and_then(|database| Some(database.saved_checkpoint(file)?.to_vec())),
         None => view.host().system().map(|system| system.disk().peek(&own_path(file))),
     };
     bytes.unwrap_or_default()

@@ -2,6 +2,7 @@
 //! undetected, and how long the quorum arbitrations took.
 
 use crate::model::ClusterProtocolEvent::{Down, Observed};
+use crate::wire::Weights;
 use crate::{ClusterObservation, NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::distribution::Distribution;
@@ -19,6 +20,10 @@ pub(in crate::model) struct Membership {
     /// The members as each running cluster service sees them.
     views: SortedMap<NodeId, NodeSet>,
     undetected: Option<Failure>,
+    /// The votes that a member of a failover cluster has reported last.
+    weights: Weights,
+    /// The nodes that are waiting after a failed attempt to form a failover cluster.
+    retrying: NodeSet,
     detection_times: Distribution,
     arbitrations: SortedMap<NodeId, Arbitration>,
 }
@@ -54,12 +59,25 @@ impl Membership {
         Some(challenge.since)
     }
 
+    /// Returns `false` if `event`, which has yet to be recorded, repeats what the timeline has shown.
+    pub(super) fn is_news(&self, event: HostEventKind, node: NodeId) -> bool {
+        use ClusterObservation::{ArbitrationEnded, FormingFailed, VotesAssigned, VotesCounted};
+        match event.protocol_event() {
+            Some(&Observed(VotesAssigned { weights, .. })) => weights != self.weights,
+            Some(Observed(
+                FormingFailed(_) | VotesCounted { .. } | ArbitrationEnded { won: false },
+            )) => !self.retrying.contains(node),
+            _ => true,
+        }
+    }
+
     pub(super) fn record(&mut self, event: HostEventKind, node: NodeId, at: SimTime) {
         match (event, event.protocol_event()) {
             (_, Some(&Observed(observation))) => self.observed(observation, node, at),
             (_, Some(Down(_))) => {
                 self.arbitrations.remove(&node);
                 self.views.remove(&node);
+                self.retrying.remove(node);
                 // This may have been the last node that could have detected an earlier failure.
                 self.undetected = self.undetected.filter(|failure| self.is_missed(failure.node));
                 self.failed(node, at);
@@ -79,6 +97,7 @@ impl Membership {
         match observation {
             ClusterObservation::Members(members) => {
                 self.views.insert(node, members);
+                self.retrying.remove(node);
                 // A node that halts during a regroup is removed by that same regroup, so there is
                 // no failure left to detect.
                 self.undetected.take_if(|failure| !members.contains(failure.node));
@@ -89,6 +108,8 @@ impl Membership {
                 self.undetected = None;
             }
             ClusterObservation::Joined => self.stopped.remove(node),
+            ClusterObservation::VotesAssigned { weights, .. } => self.weights = weights,
+            ClusterObservation::FormingFailed(_) => self.retrying.insert(node),
             ClusterObservation::RegroupBegan => {
                 if let Some(failure) = self.undetected.take() {
                     self.detection_times.record_duration(at.since(failure.at));

@@ -235,8 +235,18 @@ impl ObservedCluster {
                 let text = format!("begins quorum arbitration as {role}");
                 Annotation::new(Decision, text, vec![QUORUM.into()])
             }
+            ClusterObservation::QuorumAchieved { epoch, changes } => Annotation::new(
+                Decision,
+                format!("has quorum, with the paxos tag {epoch}:{epoch}:{changes}"),
+                vec![QUORUM.into()],
+            ),
+            ClusterObservation::TagAdvanced { .. } => return None,
             // The timeline already shows these.
-            ClusterObservation::Formed
+            ClusterObservation::VotesCounted { .. }
+            | ClusterObservation::VotesAssigned { .. }
+            | ClusterObservation::FormingFailed(_)
+            | ClusterObservation::Quarantined(_)
+            | ClusterObservation::Formed
             | ClusterObservation::Joined
             | ClusterObservation::ArbitrationEnded { .. }
             | ClusterObservation::CheckpointSaving { .. }

@@ -118,7 +118,8 @@ impl Case<'_, '_> {
                 self.outage(self.failed_outage(group, range)?, None)
             }
             (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)
-            | (Subject::OneOwner | Subject::Checkpoint(_), false) => None,
+            | (Subject::OneOwner | Subject::Checkpoint(_), false)
+            | (Subject::Votes, _) => None,
         }
     }
 

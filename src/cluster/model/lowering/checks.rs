@@ -8,9 +8,11 @@
 use super::draft::Draft;
 use crate::model::explain::describe_profile;
 use crate::model::grammar::{PropertyKeys, ResourceKeys};
-use crate::{ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind};
+use crate::{
+    ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind, WitnessKind,
+};
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_language::diagnose::{Diagnostic, nearest};
+use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::Item;
 use winstorm_language::{Keys, Spanned};
 use winstorm_registry::KeyPath;
@@ -19,7 +21,22 @@ use winstorm_sim::HostId;
 
 /// Reads and validates the quorum setting.
 pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
-    let Some(item) = draft.keys.quorum.item() else { return };
+    if draft.config().is_failover_cluster() {
+        return super::voting::read_voting(builder, draft);
+    }
+    let Some(item) = draft.keys.quorum.item() else {
+        if draft.is_version_known {
+            let message = format!(
+                "a cluster of {} requires the key `quorum`",
+                describe_profile(&draft.config().profile)
+            );
+            let hint = "name a shared disk, or write \"local\" or \"majority-node-set\"";
+            builder
+                .out
+                .add(Diagnostic::new(draft.span, message).hint(hint).based_on(Basis::Around));
+        }
+        return;
+    };
     let Some(text) = draft.keys.quorum.value else { return };
     let profile = &draft.plan.config.profile;
     match text {
@@ -374,7 +391,8 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
             ResourceKind::TimeService => Singleton::Service("Time Service"),
             ResourceKind::Wins { .. } => Singleton::Service("WINS service"),
             ResourceKind::Dhcp { .. } => Singleton::Service("DHCP service"),
-            ResourceKind::PhysicalDisk { disk, .. } => {
+            ResourceKind::PhysicalDisk { disk, .. }
+            | ResourceKind::Witness(WitnessKind::Disk(disk)) => {
                 Singleton::Disk(&draft.config().disks[usize::from(disk.0)].name)
             }
             _ => continue,

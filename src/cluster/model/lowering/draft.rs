@@ -2,7 +2,7 @@
 
 use crate::model::grammar::{ClusterKeys, GroupKeys};
 use crate::model::plan::ClusterPlan;
-use crate::{ClusterConfig, DiskId, GroupId, ResourceConfig, ResourceId};
+use crate::{ClusterConfig, DiskId, GroupId, ResourceConfig, ResourceId, WitnessKind};
 use winstorm_base::SortedMap;
 use winstorm_language::document::{Span, Table};
 use winstorm_netbios::wins::model::plan::WinsPlan;
@@ -17,6 +17,9 @@ pub(crate) const CLUSTER_GROUP_NAME: &str = "Cluster Group";
 pub(super) struct Draft<'a> {
     /// The default settings of the WINS resource, if the cluster has one.
     pub(super) wins: Option<WinsPlan>,
+    pub(super) witness: Option<WitnessKind>,
+    /// Whether the version could be determined. If not, an error has been reported.
+    pub(super) is_version_known: bool,
     pub(super) keys: &'a ClusterKeys<'a>,
     pub(super) span: Span,
     pub(super) plan: ClusterPlan,

@@ -19,6 +19,7 @@ const OBJECTS_MAX: usize = 20_000;
 /// The keys of the resources that the setup program creates in the Cluster Group.
 pub(super) const CLUSTER_IP: &str = "cluster-ip";
 pub(super) const CLUSTER_NAME: &str = "cluster-name";
+pub(super) const WITNESS: &str = "witness";
 
 /// Collects the names of all groups and resources, and reads the groups' settings.
 pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
@@ -110,7 +111,9 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
     GroupConfig {
         name: name.to_string(),
         preferred_owners,
-        failover_threshold: Some(keys.failover_threshold),
+        failover_threshold: Some(
+            keys.failover_threshold.unwrap_or(draft.config().default_failover_threshold()),
+        ),
         failover_period: keys.failover_period,
         failback,
         online_at_start: keys.online_at_start,
@@ -156,7 +159,9 @@ fn add_setup_resources(draft: &mut Draft<'_>) {
         resource.r#type.value == Some(ResourceType::PhysicalDisk) && disk == quorum
     });
     let mut keys = Vec::new();
-    if disk.is_some() && !is_in_a_group {
+    if draft.config().is_failover_cluster() {
+        keys.extend(draft.witness.map(|_| WITNESS));
+    } else if disk.is_some() && !is_in_a_group {
         keys.push(quorum);
     }
     if draft.keys.address.is_present() {

@@ -13,11 +13,13 @@
 
 mod checks;
 mod draft;
+pub(super) mod features;
 mod groups;
 pub(super) mod profile;
 pub(super) mod refs;
 pub(super) mod resources;
 pub(super) mod servers;
+mod voting;
 
 pub(crate) use draft::CLUSTER_GROUP_NAME;
 
@@ -31,19 +33,19 @@ use crate::model::grammar::{
 };
 use crate::model::plan::ClusterPlanExt;
 use crate::{
-    ClusterConfig, ClusterProfile, DiskConfig, NetworkConfig, NetworkId, NetworkRole, NodeConfig,
-    NodeId, QuorumKind, StartSwitches,
+    ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, NetworkConfig, NetworkId,
+    NetworkRole, NodeConfig, NodeId, QuorumKind, StartSwitches,
 };
 use checks::{check_cluster, read_quorum};
 use draft::Draft;
 use groups::cluster_groups;
 use profile::cluster_profile;
 use resources::cluster_resources;
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, keyword_of};
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Entry, Item, Span, text_node};
 use winstorm_language::tables::HostKeys;
-use winstorm_language::{Keys, Value};
+use winstorm_language::{Keys, Spanned, Value};
 use winstorm_scenario::{PlanBuilder, ServiceDescription, netbios_uppercase};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -61,9 +63,15 @@ pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
         let mut draft = read_draft(builder, entry, &keys);
         read_nodes(builder, &mut draft);
         cluster_profile(builder, &mut draft);
+        if draft.is_version_known {
+            features::check_keys(builder, table, draft.config().profile.version);
+        }
         check_node_count(builder, &draft);
         read_networks(builder, &mut draft);
         shared_disks(builder, &mut draft);
+        if draft.config().is_failover_cluster() {
+            voting::read_witness(builder, &mut draft);
+        }
         cluster_groups(builder, &mut draft);
         cluster_resources(builder, &mut draft);
         read_quorum(builder, &mut draft);
@@ -163,6 +171,7 @@ fn read_draft<'a>(
         name: entry.key.clone(),
         config,
         hosts: Vec::new(),
+        witness: None,
         subnets: Vec::new(),
         disks: Vec::new(),
         starts_after: keys.starts_after,
@@ -173,7 +182,17 @@ fn read_draft<'a>(
     };
     let span = entry.key_span;
     let by_key = SortedMap::new();
-    Draft { wins: None, keys, span, plan, groups: Vec::new(), resources: Vec::new(), by_key }
+    Draft {
+        wins: None,
+        witness: None,
+        is_version_known: false,
+        keys,
+        span,
+        plan,
+        groups: Vec::new(),
+        resources: Vec::new(),
+        by_key,
+    }
 }
 
 /// Reads the hosts that are the cluster's nodes, in file order.
@@ -192,7 +211,11 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
             } else if draft.plan.hosts.len() < usize::from(NodeId::MAX.0) {
                 draft.plan.hosts.push(host);
                 let name = builder.plan.hosts[host.index()].computer.clone();
-                draft.plan.config.nodes.push(NodeConfig { name, addresses: Vec::new() });
+                draft.plan.config.nodes.push(NodeConfig {
+                    name,
+                    addresses: Vec::new(),
+                    site: None,
+                });
             } else {
                 let message = format!("a cluster can have at most {} nodes", NodeId::MAX.0);
                 builder.report_error(list.span, message);
@@ -257,6 +280,12 @@ fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, item: &Item)
         Vec::from_iter(draft.plan.hosts.iter().map(|host| &builder.plan.hosts[host.index()]));
     let subnets = || internal.iter().map(|network| draft.plan.subnets[usize::from(network.0)]);
     let are_connected = |first: usize, second: usize| {
+        // A failover cluster also has routes between subnets.
+        if config.is_failover_cluster() {
+            return [first, second]
+                .iter()
+                .all(|&node| subnets().any(|subnet| hosts[node].address_on(subnet).is_some()));
+        }
         subnets().any(|subnet| {
             hosts[first].address_on(subnet).is_some() && hosts[second].address_on(subnet).is_some()
         })
@@ -273,7 +302,11 @@ fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, item: &Item)
                 host.name, hosts[other].name
             );
             let diagnostic = Diagnostic::new(item.span, message).based_on(Basis::Around);
-            builder.out.add(diagnostic.note("give a host a second adapter with `also_on`"));
+            builder.out.add(diagnostic.note(if config.is_failover_cluster() {
+                "list a subnet of every node in `networks`"
+            } else {
+                "give a host a second adapter with `also_on`"
+            }));
         }
     }
 }
@@ -359,27 +392,67 @@ pub(crate) fn signature_in(builder: &mut PlanBuilder<'_>, item: &Item) -> Option
 pub(crate) fn start_switches(
     builder: &mut PlanBuilder<'_>,
     cluster: &ClusterPlan,
-    switches: &[StartSwitch],
+    switches: &Spanned<'_, Vec<StartSwitch>>,
     forced: Option<&Item>,
 ) -> StartSwitches {
-    let force_quorum = forced.map(|item| node_list(builder, cluster, item).into_iter().collect());
-    if let Some(item) = forced
+    let version = cluster.config.profile.version;
+    for &switch in &switches.value {
+        let (span, word) = (switches.span(), keyword_of(switch));
+        match switch {
+            StartSwitch::FixQuorum => {}
+            StartSwitch::NoQuorumLogging | StartSwitch::ResetQuorumLog => {
+                features::require_server_cluster(
+                    builder,
+                    span,
+                    word,
+                    "there is no quorum log",
+                    version,
+                )
+            }
+            StartSwitch::PreventQuorum => {
+                features::require_version(builder, span, word, ClusterVersion::W2008R2, version)
+            }
+            StartSwitch::ClearQuarantine => {
+                features::require_version(builder, span, word, ClusterVersion::W2016, version)
+            }
+        }
+    }
+
+    let has = |switch| switches.value.contains(&switch);
+    let mut force_quorum =
+        forced.map(|item| node_list(builder, cluster, item).into_iter().collect());
+    let is_failover_cluster = cluster.config.is_failover_cluster();
+    if is_failover_cluster {
+        // `-FixQuorum` is how a failover cluster spells forced quorum.
+        if has(StartSwitch::FixQuorum) {
+            force_quorum = Some(cluster.config.node_ids().collect());
+        }
+        if force_quorum.is_some() && has(StartSwitch::PreventQuorum) {
+            builder.report_error(switches.span(), "quorum cannot be both forced and prevented");
+        }
+    } else if let Some(item) = forced
         && cluster.config.quorum != QuorumKind::MajorityNodeSet
     {
         let hint = "for a disk quorum, use the `fixquorum` switch (KB 258078)";
         builder.out.refuse(item.span, "`force_quorum` applies only to a majority node set", hint);
     }
     StartSwitches {
-        fix_quorum: switches.contains(&StartSwitch::FixQuorum),
-        no_quorum_logging: switches.contains(&StartSwitch::NoQuorumLogging),
-        reset_quorum_log: switches.contains(&StartSwitch::ResetQuorumLog),
+        fix_quorum: has(StartSwitch::FixQuorum) && !is_failover_cluster,
+        no_quorum_logging: has(StartSwitch::NoQuorumLogging),
+        reset_quorum_log: has(StartSwitch::ResetQuorumLog),
         force_quorum,
+        prevent_quorum: has(StartSwitch::PreventQuorum),
+        clear_quarantine: has(StartSwitch::ClearQuarantine),
         account: 0,
     }
 }
 
 /// Reads the cluster nodes that a value names, in the order written.
-fn node_list(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan, list: &Item) -> Vec<NodeId> {
+pub(super) fn node_list(
+    builder: &mut PlanBuilder<'_>,
+    cluster: &ClusterPlan,
+    list: &Item,
+) -> Vec<NodeId> {
     let mut nodes = Vec::new();
     for item in list.items() {
         let Some(text) = item.text() else { continue };

@@ -2,8 +2,9 @@
 //! overrides.
 
 use super::draft::Draft;
-use crate::ClusterProfile;
 use crate::model::explain::version_name;
+use crate::{ClusterProfile, ClusterVersion};
+use winstorm_base::SimDuration;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::values;
 use winstorm_scenario::{HostProfile, PlanBuilder};
@@ -11,14 +12,19 @@ use winstorm_scenario::{HostProfile, PlanBuilder};
 pub(super) fn cluster_profile(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let text = draft.keys.profile.value.and_then(named);
     let profile = text.or_else(|| profile_of_nodes(builder, draft));
+    draft.is_version_known = profile.is_some();
     draft.plan.config.profile = profile.unwrap_or_else(|| ClusterProfile::nt40(6));
     warn_of_later_nodes(builder, draft);
     cluster_parameters(builder, draft);
+    check_limits(builder, draft);
 }
 
 /// Warns if the cluster's `profile` applies the rules of an old version to nodes of a newer one.
 fn warn_of_later_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let Some(chosen) = draft.keys.profile.item() else { return };
+    if draft.config().is_failover_cluster() {
+        return;
+    }
     let mut hosts = draft.plan.hosts.iter().copied();
     let is_later = |host: &_| matches!(builder.plan.group_of(*host).profile, HostProfile::Later(_));
     let Some(host) = hosts.find(is_later) else { return };
@@ -27,27 +33,73 @@ fn warn_of_later_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
         builder.plan.name_of(host),
         version_name(draft.plan.config.profile.version)
     );
-    let note = "later clusters are not simulated; their quorum, timers and checkpoints differ";
+    let note = "the quorum, timers and checkpoints of later clusters differ";
     builder.out.warn(Diagnostic::new(chosen.span, message).note(note));
 }
 
-/// Returns the profile of the first node, and checks that all nodes have the same version.
+/// Returns the profile of the oldest node, and checks that the nodes can be in one cluster.
 fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<ClusterProfile> {
     let span = draft.keys.nodes.span();
-    let mut first = None;
+    let mut nodes = Vec::new();
     for &host in &draft.plan.hosts {
         let name = builder.plan.name_of(host);
-        let refuse = |why| builder.out.refuse(span, format!("`{name}` cannot be a node"), why);
-        let Ok(own) = of_host(builder.plan.group_of(host).profile).map_err(refuse) else {
-            continue;
-        };
-        let [own, first] = [own.version, first.get_or_insert(own).version].map(version_name);
-        if own != first {
-            let message = format!("`{name}` runs {own}, but the first node runs {first}");
-            builder.out.refuse(span, message, "set the cluster's `profile` to choose a version");
+        match of_host(builder.plan.group_of(host).profile) {
+            Ok(profile) => nodes.push((name, profile)),
+            Err(why) => builder.out.refuse(span, format!("`{name}` cannot be a node"), why),
         }
     }
-    first
+
+    let (oldest_name, oldest) = nodes.iter().min_by_key(|(_, profile)| profile.version)?;
+    // During a rolling upgrade, the cluster keeps the functional level of the older version.
+    let can_upgrade = oldest.version >= ClusterVersion::W2012R2;
+    for (name, profile) in &nodes {
+        if profile.version as u8 > oldest.version as u8 + u8::from(can_upgrade) {
+            let [newer, older] = [profile.version, oldest.version].map(version_name);
+            let hint = if can_upgrade {
+                "nodes can be at most one version apart, during a rolling upgrade"
+            } else {
+                "set the cluster's `profile` to choose a version"
+            };
+            builder.out.refuse(
+                span,
+                format!("`{name}` runs {newer}, but `{oldest_name}` runs {older}"),
+                hint,
+            );
+        }
+    }
+    Some(oldest.clone())
+}
+
+/// Checks the limits that Windows puts on the properties of a failover cluster.
+fn check_limits(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    let profile = &draft.config().profile;
+    let mut check = |key, value: SimDuration, millis: [u64; 2]| {
+        let [min, max] = millis.map(SimDuration::from_millis);
+        if let Some(entry) = draft.keys.parameters.entry(key)
+            && !(min..=max).contains(&value)
+        {
+            builder.out.refuse(
+                entry.node.span,
+                format!("`{key}` is out of range"),
+                format!("Windows allows {min} to {max}"),
+            );
+        }
+    };
+    check(ClusterProfile::SAME_SUBNET_DELAY, profile.same_subnet_delay, [250, 2000]);
+    check(ClusterProfile::CROSS_SUBNET_DELAY, profile.cross_subnet_delay, [250, 4000]);
+    check(ClusterProfile::CROSS_SITE_DELAY, profile.cross_site_delay, [250, 4000]);
+    check(ClusterProfile::ARBITRATION_DELAY, profile.arbitration_delay, [0, 60_000]);
+
+    let id = profile.lower_quorum_priority_node_id;
+    if let Some(entry) = draft.keys.parameters.entry(ClusterProfile::LOWER_QUORUM_PRIORITY_NODE_ID)
+        && usize::from(id) > draft.plan.hosts.len()
+    {
+        builder.out.refuse(
+            entry.node.span,
+            format!("the cluster has no node with the ID {id}"),
+            "IDs follow the order of `nodes`, from 1",
+        );
+    }
 }
 
 fn cluster_parameters(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
@@ -84,6 +136,13 @@ fn named(word: &str) -> Option<ClusterProfile> {
         "nt40" => ClusterProfile::nt40(sp.unwrap_or(6)),
         "w2k" => ClusterProfile::w2k(sp.unwrap_or(4)),
         "w2k3" => ClusterProfile::w2k3(sp.unwrap_or(2)),
+        "w2008r2" => ClusterProfile::of(ClusterVersion::W2008R2),
+        "w2012" => ClusterProfile::of(ClusterVersion::W2012),
+        "w2012r2" => ClusterProfile::of(ClusterVersion::W2012R2),
+        "w2016" => ClusterProfile::of(ClusterVersion::W2016),
+        "w2019" => ClusterProfile::of(ClusterVersion::W2019),
+        "w2022" => ClusterProfile::of(ClusterVersion::W2022),
+        "w2025" => ClusterProfile::of(ClusterVersion::W2025),
         _ => return None,
     })
 }
@@ -99,10 +158,14 @@ pub(crate) fn of_host(profile: HostProfile) -> Result<ClusterProfile, &'static s
         HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => {
             Err("Cluster Server requires NT 4.0 or later")
         }
-        HostProfile::Later(_) => Err("clusters on Server 2008 and later are not simulated"),
+        HostProfile::Later(later) if later.is_server() => named(later.keyword).ok_or(
+            "clusters of Server 2008 are simulated only from R2 on; use the profile \"w2008r2\"",
+        ),
         HostProfile::W95 => Err("Windows 95 has no cluster service"),
-        HostProfile::Wfw | HostProfile::W98 | HostProfile::Xp | HostProfile::Samba => {
-            Err("only Windows servers have a cluster service")
-        }
+        HostProfile::Wfw
+        | HostProfile::W98
+        | HostProfile::Xp
+        | HostProfile::Samba
+        | HostProfile::Later(_) => Err("only Windows servers have a cluster service"),
     }
 }

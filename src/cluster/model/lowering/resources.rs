@@ -6,7 +6,7 @@
 //! only follow from the first one.
 
 use super::draft::{Draft, DraftResource};
-use super::groups::{CLUSTER_IP, CLUSTER_NAME};
+use super::groups::{CLUSTER_IP, CLUSTER_NAME, WITNESS};
 use crate::model::explain::{describe_profile, version_name};
 use crate::model::grammar::{PropertyKeys, ResourceKeys};
 use crate::model::lowering::node_list;
@@ -136,6 +136,7 @@ fn resource_kind(
                 virtual_address(builder, draft, &properties, CLUSTER_IP)
             }
             CLUSTER_NAME => Some(ResourceKind::NetworkName { name: draft.config().name.clone() }),
+            WITNESS if draft.witness.is_some() => draft.witness.map(ResourceKind::Witness),
             disk => Some(physical_disk(draft.disk(disk)?, properties)),
         };
     };
@@ -499,7 +500,7 @@ fn clustered_wins(draft: &Draft<'_>) -> WinsPlan {
     default_wins_plan(match draft.plan.config.profile.version {
         ClusterVersion::Nt40 => HostProfile::Nt40 { sp: draft.plan.config.profile.service_pack },
         ClusterVersion::W2k => HostProfile::W2k,
-        ClusterVersion::W2k3 => HostProfile::W2k3,
+        _ => HostProfile::W2k3,
     })
 }
 

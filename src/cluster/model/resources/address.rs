@@ -78,6 +78,9 @@ impl ClusterHost {
             // Versions that detect link failures add no address to a dead adapter (Q257925).
             return Err(NO_LINK);
         }
+        if self.failed_interfaces.contains(&network) {
+            return Err(NO_LINK);
+        }
         if netbios && self.addresses.values().filter(|held| held.has_names).count() >= NETBIOS_MAX {
             return Err(NETBIOS_LIMIT);
         }
@@ -97,6 +100,31 @@ impl ClusterHost {
         }
     }
 
+    /// Records the service's verdict on this node's interface on `network`, and fails the addresses on a
+    /// failed one.
+    pub(in crate::model) fn set_interface_state(
+        &mut self,
+        network: NetworkId,
+        is_failed: bool,
+        cx: &mut HostContext<'_>,
+    ) {
+        if !is_failed {
+            self.failed_interfaces.remove(&network);
+            return;
+        }
+        self.failed_interfaces.insert(network);
+        for resource in Vec::from_iter(self.addresses.keys().copied()) {
+            if self.is_address_on(resource, network) {
+                self.failed(resource, NO_LINK, cx);
+            }
+        }
+    }
+
+    fn is_address_on(&self, resource: ResourceId, network: NetworkId) -> bool {
+        let kind = self.dll(resource).map(|dll| &dll.config.kind);
+        matches!(kind, Some(ResourceKind::IpAddress { network: on, .. }) if *on == network)
+    }
+
     /// Propagates the failure or repair of an adapter to the cluster addresses on that adapter.
     ///
     /// In versions that detect link failures (Q257925), the IP Address resources also report the
@@ -109,9 +137,7 @@ impl ClusterHost {
     ) {
         let detects_failure = self.spec.config.profile.detects_link_failure;
         for (resource, HeldAddress { interface, .. }) in self.addresses.clone() {
-            let kind = self.dll(resource).map(|dll| &dll.config.kind);
-            let is_there =
-                matches!(kind, Some(ResourceKind::IpAddress { network: on, .. }) if *on == network);
+            let is_there = self.is_address_on(resource, network);
             if is_there {
                 cx.set_adapter_up(interface, works);
             }

@@ -10,7 +10,7 @@
 //! | File Share | checks for its folder's disk (event 1068), then a short delay | a short delay |
 //! | Time Service | a short delay | a short delay |
 //!
-//! The cluster service implements Physical Disk itself. Poll results are reported only when they
+//! The cluster service implements disks and the witness itself. Poll results are reported only when they
 //! change, so an idle DLL costs nothing to simulate.
 
 mod address;
@@ -187,7 +187,9 @@ impl DllBehavior {
                 name: program::file_name(command_line).into(),
                 watched: true,
             },
-            ResourceKind::PhysicalDisk { .. } | ResourceKind::TimeService => DllBehavior::Delay,
+            ResourceKind::PhysicalDisk { .. }
+            | ResourceKind::TimeService
+            | ResourceKind::Witness(_) => DllBehavior::Delay,
             ResourceKind::FileShare { .. } => DllBehavior::Share,
             ResourceKind::GenericService { service: name, .. } => service(name),
             ResourceKind::Wins { .. } => service(wins::SERVICE),

@@ -5,6 +5,7 @@
 //! failover and global updates.
 
 use super::super::Quorum;
+use crate::ShareHost;
 use crate::context::{Context, Notice};
 use crate::disks::DiskDriver;
 use crate::tests::devices::Storage;
@@ -19,6 +20,8 @@ pub(crate) const DATA_DISK: DiskId = DiskId(1);
 
 /// The switches of a normal start.
 pub(super) const SWITCHES: StartSwitches = StartSwitches {
+    prevent_quorum: false,
+    clear_quarantine: false,
     fix_quorum: false,
     no_quorum_logging: false,
     reset_quorum_log: false,
@@ -240,7 +243,7 @@ impl QuorumLab {
                     let delay = SimDuration::from_micros(self.chance.between(200, 3000));
                     self.after(delay, (node, Event::Command { ticket, disk, command }));
                 }
-                ClusterOutput::Share { node: from, request } => {
+                ClusterOutput::Share { host: ShareHost::Node(from), request } => {
                     let response = self.storage.share(node, usize::from(from.0) - 1, *request);
                     if matches!(self.storage.cut, Some((0, _))) {
                         return self.blackout();

@@ -81,6 +81,7 @@ fn config(nodes: u8) -> ClusterConfig {
         profile: ClusterProfile::w2k(2),
         nodes: (1..=nodes)
             .map(|n| NodeConfig {
+                site: None,
                 name: format!("NODE-{n}"),
                 addresses: vec![Some(Ipv4Addr::new(10, 0, 0, n)), Some(Ipv4Addr::new(10, 0, 1, n))],
             })
@@ -266,6 +267,7 @@ impl Lab {
         }
         let disks = config.disks.iter().map(|d| SharedDiskSpec::new(Signature(d.signature)));
         let spec = ClusterSpec {
+            witness: None,
             code_page: Default::default(),
             disks: disks.collect(),
             config: Arc::new(config),

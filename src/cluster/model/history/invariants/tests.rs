@@ -98,6 +98,14 @@ impl ClusterInspector for Fake {
     fn files(&self, _: NodeId) -> Vec<String> {
         self.files.iter().filter(|name| *name != LOG).cloned().collect()
     }
+    fn witness_lost_disks_at(&self) -> Option<SimTime> {
+        None
+    }
+
+    fn members(&self, node: NodeId) -> NodeSet {
+        NodeSet::only(node)
+    }
+
     fn lost_disks_at(&self, _: NodeId) -> Option<SimTime> {
         None
     }

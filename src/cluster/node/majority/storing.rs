@@ -1,0 +1,142 @@
+//! The durability of a failover cluster's database, which also holds its registry checkpoints.
+//!
+//! A member acknowledges an update or a promise only when its own copy is on its disk. While the view needs
+//! the vote of a disk witness, the arbiter also writes each change there, because any node that gets the
+//! disk may form a cluster from that copy.
+
+use crate::context::{Context, Notice, Proposer};
+use crate::node::Service;
+use crate::wire::{
+    DbRequest, EpochStep, QuorumFileOperation, QuorumFileResult, WitnessRecord, WitnessRequest,
+};
+use crate::{ClusterObservation, FileResult, HaltReason, NodeId, Ticket, Update};
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Storing {
+    /// The number of writes to this node's copy that have not completed.
+    writes: u32,
+    /// Whether a change is on its way to the disk witness.
+    pub awaits_witness: bool,
+    deferred: Vec<Deferred>,
+}
+
+/// A message that waits until the database is durable.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum Deferred {
+    Acknowledgment { sender: NodeId, sequence: u64 },
+    Step { to: NodeId, step: EpochStep },
+}
+
+impl Storing {
+    /// Drops the messages of a view that has ended.
+    pub(super) fn abandon(&mut self) {
+        self.deferred.clear();
+        self.awaits_witness = false;
+    }
+}
+
+impl Service {
+    /// Advances the tag for a change that has been applied, and stores the database. `arbiter` is the
+    /// result of [`Service::arbiter`] before the change.
+    pub(super) fn store_change(&mut self, arbiter: Option<NodeId>, cx: &mut Context<'_>) {
+        let tag = &mut self.database.quorum.tag;
+        tag.sequence += 1;
+        cx.observe(ClusterObservation::TagAdvanced {
+            epoch: tag.last_update_epoch,
+            changes: tag.sequence,
+        });
+        if !cx.config.profile.injected_bugs.lazy_database_write {
+            self.write_database(cx);
+        }
+        if arbiter == Some(cx.me) && cx.config.witness_disk().is_some() {
+            self.majority.storing.awaits_witness = true;
+            self.write_witness(cx);
+        }
+    }
+
+    /// Stores a change to the hive that has been applied.
+    pub(in crate::node) fn store_hive_change(&mut self, cx: &mut Context<'_>) {
+        self.store_change(self.arbiter(), cx);
+    }
+
+    /// Stores the database, and then sends `message`.
+    pub(super) fn store_then(&mut self, message: Deferred, cx: &mut Context<'_>) {
+        self.write_database(cx);
+        self.majority.storing.deferred.push(message);
+    }
+
+    pub(super) fn acknowledge_when_stored(
+        &mut self,
+        sender: NodeId,
+        sequence: u64,
+        cx: &mut Context<'_>,
+    ) {
+        self.majority.storing.deferred.push(Deferred::Acknowledgment { sender, sequence });
+        self.send_deferred(cx);
+    }
+
+    /// Records that a write of this node's copy has begun.
+    pub(in crate::node) fn database_write_began(&mut self) {
+        self.majority.storing.writes += 1;
+    }
+
+    pub(in crate::node) fn database_written(&mut self, result: &FileResult, cx: &mut Context<'_>) {
+        if *result != FileResult::Done {
+            return self.halt(HaltReason::DatabaseNotWritten, cx);
+        }
+        self.majority.storing.writes -= 1;
+        self.send_deferred(cx);
+    }
+
+    /// Writes the tag to the witness, and to a disk witness also the database.
+    pub(super) fn write_witness(&mut self, cx: &mut Context<'_>) {
+        let hive =
+            if cx.config.witness_disk().is_some() { self.database.save() } else { Vec::new() };
+        let record = WitnessRecord { tag: self.database.quorum.tag, hive };
+        self.witness.request(WitnessRequest::Store(record), &mut self.disks, cx);
+    }
+
+    pub(super) fn stored_on_witness(&mut self, cx: &mut Context<'_>) {
+        self.majority.storing.awaits_witness = false;
+        self.send_deferred(cx);
+        self.review_quorum(cx);
+    }
+
+    /// Reads or saves a registry checkpoint. The outcome is a `QuorumFileDone` notice.
+    pub(super) fn access_checkpoint(
+        &mut self,
+        ticket: Ticket,
+        file: String,
+        operation: QuorumFileOperation,
+        cx: &mut Context<'_>,
+    ) {
+        let result = match operation {
+            QuorumFileOperation::Read => match self.database.saved_checkpoint(&file) {
+                Some(bytes) => QuorumFileResult::Content(bytes.to_vec()),
+                None => QuorumFileResult::Missing,
+            },
+            QuorumFileOperation::Replace(bytes) | QuorumFileOperation::Overwrite(bytes) => {
+                let update = Update::Request(DbRequest::SaveCheckpoint { file, bytes });
+                return self.updates.propose(Proposer::CheckpointSave(ticket), update, cx);
+            }
+            // The update that removed the checkpoint from its list has removed the contents too.
+            QuorumFileOperation::Delete => QuorumFileResult::Done,
+        };
+        cx.notice(Notice::QuorumFileDone { ticket, result });
+    }
+
+    fn send_deferred(&mut self, cx: &mut Context<'_>) {
+        let storing = &mut self.majority.storing;
+        if storing.writes > 0 || storing.awaits_witness {
+            return;
+        }
+        for message in std::mem::take(&mut storing.deferred) {
+            match message {
+                Deferred::Acknowledgment { sender, sequence } => {
+                    self.updates.stored(sender, sequence, cx)
+                }
+                Deferred::Step { to, step } => self.send_step(to, step, cx),
+            }
+        }
+    }
+}
