@@ -37,7 +37,6 @@ mod routes;
 mod tests;
 
 pub(crate) use discovery::{QuorumState, Standing};
-pub(crate) use routes::HeartbeatTiming;
 
 use super::context::{Context, Notice};
 use crate::votes::Votes;

@@ -320,7 +320,9 @@ impl Membership {
             return self.evaluate_proposal(regroup, proposal, waited, cx);
         }
         let timeout = cx.config.profile.regroup_stage_timeout;
-        if regroup.is_matrix_final(cx.me) || waited >= timeout {
+        let is_alone =
+            cx.config.is_failover_cluster() && self.dead.is_superset(self.members.except(cx.me));
+        if is_alone || regroup.is_matrix_final(cx.me) || waited >= timeout {
             regroup.proposal = self.propose(regroup, cx);
         }
         match regroup.proposal {

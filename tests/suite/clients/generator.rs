@@ -61,6 +61,10 @@ pub(crate) enum Quorum {
     Disk,
     MajorityNodeSet,
     Local,
+    /// Three nodes of Server 2008 R2 or later.
+    NodeMajority,
+    /// Two such nodes and a disk witness.
+    DiskWitness,
 }
 
 /// The parts that a network has.
@@ -84,8 +88,17 @@ pub(crate) struct Shape {
 
 impl Shape {
     fn draw(random: &mut Random) -> Shape {
-        use Quorum::{Disk, Local, MajorityNodeSet};
-        let quorum = random.pick(&[Disk, Disk, Disk, MajorityNodeSet, MajorityNodeSet, Local]);
+        use Quorum::{Disk, DiskWitness, Local, MajorityNodeSet, NodeMajority};
+        let quorum = random.pick(&[
+            Disk,
+            Disk,
+            Disk,
+            MajorityNodeSet,
+            MajorityNodeSet,
+            Local,
+            NodeMajority,
+            DiskWitness,
+        ]);
         let has_cluster = !random.one_in(3);
         let has_clients = !has_cluster || !random.one_in(4);
         Shape {
@@ -103,8 +116,8 @@ impl Shape {
         match self.quorum {
             None => 0,
             Some(Quorum::Local) => 1,
-            Some(Quorum::Disk) => 2,
-            Some(Quorum::MajorityNodeSet) => 3,
+            Some(Quorum::Disk | Quorum::DiskWitness) => 2,
+            Some(Quorum::MajorityNodeSet | Quorum::NodeMajority) => 3,
         }
     }
 }
@@ -285,6 +298,9 @@ impl Scenario {
         let profile = match quorum {
             Quorum::Disk => random.pick(&["nt40", "w2k", "w2k3"]),
             Quorum::MajorityNodeSet | Quorum::Local => "w2k3",
+            Quorum::NodeMajority | Quorum::DiskWitness => {
+                random.pick(&["w2008r2", "w2012r2", "w2022"])
+            }
         };
         let mut adapters = "on = 's1'";
         self.line("cluster.c.networks.s1 = 'all'");
@@ -316,9 +332,14 @@ impl Scenario {
             }
             Quorum::MajorityNodeSet => self.line("cluster.c.quorum = 'majority-node-set'"),
             Quorum::Local => self.line("cluster.c.quorum = 'local'"),
+            Quorum::NodeMajority => {}
+            Quorum::DiskWitness => {
+                self.line("cluster.c.disk.q.letter = 'Q'\ncluster.c.disk_witness = 'q'");
+                core_dependencies.push("witness");
+            }
         }
         self.line(&format!(
-            "{resource}.ip = {{ type = 'ip-address', address = '{}' }}\n\
+            "{resource}.ip = {{ type = 'ip-address', address = '{}', enable_netbios = true }}\n\
              {resource}.name = {{ type = 'network-name', name = 'APP', depends_on = 'ip' }}\n\
              {resource}.sql = {{ type = 'generic-service', service = 'Sql', \
              depends_on = {dependencies:?}, checkpoints = ['{KEY}'] }}\n\

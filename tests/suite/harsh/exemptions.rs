@@ -22,7 +22,7 @@ pub(crate) enum Demands {
     About(&'static str),
 }
 
-const CLUSTERS: &[Family] = &[Family::Disk, Family::Majority];
+const CLUSTERS: &[Family] = &[Family::Disk, Family::Majority, Family::Failover];
 
 const ALL: &[Exemption] = &[
     Exemption {

@@ -71,7 +71,7 @@ fn campaign_on_request() {
         panic!("three words")
     };
     let family = Family::ALL.into_iter().find(|family| family.name() == name);
-    let family = family.expect("the family is `disk`, `majority` or `names`");
+    let family = family.expect("the family is `disk`, `majority`, `failover` or `names`");
     let [first, count]: [u64; 2] = [first, count].map(|number| number.parse().expect("a number"));
     let folder = winstorm_test_support::root().join(format!("out/harsh/{name}-{first}"));
     fs::create_dir_all(&folder).expect("the folder can be created");

@@ -2,6 +2,9 @@
 
 use super::random::Random;
 
+const FAILOVER_VERSIONS: &[&str] =
+    &["w2008r2", "w2012", "w2012r2", "w2016", "w2019", "w2022", "w2025"];
+
 /// The kinds of network.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Family {
@@ -9,6 +12,8 @@ pub(crate) enum Family {
     Disk,
     /// A majority node set.
     Majority,
+    /// A cluster of Server 2008 R2 or later, with any kind of witness.
+    Failover,
     /// WINS, DHCP and DNS servers, browsers and their clients.
     Names,
 }
@@ -55,12 +60,14 @@ pub(crate) struct Recovery {
 }
 
 impl Family {
-    pub(crate) const ALL: [Family; 3] = [Family::Disk, Family::Majority, Family::Names];
+    pub(crate) const ALL: [Family; 4] =
+        [Family::Disk, Family::Majority, Family::Failover, Family::Names];
 
     pub(crate) fn name(self) -> &'static str {
         match self {
             Family::Disk => "disk",
             Family::Majority => "majority",
+            Family::Failover => "failover",
             Family::Names => "names",
         }
     }
@@ -69,7 +76,7 @@ impl Family {
 impl Network {
     pub(crate) fn draw(family: Family, random: &mut Random) -> Network {
         match family {
-            Family::Disk | Family::Majority => cluster(family, random),
+            Family::Disk | Family::Majority | Family::Failover => cluster(family, random),
             Family::Names => names(random),
         }
     }
@@ -115,6 +122,7 @@ impl Network {
 fn cluster(family: Family, random: &mut Random) -> Network {
     let (profile, count) = match family {
         Family::Majority => ("w2k3", random.pick(&[2, 3, 3, 3, 4, 5])),
+        Family::Failover => (random.pick(FAILOVER_VERSIONS), random.pick(&[2, 2, 3, 3, 4, 5])),
         _ if random.one_in(8) => ("nt40", 2),
         _ => (random.pick(&["w2k", "w2k3"]), random.between(2, 4)),
     };
@@ -123,8 +131,12 @@ fn cluster(family: Family, random: &mut Random) -> Network {
     let (writes, stops_in) = (random.pick(&[3, 10, 40]), random.pick(&[1, 1, 12]));
     // Slow disks and networks widen the windows of races.
     // A local disk that also holds a replica cannot keep up with the writers if it is slower.
-    let slow = if family == Family::Majority { 200 } else { 400 };
-    let (sync, delay) = (random.pick(&[10, 100, slow]), random.pick(&[1, 20, 100]));
+    let slow = match family {
+        Family::Majority => 200,
+        Family::Failover => 30,
+        _ => 400,
+    };
+    let (sync, delay) = (random.pick(&[10, slow.min(100), slow]), random.pick(&[1, 20, 100]));
     let failback = random.pick(&["never", "immediate"]);
     let mut text = format!(
         r#"subnet.a = {{ network = '10.1.0.0/24', delay = '{delay}ms' }}
@@ -168,6 +180,7 @@ group.side.resource.kept = {{ type = 'generic-service', service = 'Kept', checkp
     );
     text += &match family {
         Family::Majority => "quorum = 'majority-node-set'\n".to_string(),
+        Family::Failover => failover_settings(profile, random),
         _ => format!(
             "quorum = 'quorum'
 disk.quorum = {{ letter = 'Q', chkdsk = '20s', sync = '{sync}ms' }}
@@ -182,11 +195,46 @@ group.work.resource.data.type = 'physical-disk'
         family,
         text,
         servers,
-        others: Vec::new(),
+        others: Vec::from_iter((family == Family::Failover).then(|| "files".to_string())),
         window,
         longest_fault: 120,
         slowest: 3000 / sync,
     }
+}
+
+/// Returns the keys that only a failover cluster has, and the host that can be its witness.
+fn failover_settings(profile: &str, random: &mut Random) -> String {
+    let is_recent = profile >= "w2016";
+    let share = "file_share_witness = 'files'";
+    let cloud = if is_recent { "cloud_witness = 'files'" } else { share };
+    let mut lines = vec![
+        random.pick(&["", "disk_witness = 'quorum'", share, cloud]),
+        random.pick(&["", "", "", "node_weight.node-2 = 0"]),
+        random.pick(&["", "same_subnet_threshold = 3"]),
+        "disk.quorum = { letter = 'Q', chkdsk = '5s' }",
+        "disk.data.letter = 'F'",
+        "group.work.resource.data.type = 'physical-disk'",
+    ];
+    if profile >= "w2012" {
+        lines.push(random.pick(&[
+            "",
+            "",
+            "vote_adjustment_delay = '0s'",
+            "odd_vote_loser = 'highest-id'",
+            "last_node_needs_witness = false",
+            "dynamic_quorum = false",
+        ]));
+    }
+    if is_recent {
+        // The default of two hours would outlast the repairs.
+        lines.push("quarantine_duration = '60s'");
+        lines.push(random.pick(&[
+            "",
+            "sites.east = 'node-1'\npreferred_site = 'east'\ncross_site_threshold = 8",
+        ]));
+    }
+    lines.push("[host.files]\non = 'a'\nprofile = 'w2019'\nboot_takes = '10s'\n");
+    lines.join("\n")
 }
 
 fn names(random: &mut Random) -> Network {

@@ -196,6 +196,9 @@ fn draw_incidents(
             }
             entries.push(Entry { is_fault, keyword: key.name, value: values.of(key), timing });
         }
+        if values.network.family == Family::Failover && values.random.one_in(4) {
+            entries.extend(draw_split(start, values));
+        }
         let at = window.min(start + spread + values.random.between(0, 30_000));
         let restart = match values.network.family {
             Family::Names => "start_wins",
@@ -208,6 +211,30 @@ fn draw_incidents(
         }
     }
     entries
+}
+
+/// Draws faults that test the votes: a cut between only two nodes, or nodes that fail and then restart apart
+/// from the survivors. Both sides still reach the witness. `start` is in milliseconds.
+fn draw_split(start: u64, values: &mut Values<'_>) -> Vec<Entry> {
+    let fault = |keyword, value, seconds| Entry {
+        is_fault: true,
+        keyword,
+        value,
+        timing: format!("at = '{start}ms', lasts = '{seconds}s'"),
+    };
+    let mut nodes = values.network.servers.clone();
+    let last = nodes.len() as u64 - 1;
+    nodes.rotate_left(values.random.between(0, last) as usize);
+    let (failed, survivors) = nodes.split_at(values.random.between(1, last) as usize);
+    let lasts = values.random.between(30, values.network.longest_fault);
+    if values.random.one_in(3) {
+        return vec![fault("partition", format!("{:?}", [&failed[0], &survivors[0]]), lasts)];
+    }
+    let mut faults = vec![fault("partition", format!("{:?}", [failed, survivors]), lasts)];
+    for node in failed {
+        faults.push(fault("power_cut", format!("{node:?}"), values.random.any_magnitude(1, 40)));
+    }
+    faults
 }
 
 fn load(text: &str) -> Result<Plan, Diagnostics> {

@@ -195,7 +195,10 @@ impl Values<'_> {
     fn host(&mut self, key: &str) -> String {
         let Network { servers, others, .. } = self.network;
         let prefers_server = key.contains("server") && !self.random.one_in(4);
-        let is_server = others.is_empty() || prefers_server || self.random.one_in(2);
+        let is_server = match self.network.family {
+            Family::Failover => !self.random.one_in(6),
+            _ => others.is_empty() || prefers_server || self.random.one_in(2),
+        };
         self.random.pick(if is_server { servers } else { others })
     }
 

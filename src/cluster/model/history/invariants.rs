@@ -299,7 +299,10 @@ impl Invariants {
         let is_forced = cx.cluster.switches(cx.node).force_quorum.is_some();
         let was_forced = std::mem::replace(&mut self.was_forced, is_forced);
         if was_forced || is_forced {
-            return self.lose_store(cx.at, "quorum was forced (KB 258078)".into());
+            return self.lose_store(
+                cx.at,
+                Excuse::NothingPromised("quorum was forced (KB 258078)".into()),
+            );
         }
         // A cluster that starts from old files may use lower epochs than a replica that it has not
         // reached yet. That replica then counts as the newest.
@@ -326,13 +329,12 @@ impl Invariants {
                 "the quorum was read from nodes that had been wiped or restored: {}",
                 names.join(", ")
             );
-            self.lose_store(cx.at, event);
+            self.lose_store(cx.at, Excuse::NothingPromised(event));
         }
     }
 
-    /// Records that `event` may have lost any of the files of the quorum.
-    fn lose_store(&mut self, at: SimTime, event: String) {
-        let excuse = Excuse::NothingPromised(event);
+    /// Records that any of the files of the quorum may have been lost.
+    fn lose_store(&mut self, at: SimTime, excuse: Excuse) {
         self.checkpoints.excuse_files(excuse.clone());
         self.lost_store = Some(LostStore { at, excuse });
     }

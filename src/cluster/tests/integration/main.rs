@@ -15,6 +15,7 @@ mod packet_fields;
 mod soundness;
 mod stores;
 mod topology;
+mod votes;
 
 winstorm_test_support::lab!(
     Plugins::new(&[

@@ -9,6 +9,7 @@ use crate::model::history::trace::QUORUM;
 use crate::model::invariant;
 use crate::{ClusterObservation, NodeId};
 use winstorm_base::{SimTime, SortedMap};
+use winstorm_scenario::metrics::Excuse;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Epochs {
@@ -49,7 +50,10 @@ impl Invariants {
             }
             ClusterObservation::ArbitrationEnded { won: true } => {
                 if cx.cluster.witness_lost_disks_at().is_some() {
-                    self.lose_store(cx.at, "the witness had been wiped or restored".into());
+                    self.lose_store(
+                        cx.at,
+                        Excuse::NothingPromised("the witness had been wiped or restored".into()),
+                    );
                 }
             }
             ClusterObservation::QuorumAchieved { epoch, changes } => {
@@ -66,14 +70,14 @@ impl Invariants {
         let has_forgotten =
             |node: &NodeId| cx.cluster.lost_disks_at(*node) > self.installed.get(node).copied();
         if cx.cluster.switches(cx.node).force_quorum.is_some() {
-            self.lose_store(cx.at, "quorum was forced (KB 947713)".into());
+            self.lose_store(cx.at, Excuse::Defect("Q947713"));
         } else if let Some(node) = cx.cluster.members(cx.node).iter().find(has_forgotten) {
             self.lose_store(
                 cx.at,
-                format!(
+                Excuse::NothingPromised(format!(
                     "the cluster was formed with {}, which had been wiped or restored",
                     cx.cluster.node(node)
-                ),
+                )),
             );
         }
     }
