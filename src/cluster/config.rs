@@ -190,6 +190,8 @@ pub enum ResourceKind {
     NetworkName {
         /// The name, 1 to 15 characters.
         name: String,
+        /// The name's own registration in DNS. `None` in a server cluster, where DNS follows NetBT.
+        dns: Option<HostRecord>,
     },
     /// A service run by the service control manager.
     GenericService {
@@ -232,6 +234,20 @@ pub enum ResourceKind {
     },
 }
 
+/// The DNS settings of a network name in a failover cluster.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct HostRecord {
+    /// Whether the addresses that are offline are registered too (RegisterAllProvidersIP).
+    pub registers_all: bool,
+    /// The time to live of the records, in seconds (HostRecordTTL).
+    pub ttl: u32,
+}
+
+impl HostRecord {
+    /// The defaults according to the SDK.
+    pub const DEFAULT: HostRecord = HostRecord { registers_all: false, ttl: 1200 };
+}
+
 /// The action taken when a resource fails. The discriminant is the `RestartAction` value in the
 /// database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -254,6 +270,9 @@ pub struct ResourceConfig {
     pub group: GroupId,
     /// The resources in the same group that must be online before this one.
     pub depends_on: Vec<ResourceId>,
+    /// Disjoint subsets of `depends_on` of which only one member has to be online. The members of such
+    /// an "or" group are called *alternatives*.
+    pub or_groups: Vec<Vec<ResourceId>>,
     /// The nodes that can run the resource. Empty means all nodes.
     pub possible_owners: Vec<NodeId>,
     /// The interval of the LooksAlive poll, or `None` for the profile's default.
@@ -333,6 +352,7 @@ impl ResourceConfig {
             kind,
             group,
             depends_on,
+            or_groups: Vec::new(),
             possible_owners: Vec::new(),
             looks_alive: None,
             is_alive: None,
@@ -343,6 +363,20 @@ impl ResourceConfig {
             separate_monitor: false,
             checkpoints: Vec::new(),
         }
+    }
+
+    /// Returns the "or" group that contains the dependency `id`.
+    pub(crate) fn or_group_of(&self, id: ResourceId) -> Option<&[ResourceId]> {
+        self.or_groups.iter().map(Vec::as_slice).find(|group| group.contains(&id))
+    }
+
+    /// Returns `true` if the dependency `id` has an alternative that passes `test`.
+    pub(crate) fn has_alternative(
+        &self,
+        id: ResourceId,
+        test: impl Fn(ResourceId) -> bool,
+    ) -> bool {
+        self.or_group_of(id).unwrap_or_default().iter().any(|&other| other != id && test(other))
     }
 }
 
@@ -425,6 +459,12 @@ impl ClusterConfig {
     #[inline]
     pub fn node(&self, id: NodeId) -> Option<&NodeConfig> {
         self.nodes.get((id.0 as usize).checked_sub(1)?)
+    }
+
+    /// Returns `true` if `kind` is an IP address in a subnet that `node` is not on.
+    pub(crate) fn is_foreign_address(&self, kind: &ResourceKind, node: NodeId) -> bool {
+        let ResourceKind::IpAddress { network, .. } = kind else { return false };
+        self.node(node).and_then(|node| *node.addresses.get(usize::from(network.0))?).is_none()
     }
 
     /// Returns the IDs of all nodes.

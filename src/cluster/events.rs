@@ -1,6 +1,6 @@
 //! Event log entries, with their documented event IDs.
 
-use crate::{ClusterError, DiskId, NetworkId, NodeId, ResourceId};
+use crate::{ClusterError, DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use winstorm_registry::KeyPath;
 
 /// Defines `ClusterEvent` from one line per event: the ID, the variant name, the fields and the
@@ -86,10 +86,15 @@ events! {
     1146 ResourceMonitorDied { resource: ResourceId } "a resource monitor terminated unexpectedly and is being restarted"
     1148 LogFatal "the cluster service cannot start because the quorum log is damaged or missing"
     1177 QuorumLost "the cluster service stops because quorum was lost"
+    1196 DnsRegistrationFailed { resource: ResourceId } "a network name could not be registered in DNS"
+    1205 GroupNotOnline { group: GroupId } "a group could not be brought completely online"
+    1254 FailoverThresholdExceeded { group: GroupId } "a group has exceeded its failover threshold"
     1561 DatabaseOutdated "the node's database is older than the tag on the witness"
     1562 WitnessUnhealthy "the witness failed its health check"
     1564 WitnessArbitrationFailed "the witness could not be used for an arbitration"
     1572 JoinNoHeartbeats "the node cannot join, because it does not reach all members"
+    /// Logged by the new owner.
+    1641 GroupMoved { group: GroupId } "a group has moved to this node"
     1650 HeartbeatsMissed { node: NodeId, network: NetworkId } "heartbeats on a route were missed"
     1672 NodeQuarantined { node: NodeId } "a node was quarantined"
     5398 TooFewVotesToStart "the cluster cannot start, because too few of its last voters are running"

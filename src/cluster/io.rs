@@ -417,6 +417,8 @@ pub enum ResourceEvent {
     },
     /// The resource monitor that hosted the resource has died.
     MonitorDied,
+    /// A network name could not be registered in DNS. The name stays online.
+    DnsRegistrationFailed,
 }
 
 /// A cause of resource failure that has its own event log entry.
@@ -460,6 +462,10 @@ pub enum Control {
     PauseNode(NodeId),
     /// Resumes a paused node (ResumeClusterNode).
     ResumeNode(NodeId),
+    /// Pauses a node and moves its groups to other nodes (`Suspend-ClusterNode -Drain`).
+    DrainNode(NodeId),
+    /// Resumes a node and moves the drained groups back (`Resume-ClusterNode -Failback Immediate`).
+    FailBackNode(NodeId),
     /// Removes a node from the cluster permanently (EvictClusterNode).
     EvictNode(NodeId),
     /// Adds a registry key to a resource's checkpoints. Corresponds to

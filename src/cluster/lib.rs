@@ -61,8 +61,8 @@ pub use crate::wire::{
 };
 pub(crate) use config::FAILOVER_PERIOD;
 pub use config::{
-    ClusterConfig, DiskConfig, Failback, GroupConfig, NetworkConfig, NetworkRole, NodeConfig,
-    QuorumKind, ResourceConfig, ResourceKind, RestartAction, Voting, WitnessKind,
+    ClusterConfig, DiskConfig, Failback, GroupConfig, HostRecord, NetworkConfig, NetworkRole,
+    NodeConfig, QuorumKind, ResourceConfig, ResourceKind, RestartAction, Voting, WitnessKind,
 };
 pub use database::{Database, RegistryCheckpoint};
 pub use events::ClusterEvent;

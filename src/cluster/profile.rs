@@ -513,6 +513,12 @@ profile! {
     /// How long a quarantined node may not join.
     #[key(kind = Interval)]
     quarantine_duration: SimDuration = SimDuration::from_secs(7200);
+    /// Whether a node hands its groups over when its host shuts down.
+    ///
+    /// Otherwise they go offline, and other nodes take them once the node has left.
+    drain_on_shutdown: bool = version >= W2012R2;
+    /// Whether the groups of a lost, stopping or drained node stay in its site if they can (recalled).
+    prefers_same_site: bool = true;
     /// Whether the cluster takes the votes of lost nodes away, so that it can survive further failures.
     dynamic_quorum: bool = version >= W2012;
     /// The ID of the node that loses its vote to make the total odd; 0 means none.

@@ -41,6 +41,22 @@ pub enum VirtualNameStatus {
     Released,
 }
 
+/// A request to keep a cluster's network name registered in DNS. It replaces any earlier request for
+/// the name. From the first request on, the name's DNS records no longer follow its NetBIOS state.
+#[derive(Clone, Debug)]
+pub struct HostRecordRequest {
+    /// The network name, to which the host appends its domain.
+    pub name: NetbiosName,
+    /// The addresses that replace those in DNS. An empty list ends the updates and deletes nothing.
+    pub addresses: Vec<Ipv4Addr>,
+    /// The time to live of the records, in seconds.
+    pub ttl: u32,
+}
+
+/// An update for the [`HostRecordRequest`] with this name was refused, or no server has answered it.
+#[derive(Copy, Clone, Debug)]
+pub struct HostRecordFailed(pub NetbiosName);
+
 /// Sets whether the host is the primary domain controller. The setting persists across restarts.
 #[derive(Copy, Clone, Debug)]
 pub struct PrimaryController(pub bool);

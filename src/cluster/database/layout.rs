@@ -203,6 +203,15 @@ pub(super) fn resource_keys(
         let guids = resource.depends_on.iter().map(|on| guid(instance, GuidKind::Resource, on.0));
         key.texts("Dependencies", guids.collect());
     }
+    if !resource.or_groups.is_empty() {
+        let mut groups = Vec::new();
+        for group in &resource.or_groups {
+            let guids = group.iter().map(|on| guid(instance, GuidKind::Resource, on.0));
+            groups.push(Vec::from_iter(guids).join(" "));
+        }
+        // The form in which Windows stores a dependency expression is not published.
+        key.texts("OrGroups", groups);
+    }
     if !resource.possible_owners.is_empty() {
         key.texts("PossibleOwners", nodes(&resource.possible_owners));
     }
@@ -255,7 +264,13 @@ fn parameters(
             key.text("Network", &guid(instance, GuidKind::Network, u16::from(network.0)));
             key.number("EnableNetBIOS", u32::from(*netbios));
         }
-        ResourceKind::NetworkName { name } => key.text("Name", name),
+        ResourceKind::NetworkName { name, dns } => {
+            key.text("Name", name);
+            if let Some(dns) = dns {
+                key.number("RegisterAllProvidersIP", u32::from(dns.registers_all));
+                key.number("HostRecordTTL", dns.ttl);
+            }
+        }
         ResourceKind::GenericService { service, use_network_name } => {
             key.text("ServiceName", service);
             key.number("UseNetworkName", u32::from(*use_network_name));

@@ -9,9 +9,9 @@ use super::layout::NONE;
 use crate::config::FAILOVER_PERIOD;
 use crate::votes::Votes;
 use crate::{
-    ClusterConfig, Database, DbChange, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId,
-    NodeSet, RegistryCheckpoint, ResourceConfig, ResourceId, ResourceKind, RestartAction,
-    StartSwitches,
+    ClusterConfig, Database, DbChange, DiskId, Failback, GroupConfig, GroupId, HostRecord,
+    NetworkId, NodeId, NodeSet, RegistryCheckpoint, ResourceConfig, ResourceId, ResourceKind,
+    RestartAction, StartSwitches,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, sort_by_key};
@@ -70,7 +70,7 @@ impl Database {
         let mut found: Option<(GroupId, Vec<ResourceId>)> = None;
         for change in changes {
             let DbChange::SetValue { key, name, .. } = change else { return None };
-            if ["Contains", "Dependencies", "Type"]
+            if ["Contains", "Dependencies", "OrGroups", "Type"]
                 .iter()
                 .any(|structural| names_equal(structural, name))
             {
@@ -220,6 +220,12 @@ impl Database {
     ) -> Option<ResourceConfig> {
         let depends_on =
             list(key, "Dependencies").filter_map(|on| guid::resource(self.instance(), on));
+        let mut or_groups = Vec::new();
+        for guids in list(key, "OrGroups") {
+            or_groups.push(
+                guids.split(' ').filter_map(|on| guid::resource(self.instance(), on)).collect(),
+            );
+        }
         let restart_action = match number(key, "RestartAction") {
             Some(0) => RestartAction::None,
             Some(1) => RestartAction::Restart,
@@ -231,6 +237,7 @@ impl Database {
             kind: self.kind(key, config)?,
             group,
             depends_on: depends_on.collect(),
+            or_groups,
             possible_owners: list(key, "PossibleOwners").filter_map(node).collect(),
             looks_alive: millis(key, "LooksAlivePollInterval"),
             is_alive: millis(key, "IsAlivePollInterval"),
@@ -264,7 +271,13 @@ impl Database {
                     netbios: number(parameters, "EnableNetBIOS") != Some(0),
                 }
             }
-            "network name" => ResourceKind::NetworkName { name: string("Name") },
+            "network name" => ResourceKind::NetworkName {
+                name: string("Name"),
+                dns: config.is_failover_cluster().then(|| HostRecord {
+                    registers_all: flag("RegisterAllProvidersIP"),
+                    ttl: number(parameters, "HostRecordTTL").unwrap_or(HostRecord::DEFAULT.ttl),
+                }),
+            },
             "generic service" => ResourceKind::GenericService {
                 service: string("ServiceName"),
                 use_network_name: flag("UseNetworkName"),

@@ -39,7 +39,7 @@ fn config() -> ClusterConfig {
         network: NetworkId(1),
         netbios: false,
     };
-    let name = ResourceKind::NetworkName { name: "CLU".into() };
+    let name = ResourceKind::NetworkName { name: "CLU".into(), dns: None };
     ClusterConfig {
         name: "alpha".into(),
 

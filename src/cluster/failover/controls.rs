@@ -4,7 +4,7 @@
 
 use super::coverage::Input;
 use super::group::Activity;
-use super::resource::{Hold, Resource};
+use super::resource::Hold;
 use super::timers::Timer;
 use super::{Failover, Purpose, Requester};
 use crate::context::{Context, Notice, Proposer};
@@ -101,18 +101,27 @@ impl Failover {
     /// Executes a request to pause or resume a node. Any member can do this itself, so the request
     /// is not forwarded to another node.
     fn carry_out_here(&mut self, origin: Requester, control: &Control, cx: &mut Context<'_>) {
-        let (Control::PauseNode(node) | Control::ResumeNode(node)) = *control else {
-            return origin.answer(Err(errors::INVALID_FUNCTION), cx);
+        let (node, update) = match *control {
+            Control::PauseNode(node) => (node, Update::NodePaused { node, paused: true }),
+            Control::ResumeNode(node) => (node, Update::NodePaused { node, paused: false }),
+            Control::DrainNode(node) => (node, Update::NodeDrained(node)),
+            Control::FailBackNode(node) => (node, Update::NodeFailedBack(node)),
+            _ => return origin.answer(Err(errors::INVALID_FUNCTION), cx),
         };
-        let paused = *control == Control::PauseNode(node);
+        let is_paused = self.paused.contains(node);
+        let has_no_effect = match control {
+            Control::PauseNode(_) => is_paused,
+            Control::DrainNode(_) => false,
+            _ => !is_paused,
+        };
         if !self.members.contains(node) {
             let known = self.nodes.contains(node);
             let error = if known { errors::NODE_DOWN } else { errors::NODE_NOT_FOUND };
             origin.answer(Err(error), cx);
-        } else if self.paused.contains(node) == paused {
+        } else if has_no_effect {
             origin.answer(Ok(()), cx);
         } else {
-            self.propose(Update::NodePaused { node, paused }, Purpose::Answer(origin), cx);
+            self.propose(update, Purpose::Answer(origin), cx);
         }
     }
 
@@ -131,7 +140,7 @@ impl Failover {
                 Err(errors::INVALID_ON_QUORUM)
             }
             Control::OfflineResource(resource) => {
-                let dependents = self.closure(resource, |resource| &resource.needed_by);
+                let dependents = self.closure(resource, |id| self.strict_dependents(id));
                 Ok(self.persistent_state_changes(&dependents, false))
             }
             Control::FailResource(resource) => {
@@ -153,14 +162,14 @@ impl Failover {
 
     fn online_resource(&mut self, id: ResourceId, cx: &mut Context<'_>) -> ControlOutcome {
         let resource = &self.resources[&id];
-        if !resource.possible_owners().contains(cx.me) {
+        if !resource.possible_owners().contains(cx.me) || resource.is_standby {
             return Err(errors::NOT_POSSIBLE_OWNER);
         }
         let group = resource.config.group;
         if !self.groups[&group].can_run_on(cx.me) {
             return Err(errors::CANT_HOST);
         }
-        let all = self.closure(id, |resource| &resource.needs);
+        let all = self.closure(id, |id| self.resources[&id].needs.clone());
         self.clear_failure_history(&all);
         self.release_group(group);
         Ok(self.persistent_state_changes(&all, true))
@@ -206,18 +215,25 @@ impl Failover {
         Ok(Vec::new())
     }
 
+    /// Returns the dependents of `id` that have no alternative to it.
+    fn strict_dependents(&self, id: ResourceId) -> Vec<ResourceId> {
+        let mut dependents = self.resources[&id].needed_by.clone();
+        dependents.retain(|dependent| self.resources[dependent].config.or_group_of(id).is_none());
+        dependents
+    }
+
     /// Returns `from` and every resource that can be reached from it by repeatedly following
     /// `next`. The function `next` returns either a resource's dependencies or its dependents.
     fn closure(
         &self,
         from: ResourceId,
-        next: fn(&Resource) -> &[ResourceId],
+        next: impl Fn(ResourceId) -> Vec<ResourceId>,
     ) -> SortedSet<ResourceId> {
         let mut all = SortedSet::new();
         let mut open = vec![from];
         while let Some(id) = open.pop() {
             if self.resources.contains_key(&id) && all.insert(id) {
-                open.extend(next(&self.resources[&id]));
+                open.extend(next(id));
             }
         }
         all

@@ -143,6 +143,12 @@ impl Failover {
         let allowed = used_up.is_none();
         let group = &self.groups[&group_id];
         let steady = group.activity == Activity::Steady;
+        if steady && cx.config.is_failover_cluster() {
+            cx.log(ClusterEvent::GroupNotOnline { group: group_id });
+            if !allowed {
+                cx.log(ClusterEvent::FailoverThresholdExceeded { group: group_id });
+            }
+        }
         let next = self.next_owner(group, cx.me, cx.config);
         if let Some(to) = next
             && allowed

@@ -4,7 +4,7 @@ use super::progress::GroupProgress;
 use super::resource::Resource;
 use crate::{GroupConfig, Inaction, NodeId, NodeSet, OwnerChange, ResourceId};
 use std::collections::VecDeque;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedSet};
 
 /// The operation that the owner is performing on a group.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -39,6 +39,8 @@ pub(super) struct Group {
     pub resources: Vec<ResourceId>,
     /// The group's resources in ID order, including those whose dependencies cannot be met.
     pub contents: Vec<ResourceId>,
+    /// The resources that are in an "or" group of some dependent.
+    pub alternatives: SortedSet<ResourceId>,
     /// The nodes that can run all of `resources`, which is required to own the group (Q224967).
     pub possible_owners: NodeSet,
     /// Whether the group moves with the quorum, because it contains the quorum resource or is the
@@ -60,6 +62,8 @@ pub(super) struct Group {
 
     // State local to the owner.
     pub activity: Activity,
+    /// The previous owner, if that node gave the group up because it was drained.
+    pub drained_from: Option<NodeId>,
     /// Whether the group is waiting to fail back to a node that has come up. The failback happens
     /// when the group's policy allows it.
     pub failback_due: bool,
@@ -80,6 +84,7 @@ impl Group {
             guid: String::new(),
             resources: Vec::new(),
             contents: Vec::new(),
+            alternatives: SortedSet::new(),
             possible_owners: NodeSet::from_bits(u64::MAX),
             follows_quorum: false,
             holds_quorum: false,
@@ -88,6 +93,7 @@ impl Group {
             vacant: false,
             failovers: VecDeque::new(),
             activity: Activity::Steady,
+            drained_from: None,
             failback_due: false,
             given_up: false,
             declined: None,
@@ -105,7 +111,7 @@ impl Group {
     pub(super) fn wants(&self, resource: &Resource) -> bool {
         // Without the quorum resource there is no cluster, so only a move takes it offline.
         let is_wanted = resource.is_quorum || !self.given_up && resource.is_wanted(&self.config);
-        self.activity == Activity::Steady && is_wanted
+        self.activity == Activity::Steady && is_wanted && !resource.is_standby
     }
 
     /// Returns `true` if `node` owns the group, as of the last update applied here.

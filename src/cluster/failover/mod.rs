@@ -18,8 +18,10 @@
 //! An idle cluster costs nothing here: polls that would repeat the previous result are skipped
 //! ([`ResourceEvent::Health`]), and all deadlines are kept in one ordered table ([`timers`]).
 
+mod alternatives;
 mod controls;
 pub(crate) mod coverage;
+mod draining;
 mod failing;
 mod group;
 mod moving;
@@ -307,7 +309,10 @@ impl Failover {
         self.cover_all_groups(Input::Regrouped, cx);
         self.members = members;
         self.quorum_owner = quorum_owner;
-        self.paused = self.paused.intersection(members);
+        // The node of a failover cluster stays paused while it restarts.
+        if !cx.config.is_failover_cluster() {
+            self.paused = self.paused.intersection(members);
+        }
         self.stopping = self.stopping.intersection(members);
         self.forwarded.retain(|&request, node| {
             if left.contains(*node) {
@@ -328,7 +333,9 @@ impl Failover {
     pub(crate) fn node_up(&mut self, node: NodeId, cx: &mut Context<'_>) {
         self.cover_all_groups(Input::NodeUp, cx);
         self.members.insert(node);
-        self.paused.remove(node);
+        if !cx.config.is_failover_cluster() {
+            self.paused.remove(node);
+        }
         self.stopping.remove(node);
         for (&id, group) in &mut self.groups {
             group.vacant |= group.owner == Some(node);
@@ -348,12 +355,18 @@ impl Failover {
             Update::GroupOwner { group, node, generation, reason } => {
                 self.owner_changed(group, node, generation, reason, cx);
             }
-            Update::NodePaused { node, paused: true } => {
+            Update::NodePaused { node, paused: true } | Update::NodeDrained(node) => {
                 self.paused.insert(node);
                 self.candidates_changed();
+                if *update == Update::NodeDrained(cx.me) {
+                    self.drain(cx);
+                }
             }
-            Update::NodePaused { node, paused: false } => {
+            Update::NodePaused { node, paused: false } | Update::NodeFailedBack(node) => {
                 self.paused.remove(node);
+                if *update == Update::NodeFailedBack(node) {
+                    self.return_drained_groups(node, cx);
+                }
                 self.settle_vacancies(cx);
                 self.dirty.extend(self.groups.keys());
             }
@@ -404,6 +417,9 @@ impl Failover {
                 self.plan_poll(id, cx);
             }
             ResourceEvent::MonitorDied => self.monitor_died(id, cx),
+            ResourceEvent::DnsRegistrationFailed => {
+                cx.log(ClusterEvent::DnsRegistrationFailed { resource: id })
+            }
             ResourceEvent::Online => {}
         }
         self.settle(cx);

@@ -7,7 +7,9 @@ use super::owners::failback_wait;
 use super::timers::Timer;
 use super::{Failover, Purpose};
 use crate::context::{Context, Notice, Proposer};
-use crate::{ClusterObservation, Failback, GroupId, Inaction, NodeId, OwnerChange, Update};
+use crate::{
+    ClusterEvent, ClusterObservation, Failback, GroupId, Inaction, NodeId, OwnerChange, Update,
+};
 use winstorm_base::SimDuration;
 
 /// The delay between successive nodes' attempts to claim a group whose owner has left. The first
@@ -63,7 +65,14 @@ impl Failover {
         let was_mine = group.is_owned_by(cx.me);
         let now = cx.now.time;
         let group = self.group_mut(id);
-        group.owner = Some(node);
+        let previous = group.owner.replace(node);
+        group.drained_from = previous.filter(|_| reason == OwnerChange::Drained);
+        if node == cx.me
+            && previous.is_some_and(|previous| previous != node)
+            && cx.config.is_failover_cluster()
+        {
+            cx.log(ClusterEvent::GroupMoved { group: id });
+        }
         group.generation = generation.wrapping_add(1);
         group.vacant = false;
         if reason == OwnerChange::FailedOver {
@@ -149,7 +158,7 @@ impl Failover {
             Activity::Steady if group.failback_due => self.fail_back(id, cx),
             Activity::Leaving { to, reason } if !self.can_take(group, to) => {
                 match self.next_owner(group, cx.me, cx.config) {
-                    Some(other) if self.stop.is_some() || reason == OwnerChange::FailedOver => {
+                    Some(other) if self.stop.is_some() || reason != OwnerChange::Moved => {
                         self.leave(id, other, reason);
                     }
                     _ => self.cancel_move(id),

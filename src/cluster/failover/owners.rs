@@ -26,6 +26,38 @@ pub(super) fn rotated_after(list: &[NodeId], from: Option<NodeId>) -> Vec<NodeId
     list[place + 1..].iter().chain(&list[..=place]).copied().collect()
 }
 
+/// Reorders `candidates` in a cluster with sites: first the group's preferred owners, then the site of
+/// its last owner, then the preferred site. Nodes of equal rank keep their order.
+fn sort_by_site(candidates: &mut [NodeId], group: &Group, config: &ClusterConfig) {
+    #[derive(PartialEq, Eq, PartialOrd, Ord)]
+    enum Rank {
+        PreferredOwner,
+        SameSite,
+        PreferredSite,
+        Other,
+    }
+
+    if config.nodes.iter().all(|node| node.site.is_none()) {
+        return;
+    }
+    let site_of = |node| config.node(node)?.site.as_deref();
+    let last_site = group.owner.and_then(site_of);
+    candidates.sort_by_key(|&node| {
+        if group.config.preferred_owners.contains(&node) {
+            Rank::PreferredOwner
+        } else if config.profile.prefers_same_site
+            && last_site.is_some()
+            && site_of(node) == last_site
+        {
+            Rank::SameSite
+        } else if config.voting().is_some_and(|voting| voting.preferred.contains(node)) {
+            Rank::PreferredSite
+        } else {
+            Rank::Other
+        }
+    });
+}
+
 impl Failover {
     /// Returns `true` if the group can be given to the node now.
     pub(super) fn can_take(&self, group: &Group, node: NodeId) -> bool {
@@ -37,21 +69,37 @@ impl Failover {
         self.members.without(self.paused).without(self.stopping)
     }
 
-    /// Returns the node that a group moves to from `from` after a resource failure or at a graceful
-    /// stop.
+    /// Returns the node that a group moves to from `from` after a resource failure.
     pub(super) fn next_owner(
         &self,
         group: &Group,
         from: NodeId,
         config: &ClusterConfig,
     ) -> Option<NodeId> {
+        self.next_owners(group, from, config).first().copied()
+    }
+
+    /// Returns the node that a group moves to when `from` stops gracefully or is drained.
+    pub(super) fn successor(
+        &self,
+        group: &Group,
+        from: NodeId,
+        config: &ClusterConfig,
+    ) -> Option<NodeId> {
+        let mut candidates = self.next_owners(group, from, config);
+        sort_by_site(&mut candidates, group, config);
+        candidates.first().copied()
+    }
+
+    /// Returns the nodes that follow `from` in the group's list and can take the group.
+    fn next_owners(&self, group: &Group, from: NodeId, config: &ClusterConfig) -> Vec<NodeId> {
         let list = node_list(group, config);
         let wraps = group.config.preferred_owners.is_empty() || config.profile.preferred_list_wraps;
         let order = match list.iter().position(|&node| node == from) {
             Some(place) if !wraps => list[place + 1..].to_vec(),
             _ => rotated_after(&list, Some(from)),
         };
-        order.into_iter().find(|&node| node != from && self.can_take(group, node))
+        order.into_iter().filter(|&node| node != from && self.can_take(group, node)).collect()
     }
 
     /// Returns the node to which `group` goes when an administrator requests a move to the "best
@@ -87,6 +135,7 @@ impl Failover {
             let at = hash_path(&path) % candidates.len() as u64;
             candidates.rotate_left(at as usize);
         }
+        sort_by_site(&mut candidates, group, config);
         // Even if no node can take the group normally, one must own it. Prefer a node that could
         // run it, even a paused one.
         if candidates.is_empty() {

@@ -52,6 +52,9 @@ pub(super) struct Resource {
     pub needs: Vec<ResourceId>,
     /// The resources that depend on this one.
     pub needed_by: Vec<ResourceId>,
+    /// Whether the resource is an address of another subnet, which stays offline on this node because
+    /// its dependents have an alternative.
+    pub is_standby: bool,
     pub progress: Progress,
     /// Whether the resource has failed and has not been started since.
     pub failed: bool,
@@ -81,6 +84,7 @@ impl Resource {
             is_quorum: false,
             needs: Vec::new(),
             needed_by: Vec::new(),
+            is_standby: false,
             progress: Progress::default(),
             failed: false,
             abort: false,

@@ -28,6 +28,7 @@ impl Failover {
         let is_new = group.reconciled != Some(now);
         if is_new {
             let declined = self.reason_not_to_start(group, cx.me);
+            self.mark_standby_addresses(id, cx);
             let group = self.group_mut(id);
             group.reconciled = Some(now);
             if std::mem::replace(&mut group.declined, declined) != declined
@@ -58,14 +59,14 @@ impl Failover {
         let progress = &self.resources[&id].progress;
         matches!(progress.phase(), Phase::Restoring | Phase::Starting | Phase::Online)
             && !progress.is_runnable()
-            && progress.are_dependents_idle()
+            && self.is_unused(id)
             && !self.is_retained_quorum(id)
     }
 
     /// Returns `true` if a resource is idle and can be started.
     fn is_ready(&self, id: ResourceId) -> bool {
         let progress = &self.resources[&id].progress;
-        progress.phase() == Phase::Idle && progress.is_runnable() && progress.are_dependents_idle()
+        progress.phase() == Phase::Idle && progress.is_runnable() && self.is_unused(id)
     }
 
     /// Asserts that no resource of a group has to be started or stopped, other than `changed`.

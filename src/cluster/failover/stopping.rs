@@ -53,9 +53,15 @@ impl Failover {
         if waits || self.timers.is_set(Timer::Handover(id)) {
             return;
         }
-        match self.next_owner(group, cx.me, cx.config) {
-            Some(to) => self.leave(id, to, OwnerChange::Moved),
-            None => {
+        let skips_drain = cx.config.is_failover_cluster()
+            && !cx.config.profile.drain_on_shutdown
+            && self.stop.as_ref().is_some_and(|stop| stop.shutting_down);
+        match self.successor(group, cx.me, cx.config) {
+            // The Cluster Group moves in any case, because the other nodes may need its witness.
+            Some(to) if !skips_drain || group.follows_quorum => {
+                self.leave(id, to, OwnerChange::Moved)
+            }
+            _ => {
                 self.group_mut(id).activity = Activity::Closing;
                 self.dirty.insert(id);
             }

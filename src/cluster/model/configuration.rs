@@ -77,6 +77,8 @@ const RESOURCE_PROPERTIES: [&str; 10] = [
 ];
 /// The settable properties of an IP Address resource (its private properties in the SDK).
 const ADDRESS_PROPERTIES: [&str; 1] = ["EnableNetBIOS"];
+/// The settable private properties of a Network Name resource in a failover cluster.
+const NAME_PROPERTIES: [&str; 2] = ["RegisterAllProvidersIP", "HostRecordTTL"];
 /// The settable properties of a group.
 const GROUP_PROPERTIES: [&str; 7] = [
     "FailoverThreshold",
@@ -89,7 +91,8 @@ const GROUP_PROPERTIES: [&str; 7] = [
 ];
 /// The properties that are private to a resource type, as opposed to the SDK's resource common
 /// properties.
-const PRIVATE_PROPERTIES: [&str; 2] = ["RestartDelay", "EnableNetBIOS"];
+const PRIVATE_PROPERTIES: [&str; 4] =
+    ["RestartDelay", "EnableNetBIOS", "RegisterAllProvidersIP", "HostRecordTTL"];
 
 #[derive(Keys)]
 #[keys(table = "a property change")]
@@ -129,6 +132,9 @@ impl Object {
         let mut names = RESOURCE_PROPERTIES.to_vec();
         if matches!(cluster.kind(id), ResourceKind::IpAddress { .. }) {
             names.extend(ADDRESS_PROPERTIES);
+        }
+        if matches!(cluster.kind(id), ResourceKind::NetworkName { dns: Some(_), .. }) {
+            names.extend(NAME_PROPERTIES);
         }
         names
     }

@@ -133,7 +133,7 @@ pub(crate) fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) ->
 }
 
 /// Returns `true` if a group has resources and all of them are online on its owner
-/// (`GetClusterGroupState`).
+/// (`GetClusterGroupState`). Of the alternatives in an "or" dependency, one is enough.
 pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     site.owner_host(group).is_some_and(|owner| is_online_on(group, owner, world))
 }
@@ -147,7 +147,14 @@ fn is_online_on(group: GroupId, host: HostId, world: &World) -> bool {
     let Some(service) = node.service() else { return false };
     // The last resource tends to be the last to go online and the first to go offline.
     let mut resources = service.resources_of(group).rev().peekable();
-    resources.peek().is_some() && resources.all(|id| node.state(id) == ResourceState::Online)
+    resources.peek().is_some()
+        && resources.all(|id| node.state(id) == ResourceState::Online || is_replaced(id, node))
+}
+
+/// Returns `true` if a resource is not online on `node`, but an alternative serves its dependents.
+fn is_replaced(id: ResourceId, node: &ClusterHost) -> bool {
+    let is_online = |id| node.state(id) == ResourceState::Online;
+    !is_online(id) && node.service().is_some_and(|service| service.is_replaceable(id, is_online))
 }
 
 /// The state of a group as its clients experience it, with the node that has the group.
@@ -295,6 +302,7 @@ pub(crate) fn owner_impediment(
 pub fn address_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<Ipv4Addr> {
     let node = world.host(owner_host_of(id, site, world)?).cluster()?;
     let mut below = node.dependency_closure(id);
+    below.retain(|&id| !is_replaced(id, node));
     below.sort_unstable();
     below.into_iter().find_map(|id| match node.config_at_start(id)?.kind {
         ResourceKind::IpAddress { address, .. } => Some(address),

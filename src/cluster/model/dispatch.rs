@@ -62,7 +62,8 @@ impl ClusterHost {
                 ClusterOutput::Resource { resource, call } => self.call(resource, call, cx),
                 ClusterOutput::Log(event) => {
                     let name = match event {
-                        ClusterEvent::NetworkNameFailed { resource } => {
+                        ClusterEvent::NetworkNameFailed { resource }
+                        | ClusterEvent::DnsRegistrationFailed { resource } => {
                             self.names_of(resource).first().copied()
                         }
                         _ => None,
@@ -70,6 +71,7 @@ impl ClusterHost {
                     let is_milestone = matches!(
                         event,
                         ClusterEvent::NodeRemoved { .. }
+                            | ClusterEvent::FailoverThresholdExceeded { .. }
                             | ClusterEvent::QuorumLost
                             | ClusterEvent::NodeQuarantined { .. }
                     );

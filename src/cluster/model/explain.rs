@@ -121,7 +121,12 @@ fn resource_line(
     }
     let name = |id: &ResourceId| cluster.resource(*id).name.as_str();
     if !resource.depends_on.is_empty() {
-        let names: Vec<&str> = resource.depends_on.iter().map(name).collect();
+        let mut names = Vec::new();
+        for id in &resource.depends_on {
+            let or_group = resource.or_group_of(*id).unwrap_or(std::slice::from_ref(id));
+            names.push(Vec::from_iter(or_group.iter().map(name)).join(" or "));
+        }
+        names.dedup();
         text.push_str(&format!("; depends on {}", names.join(", ")));
     }
     if !resource.possible_owners.is_empty() {
@@ -172,7 +177,11 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
             let netbios = if *netbios { "" } else { ", without NetBIOS" };
             format!("IP Address {address} on {network}{netbios}")
         }
-        ResourceKind::NetworkName { name } => format!("Network Name {name}"),
+        ResourceKind::NetworkName { name, dns: None } => format!("Network Name {name}"),
+        ResourceKind::NetworkName { name, dns: Some(dns) } => {
+            let which = if dns.registers_all { "all" } else { "online" };
+            format!("Network Name {name}, {which} addresses in DNS with a TTL of {} s", dns.ttl)
+        }
         ResourceKind::GenericService { service, use_network_name } => {
             format!("Generic Service {service}{}", virtual_name(*use_network_name))
         }

@@ -67,8 +67,10 @@ pub(crate) struct ClusterKeys<'a> {
     pub profile: Spanned<'a, Option<&'a str>>,
     /// The network name of the cluster. Default: the cluster's name in uppercase.
     pub computer: Spanned<'a, Option<&'a str>>,
-    /// The IP address of the Cluster Group. Default: none.
-    pub address: Spanned<'a, Option<Ipv4Addr>>,
+    /// The IP address of the Cluster Group or, from Server 2008 R2, one address for each subnet. Default:
+    /// none.
+    #[key(kind = Either(&[Address, List(&Address)]))]
+    pub address: &'a [Item],
     /// The disks on the shared bus that connects the nodes, by name. Default: none.
     #[key(kind = Named("disk", &Table(SharedDiskKeys::SPEC)))]
     pub disk: &'a Table,
@@ -112,7 +114,8 @@ pub(crate) struct VotingKeys<'a> {
     /// Default: none.
     #[key(kind = Named("site", &Hosts))]
     pub sites: Option<&'a Item>,
-    /// The site whose nodes keep their votes if one vote has to go. Default: none.
+    /// The site whose nodes keep their votes if one vote has to go, and in which groups without preferred
+    /// owners start. Default: none.
     #[key(kind = Text)]
     pub preferred_site: Option<&'a Item>,
 }
@@ -184,7 +187,8 @@ pub(crate) struct ResourceKeys<'a> {
     /// The type of the resource.
     #[key(required)]
     pub r#type: Spanned<'a, Option<ResourceType>>,
-    /// The resources in the same group that must be online before this resource. Default: none.
+    /// The resources in the same group that must be online before this resource. From Server 2008 R2,
+    /// an item such as "ip-east or ip-west" needs only one of its resources. Default: none.
     #[key(kind = List(&Ref("resource")))]
     pub depends_on: &'a [Item],
     /// The nodes that can run the resource. Default: all nodes.
@@ -240,12 +244,18 @@ pub(crate) struct PropertyKeys<'a> {
     /// address.
     #[key(kind = Ref("network"))]
     pub network: Option<&'a Item>,
-    /// Whether NetBT uses the address of an `ip-address` resource (EnableNetBIOS).
-    #[key(default = true)]
-    pub netbios: bool,
+    /// Whether NetBT uses the address of an `ip-address` resource (EnableNetBIOS). Default: true before
+    /// Server 2016, and false from then on.
+    pub enable_netbios: Option<bool>,
     /// The NetBIOS name of a `network-name` resource. Required for that type. Default: none.
     #[key(kind = BareName)]
     pub name: Option<&'a str>,
+    /// Whether a `network-name` resource also registers its offline addresses in DNS (Server 2008 R2 and
+    /// later). Default: false.
+    pub register_all_providers_ip: Spanned<'a, Option<bool>>,
+    /// The time to live of the DNS records of a `network-name` resource (Server 2008 R2 and later).
+    /// Default: 20min.
+    pub host_record_ttl: Spanned<'a, Option<SimDuration>>,
     /// The service that a `generic-service` resource runs, as named on its hosts. Required for that
     /// type. Default: none.
     pub service: Option<&'a str>,

@@ -17,6 +17,7 @@ mod investigator;
 mod key_watches;
 pub mod keywords;
 mod lowering;
+mod maintenance;
 pub mod metrics;
 mod packets;
 pub mod plan;
@@ -58,6 +59,21 @@ pub static CLUSTER: Plugin = Plugin {
             (&["witness", "share_witness", "fsw"], &["file_share_witness"]),
             (&["quorum_disk"], &["quorum"]),
             (&["dependencies", "requires", "needs", "after"], &["depends_on"]),
+            // Microsoft's names for the properties whose keys are shorter.
+            (&["dependency_expression"], &["depends_on"]),
+            (&["retry_period_on_failure"], &["retry_period"]),
+            (&["looks_alive_poll_interval"], &["looks_alive"]),
+            (&["is_alive_poll_interval"], &["is_alive"]),
+            (&["restart_action"], &["restart"]),
+            (&["preferred_owners", "owner_nodes"], &["preferred", "possible_owners"]),
+            (
+                &["auto_failback_type", "failback_window_start", "failback_window_end"],
+                &["failback"],
+            ),
+            (&["persistent_state"], &["online_at_start"]),
+            (&["dns_name"], &["name"]),
+            (&["command_line"], &["command"]),
+            (&["drain", "drain_node", "suspend_node"], &["pause_node"]),
             (&["kind"], &["type"]),
             (&["type"], &["kind", "node_type"]),
             (&["node", "nodetype", "mode"], &["node_type"]),

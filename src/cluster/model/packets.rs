@@ -297,6 +297,8 @@ fn describe_update(update: &Update) -> String {
             format!("the voting nodes become {}", nodes(change.to.target.nodes.bits()))
         }
         Update::NodePaused { node, paused: true } => format!("node {} is paused", node.0),
+        Update::NodeDrained(node) => format!("node {} is drained", node.0),
+        Update::NodeFailedBack(node) => format!("node {} is resumed with failback", node.0),
         Update::NodePaused { node, paused: false } => format!("node {} is resumed", node.0),
         Update::NodeUp { node, .. } => format!("node {} is up", node.0),
         Update::GroupOwner { node, .. } => format!("node {} becomes the owner of a group", node.0),

@@ -136,6 +136,17 @@ impl ClusterPlan {
         })
     }
 
+    /// Returns the addresses that `resource` depends on through "or" dependencies.
+    pub(crate) fn alternative_addresses(&self, resource: ResourceId) -> Vec<Ipv4Addr> {
+        let mut addresses = Vec::new();
+        for id in self.dependency_closure(resource) {
+            for &alternative in self.resource(id).or_groups.iter().flatten() {
+                addresses.extend(self.address_below(alternative));
+            }
+        }
+        addresses
+    }
+
     /// Returns the name of the WINS server: the network name it depends on, or else the name of its
     /// resource.
     pub(crate) fn wins_name(&self) -> String {
@@ -159,7 +170,7 @@ impl ClusterPlan {
     /// Returns the first Network Name that `resource` depends on.
     pub(crate) fn name_below(&self, resource: ResourceId) -> Option<&str> {
         self.dependency_closure(resource).into_iter().find_map(|id| match self.kind(id) {
-            ResourceKind::NetworkName { name } => Some(name.as_str()),
+            ResourceKind::NetworkName { name, .. } => Some(name.as_str()),
             _ => None,
         })
     }
@@ -170,7 +181,7 @@ impl ClusterPlan {
     ) -> impl Iterator<Item = (NetbiosName, ResourceId, Ipv4Addr)> {
         let numbered = (0u16..).map(ResourceId).zip(&self.config.resources);
         numbered.filter_map(|(id, config)| {
-            let ResourceKind::NetworkName { name } = &config.kind else { return None };
+            let ResourceKind::NetworkName { name, .. } = &config.kind else { return None };
             let name = NetbiosName::new_in(name, Suffix::SERVER, self.code_page).ok()?;
             Some((name, id, self.address_below(id)?))
         })

@@ -28,7 +28,8 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
     let index = plan.clusters().len() as u32;
     for (name, resource, address) in cluster.network_names() {
         let id = index << 16 | u32::from(resource.0);
-        plan.parts.of_mut().push(VirtualServer { name, address, id, state_now });
+        let alternatives = cluster.alternative_addresses(resource);
+        plan.parts.of_mut().push(VirtualServer { name, address, alternatives, id, state_now });
     }
 
     if let Some(settings) = wins {

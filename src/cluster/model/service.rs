@@ -44,7 +44,7 @@ use winstorm_sim::{
     StopKind,
 };
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_notices::{VirtualNameChange, VirtualNameStatus};
+use winstorm_wire::name_notices::{HostRecordFailed, VirtualNameChange, VirtualNameStatus};
 
 /// The name of the cluster service in the service control manager.
 pub(super) const SERVICE: &str = "ClusSvc";
@@ -635,6 +635,8 @@ impl Service for ClusterHost {
     fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
         if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref() {
             self.on_name_state(number, name, state, cx);
+        } else if let Some(&HostRecordFailed(name)) = notice.downcast_ref() {
+            self.on_host_record_failed(name);
         }
         match notice.downcast_ref() {
             Some(HostNotice::Running(name)) => self.on_program_state(name, true, cx),

@@ -9,7 +9,7 @@ use super::lowering::features::require_server_cluster;
 use super::lowering::refs::{cluster_named, group_named, node_named, read_member, resource_named};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{FailsResource, MovesGroup};
-use super::{ClusterSite, ClusterWorld, configuration};
+use super::{ClusterSite, ClusterWorld, configuration, maintenance};
 use crate::{ClusterNode, Control, GroupId, NodeId, ResourceId, ResourceState};
 use std::sync::Arc;
 use winstorm_language::Keys;
@@ -174,25 +174,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     configuration::SET_PROPERTY,
     configuration::CLUSTER_REGISTRY,
-    keyword(
-        key("pause_node", Ref("host"), "Pauses a node, so that it accepts no more groups."),
-        "An administrator pauses a node before maintenance. Its groups keep running, but no other \
-         group moves to the node.",
-        |builder, entry| {
-            node_step(builder, &entry.node, "is paused", Control::PauseNode, |id, view| {
-                view.service.is_paused(id).then_some("is already paused")
-            })
-        },
-    ),
-    keyword(
-        key("resume_node", Ref("host"), "Resumes a paused node, so that it accepts groups again."),
-        "An administrator resumes a node after maintenance.",
-        |builder, entry| {
-            node_step(builder, &entry.node, "is resumed", Control::ResumeNode, |id, view| {
-                (!view.service.is_paused(id)).then_some("is not paused")
-            })
-        },
-    ),
+    maintenance::PAUSE_NODE,
+    maintenance::RESUME_NODE,
     keyword(
         key("evict_node", Ref("host"), "Evicts a node from the cluster."),
         "A computer is permanently removed from the cluster, to be replaced or used elsewhere.",
@@ -221,7 +204,7 @@ pub(super) struct AddedKey {
 
 /// The view of the cluster from the node to which a scenario step sends its request.
 pub(super) struct RequestView<'a> {
-    service: &'a ClusterNode,
+    pub service: &'a ClusterNode,
     site: &'a ClusterSite,
     world: &'a World,
 }
@@ -314,7 +297,7 @@ pub(super) fn request(host: Option<HostId>, control: &Control, context: &mut Act
 }
 
 /// Builds a step that sends a control request concerning a node.
-fn node_step(
+pub(super) fn node_step(
     builder: &mut PlanBuilder<'_>,
     node: &Item,
     is: &str,

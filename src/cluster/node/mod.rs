@@ -227,6 +227,11 @@ impl ClusterNode {
         self.service.failover.resources_of(group).iter().copied()
     }
 
+    /// Returns `true` if `id` has dependents, and each of them has an alternative that passes `test`.
+    pub(crate) fn is_replaceable(&self, id: ResourceId, test: impl Fn(ResourceId) -> bool) -> bool {
+        self.service.failover.is_replaceable(id, test)
+    }
+
     /// Returns `true` if `group` has resources and this node's database sets all of them online.
     pub(crate) fn is_wanted(&self, group: GroupId) -> bool {
         self.service.failover.is_wanted(group)

@@ -22,6 +22,10 @@ pub enum Update {
         /// `true` if the node is now paused and accepts no groups.
         paused: bool,
     },
+    /// A node was paused and hands its groups over.
+    NodeDrained(NodeId),
+    /// A node was resumed and gets its drained groups back.
+    NodeFailedBack(NodeId),
     /// A joining node becomes a full member.
     NodeUp {
         node: NodeId,
@@ -70,6 +74,8 @@ pub enum OwnerChange {
     FailedOver,
     /// The previous owner is gone, so another node has claimed the group.
     Claimed,
+    /// The owner handed the group over because an administrator drained the node.
+    Drained,
 }
 
 /// A change to the cluster hive. Paths are backslash-separated and relative to `HKLM\Cluster`.
@@ -112,6 +118,8 @@ layout!(enum Update {
     4 => GroupOwner { group, node, generation, reason },
     5 => Request(request),
     6 => Votes(change),
+    7 => NodeDrained(node),
+    8 => NodeFailedBack(node),
 });
 
 layout!(enum DbRequest {
@@ -121,7 +129,7 @@ layout!(enum DbRequest {
     4 => EvictNode(node),
     5 => SaveCheckpoint { file, bytes as Counted },
 });
-layout!(enum OwnerChange { 0 => Moved, 1 => FailedOver, 2 => Claimed, });
+layout!(enum OwnerChange { 0 => Moved, 1 => FailedOver, 2 => Claimed, 3 => Drained, });
 layout!(enum DbChange {
     1 => CreateKey(key),
     2 => DeleteKey(key),

@@ -5,6 +5,7 @@ use crate::{DnsName, DnsStatus};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox, SimTime, SortedMap};
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
+use winstorm_wire::name_notices::HostRecordRequest;
 use winstorm_wire::{CodePage, NetbiosName};
 
 /// The static resolver configuration of a host, which takes precedence over DHCP options.
@@ -57,6 +58,8 @@ pub enum ResolverInput<'a> {
     VirtualNameOnline { name: NetbiosName, address: Ipv4Addr },
     /// A network name, or every name if `name` is `None`, has left a virtual address.
     VirtualNameOffline { name: Option<NetbiosName>, address: Ipv4Addr },
+    /// A failover cluster sets the records of a network name itself.
+    HostRecord(&'a HostRecordRequest),
     /// A program looks up a name. [`ResolverOutput::Resolved`] returns the same `request` number.
     Resolve { request: u32, name: NetbiosName, caller: CallerKind },
     /// The NetBIOS lookup requested by [`ResolverOutput::AskNetbios`] has finished.
@@ -81,6 +84,8 @@ pub enum ResolverOutput {
     AskNetbios { request: u32, name: NetbiosName, sources: LookupSources },
     /// The lookup with this `request` number has made progress with a fully qualified name.
     Progress { request: u32, name: DnsName, step: QueryStep },
+    /// An update for the [`ResolverInput::HostRecord`] with this name was refused or not answered.
+    HostRecordFailed(NetbiosName),
     /// A lookup has finished.
     Resolved {
         /// The request number from [`ResolverInput::Resolve`].

@@ -19,8 +19,9 @@ use io::ResolverOutbox;
 use search::{NameSearch, SearchContext};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use update::{DynamicUpdate, VirtualName};
+use update::{DynamicUpdate, HostRecord, TTL, VirtualName};
 use winstorm_base::{Machine, Now, SimTime, earliest};
+use winstorm_wire::name_notices::HostRecordRequest;
 
 /// The maximum number of lookups in progress. Further lookups fail immediately.
 const SEARCHES_MAX: usize = 256;
@@ -72,8 +73,8 @@ impl Resolver {
     /// Sends the updates and queries that are due, and finishes the lookups that have a result.
     fn advance(&mut self, now: SimTime, out: &mut ResolverOutbox) {
         self.update.advance(None, &mut self.state, now, out);
-        for VirtualName { name, addresses, update } in &mut self.virtual_names {
-            update.advance(Some((name, addresses)), &mut self.state, now, out);
+        for VirtualName { record, update } in &mut self.virtual_names {
+            update.advance(Some(record), &mut self.state, now, out);
         }
         let cx = &mut SearchContext { state: &mut self.state, now, out };
         self.searches.retain_mut(|search| search.advance(cx));
@@ -82,17 +83,39 @@ impl Resolver {
     /// Schedules the registration of a virtual name at `address`, unless it is known there.
     fn add_virtual_name(&mut self, name: DnsName, address: Ipv4Addr, now: SimTime) {
         let update = DynamicUpdate::at(now);
-        match self.virtual_names.iter_mut().find(|known| known.name == name) {
-            Some(known) if known.addresses.contains(&address) => {}
+        match self.virtual_names.iter_mut().find(|known| known.record.name == name) {
+            Some(known)
+                if known.record.requested_as.is_some()
+                    || known.record.addresses.contains(&address) => {}
             Some(known) => {
-                known.addresses.push(address);
+                known.record.addresses.push(address);
                 known.update = update;
             }
             None => {
-                let addresses = vec![address];
-                self.virtual_names.push(VirtualName { name, addresses, update });
+                let record =
+                    HostRecord { name, addresses: vec![address], ttl: TTL, requested_as: None };
+                self.virtual_names.push(VirtualName { record, update });
             }
         }
+    }
+
+    /// Schedules the registration that a cluster requests, unless it repeats the previous request.
+    fn set_host_record(&mut self, request: &HostRecordRequest, now: SimTime) {
+        // A name that is not valid in DNS cannot be registered.
+        let Ok(name) = request.name.text_in(self.state.config.code_page).parse() else { return };
+        let addresses = request.addresses.clone();
+        let record =
+            HostRecord { name, addresses, ttl: request.ttl, requested_as: Some(request.name) };
+        if self.virtual_names.iter().any(|known| known.record == record) {
+            return;
+        }
+        let update = if record.addresses.is_empty() {
+            DynamicUpdate::default()
+        } else {
+            DynamicUpdate::at(now)
+        };
+        self.virtual_names.retain(|known| known.record.name != record.name);
+        self.virtual_names.push(VirtualName { record, update });
     }
 
     fn on_datagram(
@@ -114,7 +137,7 @@ impl Resolver {
             (CLIENT_PORT, DnsBody::Updated(status)) => {
                 self.update.on_answer(id, status, now);
                 for known in &mut self.virtual_names {
-                    known.update.on_answer(id, status, now);
+                    known.on_answer(id, status, now, out);
                 }
             }
             (_, DnsBody::Query)
@@ -158,13 +181,17 @@ impl Machine for Resolver {
             // The record stays in DNS, as does that of a host that shuts down.
             ResolverInput::VirtualNameOffline { name, address } => {
                 let name = name.map(|name| name.text_in(state.config.code_page).to_lowercase());
-                self.virtual_names.retain_mut(|known| {
-                    if name.as_ref().is_none_or(|name| name == known.name.as_str()) {
-                        known.addresses.retain(|&own| own != address);
+                self.virtual_names.retain_mut(|VirtualName { record, .. }| {
+                    if record.requested_as.is_some() {
+                        return true;
                     }
-                    !known.addresses.is_empty()
+                    if name.as_ref().is_none_or(|name| name == record.name.as_str()) {
+                        record.addresses.retain(|&own| own != address);
+                    }
+                    !record.addresses.is_empty()
                 });
             }
+            ResolverInput::HostRecord(request) => self.set_host_record(request, now.time),
             ResolverInput::Resolve { request, name, caller } => {
                 let mut search = NameSearch::new(request, name, caller, state, now.time);
                 if self.searches.len() < SEARCHES_MAX {

@@ -17,7 +17,9 @@ use winstorm_sim::{
     StopKind, Subscription, Topic, World,
 };
 use winstorm_wire::name_calls::{CallerKind, NameCall, NameReply};
-use winstorm_wire::name_notices::{NetworkSettings, VirtualNameChange, VirtualNameStatus};
+use winstorm_wire::name_notices::{
+    HostRecordFailed, NetworkSettings, VirtualNameChange, VirtualNameStatus,
+};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// An event of the lookup with the request number in the first field.
@@ -103,6 +105,7 @@ impl ResolverService {
                 ResolverOutput::AskNetbios { request, name, sources: part } => {
                     cx.notify(NameCall::LookUp { request, name, part });
                 }
+                ResolverOutput::HostRecordFailed(name) => cx.notify(HostRecordFailed(name)),
                 ResolverOutput::Progress { request, ref name, step } => {
                     cx.emit_event(ResolverEvent::Progress(request, name.clone(), step));
                 }
@@ -223,6 +226,8 @@ impl Service for ResolverService {
         } else if let Some(NetworkSettings { domain_servers, domain, .. }) = notice.downcast_ref() {
             let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
             self.handle_input(ResolverInput::Lease { servers: domain_servers, domain }, cx);
+        } else if let Some(request) = notice.downcast_ref() {
+            self.handle_input(ResolverInput::HostRecord(request), cx);
         } else if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref()
             && name.suffix() == Suffix::SERVER
         {

@@ -24,7 +24,7 @@ const ANYWHERE: &[&str] = &[];
 
 /// The keys of earlier versions, their current names, and the top-level keys below which they were
 /// renamed. There, a row applies in every table that has the new key and not the old one.
-const RENAMED_KEYS: [(&str, &str, &[&str]); 13] = [
+const RENAMED_KEYS: [(&str, &str, &[&str]); 14] = [
     ("host", "on", ACTIONS),
     ("hosts", "on", ACTIONS),
     ("server", "on", ACTIONS),
@@ -38,6 +38,7 @@ const RENAMED_KEYS: [(&str, &str, &[&str]); 13] = [
     ("draft_after", "promote_after", ANYWHERE),
     ("typed_servers_make_h", "static_servers_make_h", ANYWHERE),
     ("statics_to_strangers", "statics_to_non_partners", ANYWHERE),
+    ("netbios", "enable_netbios", ANYWHERE),
 ];
 
 /// The old and the new name of the set of alternatives that selects a bug in the shipped swarms.

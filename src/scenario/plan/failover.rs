@@ -34,6 +34,9 @@ pub struct VirtualServer {
     pub name: NetbiosName,
     /// The address that the scenario configures for the name.
     pub address: Ipv4Addr,
+    /// The addresses of which the name needs only one, such as one in each subnet of its cluster. Empty
+    /// if the name has the same addresses on every node.
+    pub alternatives: Vec<Ipv4Addr>,
     /// A number that identifies the server to the plugin that created it, unique within the plan.
     pub id: u32,
     /// Returns the current state of the server with the given `id`.

@@ -204,6 +204,8 @@ pub struct Received<'a> {
 pub struct ServicePlacement {
     /// The interface of the service's virtual address, as announced by [`HostNotice::AddressUp`].
     pub interface: InterfaceId,
+    /// Whether NetBIOS packets to the address reach the service (KB 4556018).
+    pub receives_netbios: bool,
     /// The lease on the shared disk, valid while the host owns the disk.
     pub lease: DiskLease,
     /// The path of the service's file on the shared disk.

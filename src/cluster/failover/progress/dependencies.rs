@@ -3,9 +3,9 @@
 use super::{GroupProgress, Progress};
 use crate::failover::Failover;
 use crate::failover::group::{Activity, Group};
-use crate::failover::resource::{Hold, Phase};
+use crate::failover::resource::{Hold, Phase, Resource};
 use crate::{GroupId, NodeSet, ResourceId};
-use winstorm_base::SortedSet;
+use winstorm_base::{SortedMap, SortedSet};
 
 impl Failover {
     /// Removes all dependencies, so that resources can be dropped and replaced.
@@ -14,11 +14,13 @@ impl Failover {
             let Progress { phase, hold, .. } = resource.progress;
             resource.progress = Progress { phase, hold, ..Progress::default() };
             resource.needs.clear();
+            resource.is_standby = false;
             resource.needed_by.clear();
         }
         for group in self.groups.values_mut() {
             group.progress = GroupProgress::default();
             group.contents.clear();
+            group.alternatives.clear();
             group.resources.clear();
             group.possible_owners = NodeSet::from_bits(u64::MAX);
             group.reconciled = None;
@@ -52,6 +54,13 @@ impl Failover {
                 if let Some(on) = self.resources.get_mut(on) {
                     on.needed_by.push(id);
                     on.progress.busy_dependents += usize::from(is_busy);
+                }
+            }
+            for &on in &needs {
+                if self.resources[&id].config.or_group_of(on).is_some()
+                    && self.resource_config(on).is_some_and(|config| config.group == group)
+                {
+                    self.group_mut(group).alternatives.insert(on);
                 }
             }
             let resource = self.resource_mut(id);
@@ -139,15 +148,19 @@ impl Failover {
         if is_all {
             group.progress.changed.extend(0..group.resources.len());
         }
+        // Whether an alternative may start or stop also depends on the others. There are only a few.
+        for alternative in &group.alternatives {
+            group.progress.changed.extend(self.resources[alternative].progress.rank);
+        }
         let mut changed = Vec::new();
         while let Some(rank) = group.progress.changed.pop_first() {
             let id = group.resources[rank];
             changed.push(id);
+            let are_needs_met = are_needs_met(&self.resources, id);
             let resource = self.resources.get_mut(&id).expect("the resource exists");
             let is_wanted = group.wants(resource);
             let progress = &mut resource.progress;
-            progress.is_runnable =
-                is_wanted && progress.hold == Hold::Free && progress.unavailable_needs == 0;
+            progress.is_runnable = is_wanted && progress.hold == Hold::Free && are_needs_met;
             let is_available = progress.is_runnable && progress.phase == Phase::Online;
             if std::mem::replace(&mut progress.is_available, is_available) == is_available {
                 continue;
@@ -192,7 +205,10 @@ impl Failover {
             let progress = &resource.progress;
             let is_runnable = group.wants(resource)
                 && progress.hold == Hold::Free
-                && resource.needs.iter().all(|on| available.contains(on));
+                && resource.needs.iter().all(|&on| {
+                    available.contains(&on)
+                        || resource.config.has_alternative(on, |other| available.contains(&other))
+                });
             assert_eq!(progress.is_runnable, is_runnable, "{id:?}");
             assert_eq!(progress.busy_dependents, resource.needed_by.iter().filter(is_busy).count());
             if is_runnable && progress.phase == Phase::Online {
@@ -200,6 +216,16 @@ impl Failover {
             }
         }
     }
+}
+
+/// Returns `true` if each dependency of the resource `id` is available, or has an alternative that is.
+fn are_needs_met(resources: &SortedMap<ResourceId, Resource>, id: ResourceId) -> bool {
+    let Resource { config, needs, progress, .. } = &resources[&id];
+    if config.or_groups.is_empty() {
+        return progress.unavailable_needs == 0;
+    }
+    let is_available = |on| resources.get(&on).is_some_and(|needed| needed.progress.is_available);
+    needs.iter().all(|&on| is_available(on) || config.has_alternative(on, is_available))
 }
 
 /// Increments `counter` if `is_up` is set, decrements it otherwise, and returns the new value.

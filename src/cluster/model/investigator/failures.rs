@@ -7,14 +7,13 @@
 
 use super::REQUEST_TIME;
 use super::case::{Case, Reported};
-use crate::ClusterProfile;
 use crate::model::ClusterProtocolEvent::ResourceError;
 use crate::model::current::resource;
 use crate::model::grammar::{GroupKeys, PropertyKeys, ResourceKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::model::questions::FailsResource;
 use crate::model::resources::codes;
-use crate::{GiveUpReason, NodeId, ResourceId, ResourceKind, ResourceState};
+use crate::{ClusterProfile, GiveUpReason, NodeId, ResourceId, ResourceKind, ResourceState};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::ServiceKeys;
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
@@ -142,7 +141,7 @@ impl Case<'_, '_> {
                     format!("the node's adapter on network {network} {problem}"),
                 )
             }
-            (ResourceKind::NetworkName { name }, None | Some(codes::DUPLICATE_NAME)) => {
+            (ResourceKind::NetworkName { name, .. }, None | Some(codes::DUPLICATE_NAME)) => {
                 let holder =
                     self.holder_of(name).unwrap_or("another host or a static WINS mapping");
                 ("cluster.name-in-use", format!("{holder} holds the name {name} (error 52)"))

@@ -200,10 +200,12 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
                 "add such a resource from the same group to `depends_on`",
             );
         }
-        ResourceKind::NetworkName { .. } if !has_netbios => {
+        ResourceKind::NetworkName { .. }
+            if !has_netbios && !draft.config().is_failover_cluster() =>
+        {
             let message = format!("the network name `{name}` has no address with NetBIOS enabled");
-            let diagnostic =
-                Diagnostic::new(span, message).hint("its IP Address resource has netbios = false");
+            let diagnostic = Diagnostic::new(span, message)
+                .hint("its IP Address resource has enable_netbios = false");
             let note =
                 "such a network name fails over from node to node and ends up offline (Q217057)";
             builder.out.add(diagnostic.note(note));
@@ -266,6 +268,12 @@ fn check_database(
 ) {
     let DatabaseServer { service, lacks_address, lacks_name } = server;
     let name = draft.full_name(id);
+    if !draft.plan.alternative_addresses(id).is_empty() {
+        let message =
+            format!("the {service} resource `{name}` depends on one of several addresses");
+        let hint = "a server that changes its address is not simulated; remove the `or`";
+        builder.out.refuse(draft.span_of(id, ResourceKeys::DEPENDS_ON), message, hint);
+    }
     let letters = disk_letters(draft, id);
     let missing = [
         letters.is_empty().then_some("Physical Disk"),
@@ -310,7 +318,8 @@ fn check_path(builder: &mut PlanBuilder<'_>, folder: Spanned<'_, Option<&str>>, 
     builder.out.add(Diagnostic::new(folder.span(), message).hint(hint).note(rule));
 }
 
-/// Checks that every possible owner of an IP Address resource has an adapter on its network.
+/// Checks that every possible owner of an IP Address resource has an adapter on its network, or
+/// can use an alternative.
 fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
     let config = draft.config();
     let resource = &config.resources[usize::from(id.0)];
@@ -320,17 +329,33 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
         return;
     }
     for node in owners(draft, resource).iter() {
-        let address =
-            config.node(node).and_then(|node| *node.addresses.get(usize::from(network.0))?);
-        if address.is_none() {
+        let is_local = |id| !config.is_foreign_address(draft.plan.kind(id), node);
+        if !is_local(id) && !is_replaceable(draft, id, is_local) {
             let network = &config.networks[usize::from(network.0)].name;
             let name = builder.plan.name_of(draft.plan.host(node));
             let span = draft.span_of(id, ResourceKeys::POSSIBLE_OWNERS);
             let message = format!("`{name}` has no adapter on network `{network}`");
-            let hint = "remove the node from `possible_owners`, or add an adapter with `also_on`";
+            let hint = if config.is_failover_cluster() {
+                "add an address in its subnet and depend on \"A or B\", or set `possible_owners`"
+            } else {
+                "remove the node from `possible_owners`, or add an adapter with `also_on`"
+            };
             builder.out.refuse(span, message, hint);
         }
     }
+}
+
+/// Returns `true` if `id` has dependents, and each of them has an alternative that passes `test`.
+fn is_replaceable(draft: &Draft<'_>, id: ResourceId, test: impl Fn(ResourceId) -> bool) -> bool {
+    // A misspelled "or" dependency has been reported already.
+    if draft.config().is_failover_cluster()
+        && draft.resources.iter().any(|resource| !resource.known)
+    {
+        return true;
+    }
+    let resources = draft.config().resources.iter();
+    let mut dependents = resources.filter(|resource| resource.depends_on.contains(&id)).peekable();
+    dependents.peek().is_some() && dependents.all(|dependent| dependent.has_alternative(id, &test))
 }
 
 /// Checks that a generic service is installed on every node that can run it.

@@ -40,13 +40,14 @@ const INTRODUCED: &[(ClusterVersion, &[&str])] = &[
             P::LAST_NODE_NEEDS_WITNESS,
         ],
     ),
-    (W2012R2, &[P::LOWER_QUORUM_PRIORITY_NODE_ID]),
+    (W2012R2, &[P::LOWER_QUORUM_PRIORITY_NODE_ID, P::DRAIN_ON_SHUTDOWN]),
     (
         W2016,
         &[
             VotingKeys::CLOUD_WITNESS,
             VotingKeys::SITES,
             VotingKeys::PREFERRED_SITE,
+            P::PREFERS_SAME_SITE,
             P::CROSS_SITE_DELAY,
             P::CROSS_SITE_THRESHOLD,
             P::QUARANTINE_THRESHOLD,

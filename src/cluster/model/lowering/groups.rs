@@ -17,7 +17,7 @@ use winstorm_scenario::metrics::definition::slug;
 /// is far above that of any real product, and small enough for the 16-bit IDs.
 const OBJECTS_MAX: usize = 20_000;
 /// The keys of the resources that the setup program creates in the Cluster Group.
-pub(super) const CLUSTER_IP: &str = "cluster-ip";
+const CLUSTER_IP: &str = "cluster-ip";
 pub(super) const CLUSTER_NAME: &str = "cluster-name";
 pub(super) const WITNESS: &str = "witness";
 
@@ -160,21 +160,30 @@ fn add_setup_resources(draft: &mut Draft<'_>) {
     });
     let mut keys = Vec::new();
     if draft.config().is_failover_cluster() {
-        keys.extend(draft.witness.map(|_| WITNESS));
+        keys.extend(draft.witness.map(|_| WITNESS.to_string()));
     } else if disk.is_some() && !is_in_a_group {
-        keys.push(quorum);
+        keys.push(quorum.to_string());
     }
-    if draft.keys.address.is_present() {
-        keys.extend([CLUSTER_IP, CLUSTER_NAME]);
+    if !draft.keys.address.is_empty() {
+        keys.extend((0..draft.keys.address.len()).map(cluster_ip_key));
+        keys.push(CLUSTER_NAME.to_string());
     }
     for key in keys {
         draft.add_resource(DraftResource {
-            key: key.to_string(),
+            key,
             group: GroupId(0),
             span: draft.span,
             table: None,
             known: true,
         });
+    }
+}
+
+/// Returns the key of the resource for the cluster's address at `index`: `cluster-ip`, `cluster-ip-2`, ...
+pub(super) fn cluster_ip_key(index: usize) -> String {
+    match index {
+        0 => CLUSTER_IP.to_string(),
+        _ => format!("{CLUSTER_IP}-{}", index + 1),
     }
 }
 

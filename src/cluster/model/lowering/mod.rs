@@ -12,6 +12,7 @@
 //! `config.disks`.
 
 mod checks;
+mod dependencies;
 mod draft;
 pub(super) mod features;
 mod groups;
@@ -135,7 +136,7 @@ pub(super) fn reserve_virtual_addresses(builder: &mut PlanBuilder<'_>) {
         for resource in resources_in(&cluster) {
             builder.reserved.extend(resource.properties.address.value);
         }
-        builder.reserved.extend(cluster.address.value);
+        builder.reserved.extend(cluster.address.iter().filter_map(resources::address_in));
     }
 }
 

@@ -5,21 +5,23 @@
 //! placeholder type. [`DraftResource::known`] then keeps later checks from reporting errors that
 //! only follow from the first one.
 
+use super::dependencies::{Dependencies, read_dependencies, setup_dependencies};
 use super::draft::{Draft, DraftResource};
-use super::groups::{CLUSTER_IP, CLUSTER_NAME, WITNESS};
+use super::features::require_version;
+use super::groups::{CLUSTER_NAME, WITNESS, cluster_ip_key};
 use crate::model::explain::{describe_profile, version_name};
 use crate::model::grammar::{PropertyKeys, ResourceKeys};
 use crate::model::lowering::node_list;
 use crate::{
-    ClusterProfile, ClusterVersion, DiskId, NetworkId, NetworkRole, NodeId, ResourceConfig,
-    ResourceId, ResourceKind,
+    ClusterProfile, ClusterVersion, DiskId, HostRecord, NetworkId, NetworkRole, NodeId,
+    ResourceConfig, ResourceId, ResourceKind,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::{EnumNames, SortedSet, keyword_of};
-use winstorm_language::Keys;
+use winstorm_base::{EnumNames, SimDuration, keyword_of};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::{Entry, Item, Span, Table};
 use winstorm_language::parameters::keyword_enum;
+use winstorm_language::{Keys, Value};
 use winstorm_netbios::wins::model::plan::{WinsPlan, default_wins_plan};
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
@@ -72,11 +74,14 @@ impl ResourceType {
             Self::PhysicalDisk => {
                 &[PropertyKeys::DISK, PropertyKeys::SKIP_CHKDSK, PropertyKeys::CONDITIONAL_MOUNT]
             }
-            Self::IpAddress => &[PropertyKeys::NETWORK, PropertyKeys::NETBIOS],
+            Self::IpAddress => &[PropertyKeys::NETWORK, PropertyKeys::ENABLE_NETBIOS],
             Self::GenericService | Self::GenericApplication => &[PropertyKeys::USE_NETWORK_NAME],
             Self::Wins => &[PropertyKeys::BACKUP_PATH, PropertyKeys::SERVER],
             Self::Dhcp => &[PropertyKeys::BACKUP_PATH],
-            Self::NetworkName | Self::FileShare | Self::TimeService | Self::Dns => &[],
+            Self::NetworkName => {
+                &[PropertyKeys::REGISTER_ALL_PROVIDERS_IP, PropertyKeys::HOST_RECORD_TTL]
+            }
+            Self::FileShare | Self::TimeService | Self::Dns => &[],
         }
     }
 
@@ -94,17 +99,17 @@ pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft
         let keys = ResourceKeys::read(table.unwrap_or_default());
         let kind = resource_kind(builder, draft, id, &keys);
         let name = draft.full_name(id);
-        let depends_on = match table {
+        let Dependencies { depends_on, or_groups, has_errors } = match table {
             Some(_) => read_dependencies(builder, draft, id, keys.depends_on),
-            None => setup_dependencies(draft, id),
+            None => setup_dependencies(builder, draft, id),
         };
-        let has_all_dependencies = table.is_none() || depends_on.len() == keys.depends_on.len();
-        draft.resources[index].known = kind.is_some() && has_all_dependencies;
+        draft.resources[index].known = kind.is_some() && !has_errors;
         let config = ResourceConfig {
             name,
             kind: kind.unwrap_or_else(placeholder_kind),
             group,
             depends_on,
+            or_groups,
             possible_owners: possible_owners(builder, draft, keys.possible_owners),
             looks_alive: keys.looks_alive,
             is_alive: keys.is_alive,
@@ -130,12 +135,16 @@ fn resource_kind(
     let resource = &draft.resources[usize::from(id.0)];
     let Some(table) = resource.table else {
         // The resource was created by the setup program.
-        return match resource.key.as_str() {
-            CLUSTER_IP => {
-                let properties = PropertyKeys { address: draft.keys.address, ..*properties };
-                virtual_address(builder, draft, &properties, CLUSTER_IP)
+        for (index, address) in draft.keys.address.iter().enumerate() {
+            if resource.key == cluster_ip_key(index) {
+                return virtual_address(builder, draft, address, properties, &resource.key);
             }
-            CLUSTER_NAME => Some(ResourceKind::NetworkName { name: draft.config().name.clone() }),
+        }
+        return match resource.key.as_str() {
+            CLUSTER_NAME => Some(ResourceKind::NetworkName {
+                name: draft.config().name.clone(),
+                dns: host_record(builder, draft, properties),
+            }),
             WITNESS if draft.witness.is_some() => draft.witness.map(ResourceKind::Witness),
             disk => Some(physical_disk(draft.disk(disk)?, properties)),
         };
@@ -162,9 +171,12 @@ fn resource_kind(
         ResourceType::PhysicalDisk => {
             physical_disk(disk_of(builder, draft, resource, properties.disk)?, properties)
         }
-        ResourceType::IpAddress => virtual_address(builder, draft, properties, &resource.key)?,
+        ResourceType::IpAddress => {
+            virtual_address(builder, draft, properties.address.item()?, properties, &resource.key)?
+        }
         ResourceType::NetworkName => ResourceKind::NetworkName {
             name: netbios_uppercase(&text(properties.name), draft.plan.code_page),
+            dns: host_record(builder, draft, properties),
         },
         ResourceType::GenericService => {
             ResourceKind::GenericService { service: text(properties.service), use_network_name }
@@ -312,11 +324,11 @@ fn disk_of(
 fn virtual_address(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
+    address_item: &Item,
     properties: &PropertyKeys<'_>,
     key: &str,
 ) -> Option<ResourceKind> {
-    let address_item = properties.address.item()?;
-    let address = properties.address.value?;
+    let address = address_in(address_item)?;
     let network = network_of(builder, draft, address, address_item.span, properties.network)?;
     let config = &draft.plan.config.networks[usize::from(network.0)];
     if matches!(config.role, NetworkRole::Internal | NetworkRole::None) {
@@ -328,7 +340,38 @@ fn virtual_address(
     let owner = format!("resource `{key}` of cluster `{}`", draft.plan.name);
     let subnet = draft.plan.subnets[usize::from(network.0)];
     builder.take_address(subnet, address, &owner, address_item.span);
-    Some(ResourceKind::IpAddress { address, network, netbios: properties.netbios })
+    // KB 4556018.
+    let netbios =
+        properties.enable_netbios.unwrap_or(draft.config().profile.version < ClusterVersion::W2016);
+    Some(ResourceKind::IpAddress { address, network, netbios })
+}
+
+pub(super) fn address_in(item: &Item) -> Option<Ipv4Addr> {
+    Ipv4Addr::from_item(item, &Ipv4Addr::KIND)
+}
+
+/// Reads the DNS settings of a Network Name resource. Returns `None` for a server cluster.
+fn host_record(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    properties: &PropertyKeys<'_>,
+) -> Option<HostRecord> {
+    let PropertyKeys { register_all_providers_ip: all, host_record_ttl: ttl, .. } = *properties;
+    let version = draft.config().profile.version;
+    let mut record = HostRecord::DEFAULT;
+    if let Some(registers_all) = all.value {
+        require_version(builder, all.span(), all.name, ClusterVersion::W2008R2, version);
+        record.registers_all = registers_all;
+    }
+    if let Some(duration) = ttl.value {
+        require_version(builder, ttl.span(), ttl.name, ClusterVersion::W2008R2, version);
+        let second = SimDuration::from_secs(1).nanos();
+        record.ttl = u32::try_from(duration.nanos() / second).unwrap_or(u32::MAX);
+        if !duration.nanos().is_multiple_of(second) {
+            builder.report_error(ttl.span(), "a TTL must be a whole number of seconds");
+        }
+    }
+    draft.config().is_failover_cluster().then_some(record)
 }
 
 /// Returns the network that `network_item` names, or by default the first that contains `address`.
@@ -417,83 +460,6 @@ fn read_checkpoints(builder: &mut PlanBuilder<'_>, checkpoints: &[Item]) -> Vec<
     keys.iter().map(|key| key.as_str().to_string()).collect()
 }
 
-/// Reads a resource's dependencies, which must be distinct and in its own group.
-fn read_dependencies(
-    builder: &mut PlanBuilder<'_>,
-    draft: &Draft<'_>,
-    id: ResourceId,
-    depends_on: &[Item],
-) -> Vec<ResourceId> {
-    let resource = &draft.resources[usize::from(id.0)];
-    let mut dependencies = Vec::new();
-    let mut seen = SortedSet::new();
-    for item in depends_on {
-        let Some(name) = item.text() else { continue };
-        let Some(dependency) = find_in_same_group(draft, resource, name) else {
-            report_unknown_dependency(builder, draft, resource, name, item.span);
-            continue;
-        };
-        if dependency == id {
-            builder.report_error(item.span, format!("`{name}` cannot depend on itself"));
-        } else if seen.insert(dependency) {
-            dependencies.push(dependency);
-        } else {
-            builder.report_error(item.span, "this resource is listed twice");
-        }
-    }
-    dependencies
-}
-
-/// Looks up `name`, written as `key` or `group/key`, in the group of `resource`. If both readings
-/// match a resource, the one with the lower ID wins.
-fn find_in_same_group(
-    draft: &Draft<'_>,
-    resource: &DraftResource<'_>,
-    name: &str,
-) -> Option<ResourceId> {
-    let plain = draft.resource_in(resource.group, name);
-    let qualified = match name.split_once('/') {
-        Some((group, key)) if group == group_key_of(draft, resource) => {
-            draft.resource_in(resource.group, key)
-        }
-        _ => None,
-    };
-    plain.into_iter().chain(qualified).min()
-}
-
-/// Reports that the dependency `name` of `resource` is in another group, or does not exist.
-fn report_unknown_dependency(
-    builder: &mut PlanBuilder<'_>,
-    draft: &Draft<'_>,
-    resource: &DraftResource<'_>,
-    name: &str,
-    span: Span,
-) {
-    let group = group_key_of(draft, resource);
-    let elsewhere = draft.resources.iter().find(|other| {
-        other.key == name || name.split_once('/') == Some((group_key_of(draft, other), &other.key))
-    });
-    if let Some(other) = elsewhere {
-        let other_group = group_key_of(draft, other);
-        let message = format!("`{name}` is in group `{other_group}`, not in `{group}`");
-        let hint = "a resource can depend only on resources in its own group (Q171791)";
-        builder.out.refuse(span, message, hint);
-        return;
-    }
-
-    let in_group = draft.resources.iter().filter(|other| other.group == resource.group);
-    let known =
-        Vec::from_iter(in_group.map(|other| &other.key).filter(|key| **key != resource.key));
-    let diagnostic = Diagnostic::new(span, format!("group `{group}` has no resource `{name}`"));
-    let if_none = "the group has no other resources";
-    builder.out.add(diagnostic.suggest_or(name, "resources in the group", &known, if_none));
-}
-
-/// Returns the scenario key of the group that contains `resource`.
-fn group_key_of<'a>(draft: &'a Draft<'_>, resource: &DraftResource<'_>) -> &'a str {
-    &draft.groups[usize::from(resource.group.0)].key
-}
-
 /// Returns the default WINS server settings for the cluster's Windows version. The scenario's own
 /// settings are applied later, once all servers are known.
 fn clustered_wins(draft: &Draft<'_>) -> WinsPlan {
@@ -502,17 +468,6 @@ fn clustered_wins(draft: &Draft<'_>) -> WinsPlan {
         ClusterVersion::W2k => HostProfile::W2k,
         _ => HostProfile::W2k3,
     })
-}
-
-/// Returns the dependencies of a resource that the setup program creates: the cluster's name
-/// depends on its address.
-fn setup_dependencies(draft: &Draft<'_>, id: ResourceId) -> Vec<ResourceId> {
-    if draft.resources[usize::from(id.0)].key != CLUSTER_NAME {
-        return Vec::new();
-    }
-    let ip =
-        draft.resources.iter().position(|other| other.table.is_none() && other.key == CLUSTER_IP);
-    ip.map(|index| ResourceId(index as u16)).into_iter().collect()
 }
 
 /// Adds the registry keys of the DHCP or WINS service to the checkpoints of a resource of that

@@ -102,7 +102,7 @@ pub(super) fn describe_clustered_server(plan: &mut WorldPlan, cluster: &ClusterP
     let mut network_names = Vec::new();
     for resource in &cluster.config.resources {
         if resource.group == own.group
-            && let ResourceKind::NetworkName { name } = &resource.kind
+            && let ResourceKind::NetworkName { name, .. } = &resource.kind
         {
             network_names.push(name.to_string());
         }

@@ -51,7 +51,10 @@ impl ClusterHost {
     /// finished. The resource comes online if this succeeds, and fails otherwise.
     pub(super) fn take_address(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         match self.try_address(resource, cx) {
-            Ok(()) => self.finish_online(resource),
+            Ok(()) => {
+                self.finish_online(resource);
+                self.names_follow_address(resource, cx);
+            }
             Err(why) => self.failed(resource, why, cx),
         }
     }
@@ -97,6 +100,7 @@ impl ClusterHost {
         if let Some(HeldAddress { interface, .. }) = self.addresses.remove(&resource) {
             self.names.retain(|(number, _), _| *number != resource.0);
             cx.notify(HostNotice::AddressDown { number: resource.0, interface });
+            self.names_follow_address(resource, cx);
         }
     }
 

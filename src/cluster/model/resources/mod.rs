@@ -4,7 +4,7 @@
 //! | type | online | offline |
 //! | --- | --- | --- |
 //! | IP Address | probes for the address with ARP, then takes it | releases it |
-//! | Network Name | registers the name through the NetBT of its addresses | releases it |
+//! | Network Name | registers the name through the NetBT of its addresses, and in DNS | releases it |
 //! | Generic Service, Generic Application | starts a service or program on the host | stops or kills it |
 //! | WINS, DHCP | starts the server, with its database on a shared disk and an address of the group | stops or kills it |
 //! | File Share | checks for its folder's disk (event 1068), then a short delay | a short delay |
@@ -14,6 +14,7 @@
 //! change, so an idle DLL costs nothing to simulate.
 
 mod address;
+mod host_record;
 mod name;
 mod program;
 
@@ -380,6 +381,7 @@ impl ClusterHost {
         match self.dll(resource).filter(|dll| dll.call == call).map(|dll| &dll.code) {
             None => {}
             Some(DllBehavior::Address(_)) if online => self.take_address(resource, cx),
+            Some(DllBehavior::Name) if online => self.finish_name_online(resource, cx),
             Some(_) if online => self.finish_online(resource),
             Some(_) => self.finish_offline(resource, cx),
         }

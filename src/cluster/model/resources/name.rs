@@ -1,10 +1,11 @@
 //! The Network Name resource. It registers its name through the NetBT of the addresses it depends
 //! on, using the name servers of the current node (Q195462). A rejected registration fails the
-//! resource (Q217199).
+//! resource (Q217199). In a failover cluster, the name also works without NetBIOS.
 
 use super::{DllPhase, ResourceFailure, Topic, codes};
 use crate::model::service::ClusterHost;
 use crate::{FailureCause, ResourceId, ResourceKind};
+use winstorm_base::SimDuration;
 use winstorm_sim::HostContext;
 use winstorm_wire::name_notices::{VirtualNameRequest, VirtualNameStatus};
 use winstorm_wire::{NetbiosName, Suffix};
@@ -17,12 +18,15 @@ const DUPLICATE_NAME: ResourceFailure =
     ResourceFailure::with(codes::DUPLICATE_NAME, FailureCause::NameNotRegistered);
 /// The suffixes that a virtual server registers: workstation and server.
 const SUFFIXES: [Suffix; 2] = [Suffix::WORKSTATION, Suffix::SERVER];
+/// The time that a name without NetBIOS takes to come online. Published logs show 3 to 4 s for an
+/// address and a name together.
+const ONLINE_DELAY: SimDuration = SimDuration::from_millis(1500);
 
 impl ClusterHost {
     /// Returns the NetBIOS names of a Network Name resource.
     pub(in crate::model) fn names_of(&self, resource: ResourceId) -> Vec<NetbiosName> {
         match self.dll(resource).map(|dll| &dll.config.kind) {
-            Some(ResourceKind::NetworkName { name }) => SUFFIXES
+            Some(ResourceKind::NetworkName { name, .. }) => SUFFIXES
                 .into_iter()
                 .filter_map(|suffix| NetbiosName::new_in(name, suffix, self.spec.code_page).ok())
                 .collect(),
@@ -39,8 +43,52 @@ impl ClusterHost {
     }
 
     pub(super) fn name_online(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
-        if !self.request_names(resource, true, cx) {
+        // This keeps the NetBIOS registration from causing a DNS update with the node's settings.
+        self.update_host_record(resource, cx);
+        if self.request_names(resource, true, cx) {
+            return;
+        }
+        if self.spec.config.is_failover_cluster() {
+            self.done_after(resource, ONLINE_DELAY, cx);
+        } else {
             self.failed(resource, NO_ADDRESS, cx);
+        }
+    }
+
+    pub(super) fn finish_name_online(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        if self.phase(resource) == DllPhase::Starting {
+            self.finish_online(resource);
+            self.update_host_record(resource, cx);
+        }
+    }
+
+    /// Updates the registrations of the names that keep running while `address`, one of their
+    /// alternatives, comes or goes.
+    pub(super) fn names_follow_address(&mut self, address: ResourceId, cx: &mut HostContext<'_>) {
+        if !self
+            .service()
+            .is_some_and(|service| service.is_replaceable(address, |other| self.has_address(other)))
+        {
+            return;
+        }
+        let group = self.dlls[usize::from(address.0)].config.group;
+        for resource in Vec::from_iter(self.running_with(Topic::Group(group))) {
+            let names = self.names_of(resource);
+            if names.is_empty() || !self.dependency_closure(resource).contains(&address) {
+                continue;
+            }
+            if self.phase(resource) != DllPhase::Stopping
+                && self.addresses_below(resource).contains(&address)
+            {
+                for name in names {
+                    cx.notify(VirtualNameRequest { number: address.0, name, wanted: true });
+                }
+            }
+            self.update_host_record(resource, cx);
+            if !self.has_address(address) {
+                // The name may have been waiting only for that address.
+                self.check_name(resource, cx);
+            }
         }
     }
 
@@ -53,6 +101,7 @@ impl ClusterHost {
     /// still holds an address to send it from.
     pub(super) fn drop_name(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         self.request_names(resource, false, cx);
+        self.update_host_record(resource, cx);
     }
 
     /// Asks the addresses that a Network Name resource depends on to register its names, or to
@@ -105,7 +154,7 @@ impl ClusterHost {
         match self.phase(resource) {
             DllPhase::Starting if conflict => self.failed(resource, DUPLICATE_NAME, cx),
             DllPhase::Starting if registered == names.len() * addresses.len() => {
-                self.finish_online(resource);
+                self.finish_name_online(resource, cx);
             }
             DllPhase::Running if conflict => self.report_health(resource, false),
             DllPhase::Stopping if states.is_empty() => self.finish_offline(resource, cx),

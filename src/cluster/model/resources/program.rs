@@ -111,6 +111,8 @@ impl ClusterHost {
         }
         Ok(Some(ServicePlacement {
             interface: address.interface,
+            // Nothing is known about a server cluster whose WINS address has NetBIOS disabled.
+            receives_netbios: address.has_names || !self.spec.config.is_failover_cluster(),
             lease,
             file: format!("{file}{named}"),
         }))

@@ -72,7 +72,7 @@ fn config(nodes: u8) -> ClusterConfig {
     };
 
     let resource = ResourceConfig::new;
-    let name = |name: &str| ResourceKind::NetworkName { name: name.into() };
+    let name = |name: &str| ResourceKind::NetworkName { name: name.into(), dns: None };
     let service = ResourceKind::GenericService { service: "App".into(), use_network_name: true };
     let mut app = resource("App", service, APP_GROUP, vec![APP_DISK, APP_NAME]);
     app.checkpoints = vec![KEY.into()];
@@ -167,7 +167,7 @@ pub(crate) fn large(groups: u16) -> ClusterConfig {
         });
         let first = config.resources.len() as u16;
 
-        let name = ResourceKind::NetworkName { name: format!("VIRTUAL-{g}") };
+        let name = ResourceKind::NetworkName { name: format!("VIRTUAL-{g}"), dns: None };
         let share = ResourceKind::FileShare { share: "data".into(), path: r"C:\data".into() };
         let program = ResourceKind::GenericApplication {
             command_line: format!("app-{g}.exe"),

@@ -12,6 +12,7 @@ mod clustered_wins;
 mod history;
 mod key_history;
 mod packet_fields;
+mod placement;
 mod soundness;
 mod stores;
 mod topology;

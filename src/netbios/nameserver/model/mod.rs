@@ -365,6 +365,9 @@ impl NetbiosNameService {
             }
         };
 
+        if part.place.as_ref().is_some_and(|place| !place.receives_netbios) {
+            return None;
+        }
         part.note_asked_adapter(from, to, first_address);
         let waiting = cx.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
         let mut work = None;

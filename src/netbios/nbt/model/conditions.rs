@@ -197,8 +197,11 @@ fn hosts_resolve(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditi
     let name = target?.name;
     let address = match (written, builder.plan.virtual_server_named(&name)) {
         (Some((address, _)), _) => Some(address),
-        // A virtual server keeps its address, whichever node owns it.
-        (None, Some(server)) => Some(builder.plan.virtual_servers()[server.index()].address),
+        (None, Some(server)) => {
+            // Without alternatives, a virtual server keeps its address, whichever node owns it.
+            let server = &builder.plan.virtual_servers()[server.index()];
+            server.alternatives.is_empty().then_some(server.address)
+        }
         (None, None) => None,
     };
     let right = match address {

@@ -28,9 +28,8 @@ use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, hash_bytes};
-use winstorm_scenario::host_at;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::{Boot, Plan};
+use winstorm_scenario::{Boot, Plan, host_at};
 use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -214,6 +213,19 @@ impl NameGroundTruth {
             (None, Some(server)) => {
                 let server = &self.plan.virtual_servers()[server.index()];
                 let state = (server.state_now)(server.id, world);
+                if state.is_online && used.is_some_and(|used| server.alternatives.contains(&used)) {
+                    // A name may register its offline addresses too, and the client then tries them all.
+                    let is_live = |&found: &Ipv4Addr| {
+                        state
+                            .address
+                            .is_some_and(|own| is_sibling_virtual_address(found, own, world))
+                    };
+                    return if asked.found.iter().any(is_live) {
+                        LookupResult::Right
+                    } else {
+                        LookupResult::Stale
+                    };
+                }
                 (state.is_online, state.address.or(Some(server.address)))
             }
             (None, None) => unreachable!("the name belongs to one host or virtual server"),
