@@ -50,6 +50,7 @@ pub mod model;
 mod node;
 mod profile;
 mod quorum;
+mod resource_type;
 mod votes;
 
 pub mod wire;
@@ -78,6 +79,7 @@ pub use profile::ClusterProfile;
 pub(crate) use profile::{
     BadLogPolicy, ClusterInjectedBugs, ClusterVersion, OddVoteLoser, PruningRule, SurvivalRule,
 };
+pub(crate) use resource_type::ResourceType;
 pub use votes::VoteRule;
 
 #[cfg(test)]

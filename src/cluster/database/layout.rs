@@ -3,44 +3,13 @@
 use super::guid::{GuidKind, guid};
 use crate::{
     ClusterConfig, DbChange, DbData, Failback, GroupConfig, GroupId, NetworkConfig, NetworkId,
-    NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind, WitnessKind,
+    NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind, ResourceType,
 };
 use winstorm_base::SimDuration;
 
 /// The value that means "none" or "unlimited" in the database.
 pub(super) const NONE: u32 = u32::MAX;
 const HOUR_MS: u64 = 3_600_000;
-
-/// The names of all resource types in the database.
-const TYPES: [&str; 9] = [
-    "Physical Disk",
-    "IP Address",
-    "Network Name",
-    "Generic Service",
-    "Generic Application",
-    "File Share",
-    "Time Service",
-    "WINS Service",
-    "DHCP Service",
-];
-
-/// Returns the database name of a resource type.
-pub(super) fn type_name(kind: &ResourceKind) -> &'static str {
-    TYPES[match kind {
-        ResourceKind::PhysicalDisk { .. } => 0,
-        ResourceKind::IpAddress { .. } => 1,
-        ResourceKind::NetworkName { .. } => 2,
-        ResourceKind::GenericService { .. } => 3,
-        ResourceKind::GenericApplication { .. } => 4,
-        ResourceKind::FileShare { .. } => 5,
-        ResourceKind::TimeService => 6,
-        ResourceKind::Wins { .. } => 7,
-        ResourceKind::Dhcp { .. } => 8,
-        ResourceKind::Witness(WitnessKind::Disk(_)) => return "Disk Witness",
-        ResourceKind::Witness(WitnessKind::FileShare) => return "File Share Witness",
-        ResourceKind::Witness(WitnessKind::Cloud) => return "Cloud Witness",
-    }]
-}
 
 /// Returns the change that sets the value `name` of `key`.
 pub(crate) fn set_value(key: &str, name: &str, data: DbData) -> DbChange {
@@ -115,7 +84,8 @@ pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
     for number in 0..config.networks.len() {
         changes.extend(network_keys(config, &instance, NetworkId(number as u8)));
     }
-    for name in TYPES {
+    for resource_type in ResourceType::ALL.iter().filter(|known| known.info().has_dll_entry) {
+        let name = resource_type.info().database_name;
         let mut key = KeyWriter::new(format!("ResourceTypes\\{name}"));
         key.text("DllName", "clusres.dll");
         key.millis("LooksAlivePollInterval", config.profile.looks_alive);
@@ -198,7 +168,7 @@ pub(super) fn resource_keys(
     let path = format!("Resources\\{}", guid(instance, GuidKind::Resource, id.0));
     let mut key = KeyWriter::new(path.clone());
     key.text("Name", &resource.name);
-    key.text("Type", type_name(&resource.kind));
+    key.text("Type", resource.kind.type_info().database_name);
     if !resource.depends_on.is_empty() {
         let guids = resource.depends_on.iter().map(|on| guid(instance, GuidKind::Resource, on.0));
         key.texts("Dependencies", guids.collect());
@@ -298,7 +268,7 @@ fn quorum_key(config: &ClusterConfig, instance: &str) -> Vec<DbChange> {
     key.number("MaxQuorumLogSize", config.profile.quorum_log_max);
     match config.quorum {
         QuorumKind::Disk(resource) => {
-            key.text("Type", "Physical Disk");
+            key.text("Type", ResourceType::PhysicalDisk.info().database_name);
             key.text("Resource", &guid(instance, GuidKind::Resource, resource.0));
             if let Some(disk) = config.quorum_disk().and_then(|id| config.disks.get(id.0 as usize))
             {

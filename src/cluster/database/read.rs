@@ -11,7 +11,7 @@ use crate::votes::Votes;
 use crate::{
     ClusterConfig, Database, DbChange, DiskId, Failback, GroupConfig, GroupId, HostRecord,
     NetworkId, NodeId, NodeSet, RegistryCheckpoint, ResourceConfig, ResourceId, ResourceKind,
-    RestartAction, StartSwitches,
+    ResourceType, RestartAction, StartSwitches,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, sort_by_key};
@@ -155,7 +155,7 @@ impl Database {
 
     /// Returns the DLL file name recorded for a resource type.
     pub(crate) fn dll_of_type(&self, kind: &ResourceKind) -> Option<&str> {
-        let key = self.key("ResourceTypes")?.key(super::layout::type_name(kind))?;
+        let key = self.key("ResourceTypes")?.key(kind.type_info().database_name)?;
         text(key, "DllName")
     }
 
@@ -255,13 +255,13 @@ impl Database {
         let parameters = key.key("Parameters").unwrap_or(&empty);
         let string = |name| text(parameters, name).unwrap_or_default().to_string();
         let flag = |name| number(parameters, name).is_some_and(|flag| flag != 0);
-        Some(match text(key, "Type")?.to_ascii_lowercase().as_str() {
-            "physical disk" => ResourceKind::PhysicalDisk {
+        Some(match ResourceType::from_database_name(text(key, "Type")?)? {
+            ResourceType::PhysicalDisk => ResourceKind::PhysicalDisk {
                 disk: disk(parameters, config),
                 skip_chkdsk: flag("SkipChkdsk"),
                 conditional_mount: flag("ConditionalMount"),
             },
-            "ip address" => {
+            ResourceType::IpAddress => {
                 let network = text(parameters, "Network");
                 let network = network.and_then(|name| guid::network(self.instance(), name));
                 ResourceKind::IpAddress {
@@ -271,37 +271,37 @@ impl Database {
                     netbios: number(parameters, "EnableNetBIOS") != Some(0),
                 }
             }
-            "network name" => ResourceKind::NetworkName {
+            ResourceType::NetworkName => ResourceKind::NetworkName {
                 name: string("Name"),
                 dns: config.is_failover_cluster().then(|| HostRecord {
                     registers_all: flag("RegisterAllProvidersIP"),
                     ttl: number(parameters, "HostRecordTTL").unwrap_or(HostRecord::DEFAULT.ttl),
                 }),
             },
-            "generic service" => ResourceKind::GenericService {
+            ResourceType::GenericService => ResourceKind::GenericService {
                 service: string("ServiceName"),
                 use_network_name: flag("UseNetworkName"),
             },
-            "generic application" => ResourceKind::GenericApplication {
+            ResourceType::GenericApplication => ResourceKind::GenericApplication {
                 command_line: string("CommandLine"),
                 use_network_name: flag("UseNetworkName"),
             },
-            "file share" => {
+            ResourceType::FileShare => {
                 ResourceKind::FileShare { share: string("ShareName"), path: string("Path") }
             }
-            "disk witness" | "file share witness" | "cloud witness" => {
-                ResourceKind::Witness(config.witness_kind()?)
-            }
-            "time service" => ResourceKind::TimeService,
-            "wins service" => ResourceKind::Wins {
+            ResourceType::DiskWitness
+            | ResourceType::FileShareWitness
+            | ResourceType::CloudWitness => ResourceKind::Witness(config.witness_kind()?),
+            ResourceType::TimeService => ResourceKind::TimeService,
+            ResourceType::Wins => ResourceKind::Wins {
                 database_path: string("DatabasePath"),
                 backup_path: string("BackupPath"),
             },
-            "dhcp service" => ResourceKind::Dhcp {
+            ResourceType::Dhcp => ResourceKind::Dhcp {
                 database_path: string("DatabasePath"),
                 backup_path: string("BackupPath"),
             },
-            _ => return None,
+            ResourceType::Dns => return None,
         })
     }
 }

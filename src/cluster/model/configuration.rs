@@ -10,11 +10,11 @@ use super::current::service;
 use super::explain::{describe_group, describe_resource};
 use super::grammar::SelectorKeys;
 use super::lowering::refs::{cluster_named, group_named, resource_named};
-use super::lowering::resources::ResourceType;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::steps::{Recipient, RecipientKeys, request};
 use crate::{
     ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
+    ResourceType,
 };
 use winstorm_base::keyword_of;
 use winstorm_language::diagnose::Diagnostic;
@@ -347,7 +347,7 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
     let depends_on = dependencies(builder, cluster, group, keys.depends_on.value);
     let resource_type = keys.r#type?;
     let type_name = keyword_of(resource_type);
-    for key in resource_type.required() {
+    for key in resource_type.info().required {
         if table.get(key).is_none() {
             builder.report_error(span, format!("a {type_name} resource requires the key `{key}`"));
         }

@@ -163,6 +163,7 @@ fn resource_line(
 }
 
 fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
+    let type_name = kind.type_info().display_name;
     let virtual_name =
         |on: bool| if on { ", uses the network name as its computer name" } else { "" };
     match kind {
@@ -170,36 +171,32 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
             let disk = &config.disks[usize::from(disk.0)];
             let skip = if *skip_chkdsk { ", skips chkdsk" } else { "" };
             let only = if *conditional_mount { ", mounted only when clean" } else { "" };
-            format!("Physical Disk {} ({}:){skip}{only}", disk.name, disk.letter)
+            format!("{type_name} {} ({}:){skip}{only}", disk.name, disk.letter)
         }
         ResourceKind::IpAddress { address, network, netbios } => {
             let network = &config.networks[usize::from(network.0)].name;
             let netbios = if *netbios { "" } else { ", without NetBIOS" };
-            format!("IP Address {address} on {network}{netbios}")
+            format!("{type_name} {address} on {network}{netbios}")
         }
-        ResourceKind::NetworkName { name, dns: None } => format!("Network Name {name}"),
+        ResourceKind::NetworkName { name, dns: None } => format!("{type_name} {name}"),
         ResourceKind::NetworkName { name, dns: Some(dns) } => {
             let which = if dns.registers_all { "all" } else { "online" };
-            format!("Network Name {name}, {which} addresses in DNS with a TTL of {} s", dns.ttl)
+            format!("{type_name} {name}, {which} addresses in DNS with a TTL of {} s", dns.ttl)
         }
         ResourceKind::GenericService { service, use_network_name } => {
-            format!("Generic Service {service}{}", virtual_name(*use_network_name))
+            format!("{type_name} {service}{}", virtual_name(*use_network_name))
         }
         ResourceKind::GenericApplication { command_line, use_network_name } => {
-            format!("Generic Application {command_line}{}", virtual_name(*use_network_name))
+            format!("{type_name} {command_line}{}", virtual_name(*use_network_name))
         }
-        ResourceKind::FileShare { share, path } => format!("File Share {share} at {path}"),
+        ResourceKind::FileShare { share, path } => format!("{type_name} {share} at {path}"),
         ResourceKind::Witness(WitnessKind::Disk(disk)) => {
-            format!("Disk Witness on {}", config.disks[usize::from(disk.0)].name)
+            format!("{type_name} on {}", config.disks[usize::from(disk.0)].name)
         }
-        ResourceKind::Witness(WitnessKind::FileShare) => "File Share Witness".to_string(),
-        ResourceKind::Witness(WitnessKind::Cloud) => "Cloud Witness".to_string(),
-        ResourceKind::TimeService => "Time Service".to_string(),
-        ResourceKind::Wins { database_path, backup_path } => {
-            format!("WINS, database in {database_path}, backups in {backup_path}")
-        }
-        ResourceKind::Dhcp { database_path, backup_path } => {
-            format!("DHCP, database in {database_path}, backups in {backup_path}")
+        ResourceKind::Witness(_) | ResourceKind::TimeService => type_name.to_string(),
+        ResourceKind::Wins { database_path, backup_path }
+        | ResourceKind::Dhcp { database_path, backup_path } => {
+            format!("{type_name}, database in {database_path}, backups in {backup_path}")
         }
     }
 }

@@ -1,8 +1,7 @@
 //! The scenario keys for clusters: nodes, networks, disks, groups, resources and version-specific
 //! behaviour.
 
-use super::lowering::resources::ResourceType;
-use crate::{ClusterProfile, NetworkRole, RestartAction};
+use crate::{ClusterProfile, NetworkRole, ResourceType, RestartAction};
 use std::net::Ipv4Addr;
 use winstorm_base::{DurationRange, SimDuration};
 use winstorm_language::document::{Item, Table};
@@ -292,6 +291,17 @@ pub(super) struct SelectorKeys<'a> {
 mod tests {
     use super::*;
     use crate::GroupConfig;
+    use winstorm_base::SortedSet;
+
+    #[test]
+    fn the_table_of_resource_types_has_exactly_the_property_keys() {
+        let mut listed = SortedSet::new();
+        for resource_type in ResourceType::ALL {
+            let info = resource_type.info();
+            listed.extend(info.required.iter().chain(info.optional).copied());
+        }
+        assert_eq!(listed, SortedSet::from_iter(PropertyKeys::KEYS.iter().map(|key| key.name)));
+    }
 
     #[test]
     fn groups_have_the_defaults_of_cluster_administrator() {

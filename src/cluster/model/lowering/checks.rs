@@ -9,7 +9,8 @@ use super::draft::Draft;
 use crate::model::explain::describe_profile;
 use crate::model::grammar::{PropertyKeys, ResourceKeys};
 use crate::{
-    ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind, WitnessKind,
+    ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind, ResourceType,
+    WitnessKind,
 };
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
@@ -233,14 +234,12 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
         }
         // WINS needs a direct dependency on an address, and no name.
         ResourceKind::Wins { .. } => {
-            let server =
-                DatabaseServer { service: "WINS", lacks_address: !has_address, lacks_name: false };
+            let server = DatabaseServer { lacks_address: !has_address, lacks_name: false };
             check_database(builder, draft, id, server);
         }
         // DHCP needs both, but the dependencies may be indirect.
         ResourceKind::Dhcp { .. } => {
             let server = DatabaseServer {
-                service: "DHCP",
                 lacks_address: draft.plan.address_below(id).is_none(),
                 lacks_name: draft.plan.name_below(id).is_none(),
             };
@@ -252,8 +251,6 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
 
 /// A WINS or DHCP resource, and which of the dependencies that its type requires are missing.
 struct DatabaseServer {
-    /// The name of the service in messages.
-    service: &'static str,
     lacks_address: bool,
     lacks_name: bool,
 }
@@ -266,7 +263,8 @@ fn check_database(
     id: ResourceId,
     server: DatabaseServer,
 ) {
-    let DatabaseServer { service, lacks_address, lacks_name } = server;
+    let DatabaseServer { lacks_address, lacks_name } = server;
+    let service = draft.plan.kind(id).type_info().display_name;
     let name = draft.full_name(id);
     if !draft.plan.alternative_addresses(id).is_empty() {
         let message =
@@ -276,11 +274,12 @@ fn check_database(
     }
     let letters = disk_letters(draft, id);
     let missing = [
-        letters.is_empty().then_some("Physical Disk"),
-        lacks_address.then_some("IP Address"),
-        lacks_name.then_some("Network Name"),
+        letters.is_empty().then_some(ResourceType::PhysicalDisk),
+        lacks_address.then_some(ResourceType::IpAddress),
+        lacks_name.then_some(ResourceType::NetworkName),
     ];
-    for kind in missing.into_iter().flatten() {
+    for resource_type in missing.into_iter().flatten() {
+        let kind = resource_type.info().display_name;
         let message =
             format!("the {service} resource `{name}` does not depend on any {kind} resource");
         let hint = "add such a resource from the same group to `depends_on`";

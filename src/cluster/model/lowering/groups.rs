@@ -2,10 +2,9 @@
 //! program creates.
 
 use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME, Draft, DraftGroup, DraftResource};
-use super::resources::ResourceType;
 use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::lowering::node_list;
-use crate::{Failback, GroupConfig, GroupId, ResourceId};
+use crate::{Failback, GroupConfig, GroupId, ResourceId, ResourceType};
 use winstorm_base::{SimDuration, SortedMap};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::Entry;

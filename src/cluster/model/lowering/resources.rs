@@ -14,81 +14,17 @@ use crate::model::grammar::{PropertyKeys, ResourceKeys};
 use crate::model::lowering::node_list;
 use crate::{
     ClusterProfile, ClusterVersion, DiskId, HostRecord, NetworkId, NetworkRole, NodeId,
-    ResourceConfig, ResourceId, ResourceKind,
+    ResourceConfig, ResourceId, ResourceKind, ResourceType,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{EnumNames, SimDuration, keyword_of};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::{Entry, Item, Span, Table};
-use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Value};
 use winstorm_netbios::wins::model::plan::{WinsPlan, default_wins_plan};
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
 use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase};
-
-/// The type of a resource. `Dns` exists only so that it can be rejected with an explanation.
-#[derive(Copy, Clone, PartialEq)]
-pub(crate) enum ResourceType {
-    PhysicalDisk,
-    IpAddress,
-    NetworkName,
-    GenericService,
-    GenericApplication,
-    FileShare,
-    TimeService,
-    Wins,
-    Dhcp,
-    Dns,
-}
-
-keyword_enum! { ResourceType {
-    "physical-disk" => PhysicalDisk,
-    "ip-address" => IpAddress,
-    "network-name" => NetworkName,
-    "generic-service" => GenericService,
-    "generic-application" => GenericApplication,
-    "file-share" => FileShare,
-    "time-service" => TimeService,
-    "wins" => Wins,
-    "dhcp" => Dhcp,
-    "dns" => Dns,
-} }
-
-impl ResourceType {
-    /// Returns the names of the properties that a resource of this type must have.
-    pub(crate) fn required(self) -> &'static [&'static str] {
-        match self {
-            Self::IpAddress => &[PropertyKeys::ADDRESS],
-            Self::NetworkName => &[PropertyKeys::NAME],
-            Self::GenericService => &[PropertyKeys::SERVICE],
-            Self::GenericApplication => &[PropertyKeys::COMMAND],
-            Self::FileShare => &[PropertyKeys::SHARE, PropertyKeys::PATH],
-            Self::Wins | Self::Dhcp => &[PropertyKeys::DATABASE_PATH],
-            Self::PhysicalDisk | Self::TimeService | Self::Dns => &[],
-        }
-    }
-
-    fn optional(self) -> &'static [&'static str] {
-        match self {
-            Self::PhysicalDisk => {
-                &[PropertyKeys::DISK, PropertyKeys::SKIP_CHKDSK, PropertyKeys::CONDITIONAL_MOUNT]
-            }
-            Self::IpAddress => &[PropertyKeys::NETWORK, PropertyKeys::ENABLE_NETBIOS],
-            Self::GenericService | Self::GenericApplication => &[PropertyKeys::USE_NETWORK_NAME],
-            Self::Wins => &[PropertyKeys::BACKUP_PATH, PropertyKeys::SERVER],
-            Self::Dhcp => &[PropertyKeys::BACKUP_PATH],
-            Self::NetworkName => {
-                &[PropertyKeys::REGISTER_ALL_PROVIDERS_IP, PropertyKeys::HOST_RECORD_TTL]
-            }
-            Self::FileShare | Self::TimeService | Self::Dns => &[],
-        }
-    }
-
-    fn accepts(self, key: &str) -> bool {
-        self.required().contains(&key) || self.optional().contains(&key)
-    }
-}
 
 /// Lowers every resource of `draft`. The networks, the disks and the names of all groups and
 /// resources must have been read, because resources refer to them.
@@ -151,7 +87,7 @@ fn resource_kind(
     };
     let resource_type = keys.r#type.value?;
     let profile = &draft.plan.config.profile;
-    if !is_supported(resource_type, profile) {
+    if !(resource_type.info().exists_in)(profile) {
         report_unsupported_type(builder, profile, resource_type, keys.r#type.span());
         return None;
     }
@@ -195,29 +131,22 @@ fn resource_kind(
         }
         ResourceType::Dhcp => ResourceKind::Dhcp { database_path, backup_path },
         ResourceType::Dns => unreachable!("no version supports DNS resources"),
+        ResourceType::DiskWitness | ResourceType::FileShareWitness | ResourceType::CloudWitness => {
+            unreachable!("a witness has no keyword")
+        }
     })
 }
 
-/// Returns `true` if a cluster with this profile can have resources of `resource_type`.
-fn is_supported(resource_type: ResourceType, profile: &ClusterProfile) -> bool {
-    match resource_type {
-        ResourceType::Dns => false,
-        ResourceType::Wins | ResourceType::Dhcp => profile.clusters_wins_and_dhcp,
-        ResourceType::TimeService => profile.version == ClusterVersion::Nt40,
-        _ => true,
-    }
-}
-
-/// Reports why a type that [`is_supported`] rejects was not available.
+/// Reports why a cluster with this profile cannot have resources of `resource_type`.
 fn report_unsupported_type(
     builder: &mut PlanBuilder<'_>,
     profile: &ClusterProfile,
     resource_type: ResourceType,
     span: Span,
 ) {
-    let service = keyword_of(resource_type).to_uppercase();
+    let service = resource_type.info().display_name;
     if resource_type == ResourceType::TimeService {
-        let message = format!("a {} cluster has no Time Service", describe_profile(profile));
+        let message = format!("a {} cluster has no {service}", describe_profile(profile));
         let hint = "Windows synchronizes the clocks of the nodes without this resource";
         builder.out.refuse(span, message, hint);
     } else if profile.version == ClusterVersion::Nt40 {
@@ -278,7 +207,7 @@ fn check_resource_properties(
         }
     }
     let mut is_complete = true;
-    for key in resource_type.required() {
+    for key in resource_type.info().required {
         if table.get(key).is_some() {
             continue;
         }

@@ -1,10 +1,9 @@
 //! Clustered WINS servers: their configuration, and how a scenario refers to them.
 
 use super::refs::group_key;
-use super::resources::ResourceType;
-use crate::ResourceKind;
 use crate::model::grammar::{ClusterKeys, ClusterScenarioKeys, ResourceKeys};
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
+use crate::{ResourceKind, ResourceType};
 use winstorm_language::Keys;
 use winstorm_netbios::wins::model::plan::{ClusteredWins, WINS_SERVICE, WinsPlanExt};
 use winstorm_netbios::wins::model::server_config::read_wins_server;
