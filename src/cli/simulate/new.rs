@@ -25,7 +25,7 @@ struct Template {
     vary: Option<&'static str>,
 }
 
-const TEMPLATES: [Template; 8] = [
+const TEMPLATES: [Template; 9] = [
     Template {
         name: "failover",
         description: "How long do clients wait when the primary WINS server loses power?",
@@ -52,8 +52,14 @@ const TEMPLATES: [Template; 8] = [
     },
     Template {
         name: "cluster",
-        description: "A two-node cluster with a data disk, an address and a name; one node loses power.",
+        description: "A two-node Server 2022 cluster with a file share witness; one node loses power.",
         text: include_str!("../templates/cluster.toml"),
+        vary: None,
+    },
+    Template {
+        name: "cluster-2000",
+        description: "A two-node Windows 2000 cluster with a quorum disk; one node loses power.",
+        text: include_str!("../templates/cluster-2000.toml"),
         vary: None,
     },
     Template {
@@ -166,7 +172,7 @@ fn next_steps(file: &Path, vary: Option<&str>) -> String {
 fn list_templates() -> String {
     let lines = TEMPLATES
         .iter()
-        .map(|Template { name, description, .. }| format!("  {name:13}{description}\n"));
+        .map(|Template { name, description, .. }| format!("  {name:14}{description}\n"));
     format!("Templates:\n{}", String::from_iter(lines))
 }
 

@@ -13,7 +13,7 @@ use winstorm_test_support::sized;
 const SCHEMA: &str = "winstorm.schema.json";
 
 /// Each template, with sets of overrides that between them make all of its expectations fail.
-const TEMPLATES: [(&str, &[&[&str]]); 8] = [
+const TEMPLATES: [(&str, &[&[&str]]); 9] = [
     (
         "failover",
         &[
@@ -29,6 +29,13 @@ const TEMPLATES: [(&str, &[&[&str]]); 8] = [
     ),
     (
         "cluster",
+        &[
+            &["fault.outage.power_cut=both-nodes", "expect.3.within=1s"],
+            &["cluster.mars.checkpoint_save_delay=1min"],
+        ],
+    ),
+    (
+        "cluster-2000",
         &[
             &["fault.outage.power_cut=both-nodes", "expect.3.within=1s"],
             &["cluster.mars.checkpoint_save_delay=1min"],

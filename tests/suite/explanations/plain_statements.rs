@@ -5,7 +5,7 @@ use crate::support::assert_contains;
 use crate::support::files::{arg, files_in, read_file, temp_dir};
 use crate::support::program::expect_code;
 
-const CLUSTER: &str = include_str!("../../../src/cli/templates/cluster.toml");
+const CLUSTER: &str = include_str!("../../../src/cli/templates/cluster-2000.toml");
 const CHECKPOINTS: &str = r"checkpoints = ['Software\Inventory']";
 
 const TWO_SUBNETS: &str = r#"

@@ -166,7 +166,7 @@ fn a_variant_that_replaces_the_steps_keeps_a_manual_one() {
 #[test]
 fn a_group_that_stays_offline_exceeds_the_limit_on_its_downtime() {
     let (page, cluster) =
-        (Page::new(None), source(include_str!("../../../src/cli/templates/cluster.toml")));
+        (Page::new(None), source(include_str!("../../../src/cli/templates/cluster-2000.toml")));
     let off = page.append(
         &cluster,
         &json!({ "kind": "step", "keys": "offline_group = 'files'", "at": 21 * MINUTE }),
