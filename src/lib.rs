@@ -104,8 +104,8 @@ pub mod plugin {
         Step, Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
     };
     pub use winstorm_scenario::{
-        Assumption, EntryDescription, ExportedFile, NameServer, PacketFormat, ServiceDescription,
-        ServiceRole,
+        Assumption, EntryDescription, ExportedFile, NameServer, PacketFormat, ParameterAlternative,
+        ServiceDescription, ServiceRole,
     };
     pub use winstorm_wire::NameError;
 }

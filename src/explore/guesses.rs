@@ -3,6 +3,12 @@
 //!
 //! Each alternative takes one run. One more run combines the first alternatives of all guesses, to
 //! find lookups that fail only if several guesses are wrong. Other combinations are not tried.
+//!
+//! The guesses that a plugin makes are in [`parameters`].
+
+mod parameters;
+
+pub use parameters::weigh_parameters;
 
 use crate::results::impact::NAMED_MAX;
 use crate::run::RunOptions;

@@ -36,7 +36,7 @@ pub use execution::early_end::EarlyEnd;
 pub use execution::stall::Stall;
 pub use execution::world_builder::RunError;
 pub use fingerprint::{FaultPhase, Fingerprint};
-pub use guesses::{weigh_guesses, weigh_guesses_with};
+pub use guesses::{weigh_guesses, weigh_guesses_with, weigh_parameters};
 pub use pool::{catch_panic, in_order, on_threads, threads};
 pub use recording::formatting::{describe_packet, packet_fields};
 pub use recording::name_history::NameHistory;

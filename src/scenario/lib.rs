@@ -110,7 +110,7 @@ pub use plan::types::{
     ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
 pub use plan::workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
-pub use plugin::assumption::Assumption;
+pub use plugin::assumption::{Assumption, ParameterAlternative};
 pub use plugin::keyword::{
     ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, PacketFormat,
     Plugin, Reporting, keyword, table_keyword,

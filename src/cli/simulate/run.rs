@@ -18,7 +18,7 @@ use winstorm_base::SimTime;
 use winstorm_explore::{
     Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, TrialError, TrialRunner,
     explain_impact, exports, first_difference, read_tracked_value, run, run_keeping_world,
-    weigh_guesses,
+    weigh_guesses, weigh_parameters,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Verdict};
@@ -197,6 +197,20 @@ pub(crate) fn execute(
             match explained.and_then(|()| weigh_guesses(&plan, &mut result, runner)) {
                 // The result is still printed, and says that its guesses were not weighed.
                 Err(TrialError::Stopped) => Ok(()),
+                outcome => outcome,
+            }
+        })?;
+    }
+    if !result.alternatives.is_empty() {
+        with_runner(signals, &plan, JobsOption::ONE, |runner| {
+            *world = None;
+            match weigh_parameters(&plan, &mut result, runner) {
+                Err(TrialError::Stopped) => {
+                    result
+                        .warnings
+                        .push("interrupted before the guessed parameters were varied".into());
+                    Ok(())
+                }
                 outcome => outcome,
             }
         })?;

@@ -81,6 +81,8 @@ pub struct Readings {
     pub headlines: Vec<super::Headline>,
     /// See [`super::RunResult::metric_caveats`].
     pub metric_caveats: SortedMap<String, String>,
+    /// See [`super::RunResult::alternatives`].
+    pub alternatives: Vec<crate::ParameterAlternative>,
     /// Display labels for metrics. See [`super::RunResult::labels`].
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

@@ -63,6 +63,8 @@ pub struct RunResult {
     /// The caveat of each metric that depends on a guess, by metric name: `estimated` for a
     /// workload with that key, or the reason of an [`Assumption`](crate::Assumption).
     pub metric_caveats: SortedMap<String, String>,
+    /// The alternatives to the guessed parameters that the run has used, until they have been simulated.
+    pub alternatives: Vec<crate::ParameterAlternative>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

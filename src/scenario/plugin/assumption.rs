@@ -17,3 +17,19 @@ pub struct Assumption {
     /// hosts.
     pub conditions: &'static [&'static str],
 }
+
+/// Another plausible value of a parameter whose real value is unknown, and which a run has used.
+///
+/// The run is repeated with the alternative. Unlike an [`Assumption`], it marks only the results that
+/// then differ.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ParameterAlternative {
+    /// The key of the guessed parameter.
+    pub key: &'static str,
+    /// The override that selects the alternative, as `path=value`.
+    pub setting: String,
+    /// The alternative as a clause that can follow "if", such as `node-2 loses the odd vote`.
+    pub condition: String,
+    /// The names of the metrics to compare besides the verdicts. Each is a duration in seconds.
+    pub metrics: Vec<String>,
+}
