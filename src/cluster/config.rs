@@ -403,6 +403,12 @@ impl ClusterConfig {
         Some(voting)
     }
 
+    /// Returns the nodes whose `NodeWeight` is 0.
+    pub fn unweighted_nodes(&self) -> NodeSet {
+        let Some(voting) = self.voting() else { return NodeSet::EMPTY };
+        self.node_ids().collect::<NodeSet>().without(voting.weighted)
+    }
+
     /// Returns the witness resource of a failover cluster.
     pub(crate) fn witness_resource(&self) -> Option<ResourceId> {
         self.voting()?.witness

@@ -207,6 +207,10 @@ impl Membership {
         self.quarantine.count_exits(cx);
     }
 
+    pub(crate) fn quarantines(&self, node: NodeId, now: SimTime) -> bool {
+        self.quarantine.contains(node, now)
+    }
+
     fn is_settled(&self) -> bool {
         self.quorum.standing == Standing::HasQuorum && self.regroup.is_none()
     }

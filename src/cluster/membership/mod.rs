@@ -37,6 +37,7 @@ mod routes;
 mod tests;
 
 pub(crate) use discovery::{QuorumState, Standing};
+pub(crate) use routes::{HeartbeatTiming, RouteScope};
 
 use super::context::{Context, Notice};
 use crate::votes::Votes;

@@ -47,12 +47,36 @@ pub(crate) struct HeartbeatTiming {
     pub delay: SimDuration,
     /// The number of missed heartbeats after which the route is down.
     pub threshold: u32,
+    pub scope: RouteScope,
+}
+
+/// The pair of cluster properties that gives a route its timing.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum RouteScope {
+    SameSubnet,
+    CrossSubnet,
+    CrossSite,
 }
 
 impl HeartbeatTiming {
     /// Returns the timing of each route of a cluster, once for each of its ends.
     pub(crate) fn of_all_routes(config: &ClusterConfig) -> impl Iterator<Item = HeartbeatTiming> {
         config.node_ids().flat_map(|node| Routes::new(config, node).all).map(|route| route.timing)
+    }
+
+    /// Returns the timing of the route of `node` that is the last to go down, or `None` if it has no route.
+    pub(crate) fn slowest(config: &ClusterConfig, node: NodeId) -> Option<HeartbeatTiming> {
+        Routes::new(config, node)
+            .all
+            .iter()
+            .map(|route| route.timing)
+            .max_by_key(|timing| timing.timeout())
+    }
+
+    /// Returns the time from the silence of `node` to its removal, if two stages of the regroup time out.
+    pub(crate) fn removal_time(config: &ClusterConfig, node: NodeId) -> SimDuration {
+        let detection = Self::slowest(config, node).map_or(SimDuration::ZERO, Self::timeout);
+        detection + config.profile.regroup_stage_timeout * 2
     }
 
     /// Returns the shortest silence after which the route is down.
@@ -65,22 +89,29 @@ impl HeartbeatTiming {
         let between_sites = |profile: &ClusterProfile| HeartbeatTiming {
             delay: profile.cross_site_delay,
             threshold: profile.cross_site_threshold,
+            scope: RouteScope::CrossSite,
         };
         let is_tuned =
             || between_sites(profile) != between_sites(&ClusterProfile::of(profile.version));
         if !config.is_failover_cluster() {
-            HeartbeatTiming { delay: profile.heartbeat, threshold: profile.node_lost_after }
+            HeartbeatTiming {
+                delay: profile.heartbeat,
+                threshold: profile.node_lost_after,
+                scope: RouteScope::SameSubnet,
+            }
         } else if crosses_sites && (crosses_subnets || is_tuned()) {
             between_sites(profile)
         } else if crosses_subnets {
             HeartbeatTiming {
                 delay: profile.cross_subnet_delay,
                 threshold: profile.cross_subnet_threshold,
+                scope: RouteScope::CrossSubnet,
             }
         } else {
             HeartbeatTiming {
                 delay: profile.same_subnet_delay,
                 threshold: profile.same_subnet_threshold,
+                scope: RouteScope::SameSubnet,
             }
         }
     }

@@ -11,6 +11,7 @@ use crate::{
     ResourceKind, ResourceState,
 };
 use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
 use winstorm_scenario::observation::adapters::is_severed_on;
 use winstorm_scenario::observation::serving::is_unreachable;
 use winstorm_sim::disk::Disk;
@@ -47,6 +48,17 @@ pub(super) fn votes(site: &ClusterSite, world: &World) -> Votes {
         (tag.last_update_epoch, tag.sequence, database.sequence)
     });
     newest.unwrap_or_else(|| Database::initial(&spec.config)).votes(&spec.config, spec.switches)
+}
+
+/// Returns `true` if a member keeps `node` in quarantine at the time `now`.
+pub(super) fn is_quarantined(
+    node: NodeId,
+    now: SimTime,
+    site: &ClusterSite,
+    world: &World,
+) -> bool {
+    let mut services = site.spec().hosts.iter().filter_map(|&host| service(host, world));
+    services.any(|service| service.is_member() && service.quarantines(node, now))
 }
 
 /// Returns the copy of the database on the disk of `host`, unless it is missing or damaged.

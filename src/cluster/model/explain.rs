@@ -10,7 +10,7 @@ use crate::{
     GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
     RestartAction, StartSwitches, VoteRule, WitnessKind,
 };
-use winstorm_base::keyword_of;
+use winstorm_base::{SortedMap, keyword_of};
 use winstorm_netbios::wins::model::descriptions::server_lines;
 use winstorm_netbios::wins::model::plan::ClusteredWins;
 use winstorm_scenario::amounts::{drawn, plural, size, time};
@@ -23,6 +23,7 @@ pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells
         vec![format!("{}, network name {}", describe_profile(&config.profile), config.name)];
     let nodes: Vec<&str> = cluster.hosts.iter().map(|host| describer.host(*host)).collect();
     lines.push(format!("nodes {}", nodes.join(", ")));
+    lines.extend(sites_and_weights(describer, cluster));
     let networks: Vec<String> = config
         .networks
         .iter()
@@ -84,6 +85,29 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
         _ => format!("{}/{}", cluster.name, group.name),
     };
     vec![name, lines.join("\n")]
+}
+
+/// Returns a line for each site, and one for the nodes that may not vote.
+fn sites_and_weights(describer: &Describer<'_>, cluster: &ClusterPlan) -> Vec<String> {
+    let config = &cluster.config;
+    let mut sites: SortedMap<&str, Vec<NodeId>> = SortedMap::new();
+    for (id, node) in config.node_ids().zip(&config.nodes) {
+        if let Some(site) = &node.site {
+            sites.entry(site).or_default().push(id);
+        }
+    }
+    let mut lines = Vec::new();
+    for (site, nodes) in sites {
+        let is_preferred =
+            config.voting().is_some_and(|voting| voting.preferred.contains(nodes[0]));
+        let mark = if is_preferred { " (preferred)" } else { "" };
+        lines.push(format!("site {site}{mark}: {}", describe_nodes(describer, cluster, &nodes)));
+    }
+    let unweighted = Vec::from_iter(config.unweighted_nodes().iter());
+    if !unweighted.is_empty() {
+        lines.push(format!("node weight 0: {}", describe_nodes(describer, cluster, &unweighted)));
+    }
+    lines
 }
 
 fn role(role: NetworkRole) -> &'static str {
@@ -249,22 +273,38 @@ pub(super) fn describe_votes<'a>(
     let mut voters = Vec::from_iter(weights.nodes.iter().map(name));
     voters.extend(weights.witness.then_some("the witness"));
     let votes = format!("{} ({})", plural(voters.len(), "vote"), voters.join(", "));
-    let reason = match rule {
-        None | Some(VoteRule::Members) => return votes,
-        Some(VoteRule::Fixed) => "without dynamic quorum, nodes that are down keep theirs".into(),
-        Some(VoteRule::WitnessSpare) => {
-            "the witness has none while the number of nodes is odd".into()
-        }
-        Some(VoteRule::AtLeastThree) => "a cluster with a witness keeps at least three".into(),
-        Some(VoteRule::LowerPriority(node)) => {
+    match rule.and_then(|rule| describe_vote_rule(rule, name)) {
+        Some(reason) => format!("{votes}; {reason}"),
+        None => votes,
+    }
+}
+
+/// Returns a clause that explains a list of votes, unless every member simply has one.
+pub(super) fn describe_vote_rule<'a>(
+    rule: VoteRule,
+    name: &dyn Fn(NodeId) -> &'a str,
+) -> Option<String> {
+    Some(match rule {
+        VoteRule::Members => return None,
+        VoteRule::Fixed => "without dynamic quorum, nodes that are down keep theirs".into(),
+        VoteRule::WitnessSpare => "the witness has none while the number of nodes is odd".into(),
+        VoteRule::AtLeastThree => "a cluster with a witness keeps at least three".into(),
+        VoteRule::LowerPriority(node) => {
             format!("{} has none, as the node with lower quorum priority", name(node))
         }
-        Some(VoteRule::OutsidePreferredSite(node)) => {
+        VoteRule::OutsidePreferredSite(node) => {
             format!("{} has none, as a node outside the preferred site", name(node))
         }
-        Some(VoteRule::OddVote(node)) => format!("{} has none, to make the total odd", name(node)),
-    };
-    format!("{votes}; {reason}")
+        VoteRule::OddVote(node) => format!("{} has none, to make the total odd", name(node)),
+    })
+}
+
+pub(super) fn witness_noun(kind: WitnessKind) -> &'static str {
+    match kind {
+        WitnessKind::Disk(_) => "disk witness",
+        WitnessKind::FileShare => "file share witness",
+        WitnessKind::Cloud => "cloud witness",
+    }
 }
 
 /// Lists the start switches that are set, separated by commas.

@@ -151,6 +151,7 @@ pub(super) fn measure(
     measurement.totals(out);
     measurement.headlines(out);
     measurement.track_value(out);
+    measurement.alternatives(out);
 }
 
 /// One cluster at the end of a run.
@@ -183,6 +184,23 @@ impl Measurement<'_> {
             out.labels.insert(metric.name.clone(), label);
             out.under(Heading::FAILOVER).push(metric);
         }
+    }
+
+    /// Names the alternatives to the guesses that the run has used, to be judged by the groups' downtimes.
+    fn alternatives(&self, out: &mut Readings) {
+        let groups = &self.plan.config.groups;
+        let mut downtimes = Vec::new();
+        // Clients do not use the cluster's own group.
+        for group in
+            groups.iter().filter(|group| groups.len() == 1 || group.name != CLUSTER_GROUP_NAME)
+        {
+            downtimes.push(GROUP_DOWNTIME.named(&[self.name, &slug(&group.name)]));
+        }
+        out.alternatives.extend(self.observed.guesses.alternatives(
+            self.plan,
+            self.view.plan,
+            &downtimes,
+        ));
     }
 
     /// Proposes the longest downtime of a group, and the lost changes, for the top of a report.

@@ -11,6 +11,7 @@ use crate::{
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedSet, index_type};
+use winstorm_language::document::quoted_key;
 use winstorm_netbios::wins::model::plan::WinsPlan;
 use winstorm_scenario::{Assumption, DurationRange, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::HostId;
@@ -109,6 +110,11 @@ impl ClusterPlanExt for WorldPlan {
 }
 
 impl ClusterPlan {
+    /// Returns the path of one of the cluster's keys in the scenario.
+    pub(super) fn path_of(&self, key: &str) -> String {
+        format!("cluster.{}.{key}", quoted_key(&self.name))
+    }
+
     /// Returns the WINS resource, if any. A cluster has at most one.
     pub(crate) fn wins_resource(&self) -> Option<ResourceId> {
         let is_wins = |r: &ResourceConfig| matches!(r.kind, ResourceKind::Wins { .. });

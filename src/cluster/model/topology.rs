@@ -5,7 +5,7 @@ use super::faults::{AffectedDisk, PullsCables};
 use super::lowering::refs::group_key;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::steps::AddedKey;
-use crate::{Database, DiskId, GroupId, ResourceKind};
+use crate::{Database, DiskId, GroupId, ResourceKind, WitnessKind};
 use winstorm_base::{ActorId, SortedSet};
 use winstorm_language::document::quoted;
 use winstorm_registry::KeyPath;
@@ -25,6 +25,9 @@ pub(super) fn topology(plan: &Plan) -> Topology {
         let nodes = Vec::from_iter(cluster.hosts.iter().map(|host| ActorId(host.0)));
         let role = format!("node of cluster {}", cluster.name);
         topology.roles.extend(nodes.iter().map(|&node| (node, role.clone())));
+        if let Some(host) = cluster.witness {
+            topology.roles.push((ActorId(host.0), format!("witness of {}", cluster.name)));
+        }
         let disks =
             (0..cluster.config.disks.len() as u16).map(|index| disk(plan, id, DiskId(index)));
         let groups = (0..cluster.config.groups.len() as u16)
@@ -108,9 +111,11 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
         fault("Fill up", format!("full_disk = {{ disk = {name} }}")),
         fault("Slow down", format!("slow_disk = {{ disk = {name}, factor = {SLOW_FACTOR} }}")),
     ];
-    let resource = config.resources.iter().find(
-        |resource| matches!(resource.kind, ResourceKind::PhysicalDisk { disk, .. } if disk == id),
-    );
+    let resource = config.resources.iter().find(|resource| match resource.kind {
+        ResourceKind::PhysicalDisk { disk, .. }
+        | ResourceKind::Witness(WitnessKind::Disk(disk)) => disk == id,
+        _ => false,
+    });
     let group = resource.map(|resource| &config.groups[usize::from(resource.group.0)]);
     let affects = |&index: &usize| {
         plan.faults[index]
@@ -119,7 +124,13 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
             .of::<AffectedDisk>()
             .any(|affected| *affected == AffectedDisk(of, id))
     };
-    let quorum = if config.quorum_disk() == Some(id) { ", quorum" } else { "" };
+    let quorum = if config.quorum_disk() == Some(id) {
+        ", quorum"
+    } else if config.witness_disk() == Some(id) {
+        ", witness"
+    } else {
+        ""
+    };
     CompositePart {
         kind: "disk",
         name: disk.name.clone(),

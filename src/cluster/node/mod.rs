@@ -203,6 +203,11 @@ impl ClusterNode {
         self.service.membership.evicted()
     }
 
+    /// Returns `true` if this node keeps `node` in quarantine at the time `now`.
+    pub(crate) fn quarantines(&self, node: NodeId, now: SimTime) -> bool {
+        self.service.membership.quarantines(node, now)
+    }
+
     /// Returns the votes as this node knows them.
     pub(crate) fn votes(&self) -> Votes {
         self.service.membership.votes()

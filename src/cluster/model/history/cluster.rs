@@ -2,11 +2,13 @@
 
 use super::describe::{describe_count, describe_give_up, describe_halt, describe_overwrite};
 use super::groups::{GaveUp, GroupHistory};
+use super::guesses::Guesses;
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::invariants::Invariants;
 use super::keys::KeyTracker;
 use super::membership::Membership;
 use super::node_events::NodeEvents;
+use super::vote_state::mark_lanes;
 use crate::model::ClusterProtocolEvent::{Down, Observed};
 use crate::model::current::{is_service_exit, name_of, resource};
 use crate::model::explain::describe_votes;
@@ -25,6 +27,7 @@ pub(in crate::model) struct ObservedCluster {
     /// The groups that the scenario declares, indexed by group.
     pub groups: Vec<GroupHistory>,
     pub membership: Membership,
+    pub guesses: Guesses,
     pub keys: KeyTracker,
     /// The number of events of each kind that a metric counts.
     pub counts: Counts,
@@ -41,6 +44,7 @@ impl ObservedCluster {
         ObservedCluster {
             groups: groups.map(GroupHistory::new).collect(),
             membership: Membership::default(),
+            guesses: Guesses::new(&plan.config),
             keys: KeyTracker::new(&plan.config),
             counts: metrics::counts(),
             events: NodeEvents::default(),
@@ -72,6 +76,12 @@ impl ObservedCluster {
                 Some(subject) => run.note_about(event.host, text, &[&subject]),
                 None => run.note(event.host, text),
             }
+        }
+        if now.plan.config.is_failover_cluster()
+            && let Some(&own) = event.kind.protocol_event()
+        {
+            self.guesses.record(own, node, now);
+            mark_lanes(own, node, now, run);
         }
         self.record_groups(event, node, now, run);
         self.keys.on_event(node, event.kind, now);

@@ -187,7 +187,7 @@ impl ClusterStateView<'_> {
         })
     }
 
-    fn votes(&self, node: NodeId) -> Votes {
+    pub(super) fn votes(&self, node: NodeId) -> Votes {
         self.service(node).map_or_else(|| votes(self.site, self.world), ClusterNode::votes)
     }
 

@@ -5,6 +5,7 @@
 //! | --- | --- |
 //! | [`groups`] | the states and outages of each group |
 //! | [`membership`] | failure detection and quorum arbitration |
+//! | [`guesses`] | the guessed parameters that have had a say |
 //! | [`keys`] | changes to checkpointed registry keys, and their losses |
 //! | [`invariants`] | what the invariants need to remember |
 //! | [`node_events`] | the events of the nodes, only while a run is traced or explained |
@@ -14,6 +15,7 @@ mod cluster;
 mod describe;
 mod exports;
 mod groups;
+mod guesses;
 mod inspector;
 mod invariants;
 mod key_history;
@@ -25,10 +27,11 @@ mod membership;
 mod node_events;
 mod state;
 mod trace;
+mod vote_state;
 
 pub(super) use cluster::ObservedCluster;
 pub(super) use describe::{
-    describe_give_up, describe_halt, describe_inaction, describe_outage_cause,
+    describe_count, describe_give_up, describe_halt, describe_inaction, describe_outage_cause,
 };
 pub(super) use exports::exports;
 pub(super) use groups::{GroupHistory, Outage, OutageCause};

@@ -1,9 +1,10 @@
 //! The events of the nodes of one cluster, which traces and explanations consult.
 
 use crate::model::current::{member, resource};
-use crate::model::{ClusterProtocolEvent, ClusterSite, KeyEvent};
+use crate::model::{ClusterProtocolEvent, ClusterSite, ClusteredHost, KeyEvent};
 use crate::{
-    ClusterObservation, GroupId, Inaction, NodeId, ResourceId, ResourceKind, ResourceState,
+    ClusterEvent, ClusterObservation, GroupId, Inaction, NodeId, ResourceId, ResourceKind,
+    ResourceState,
 };
 use winstorm_base::SimTime;
 use winstorm_registry::KeyPath;
@@ -28,10 +29,12 @@ pub(in crate::model) struct NodeEvent {
     pub group: Option<GroupId>,
     /// Whether the cluster had a running member after the event.
     pub has_member: bool,
-    /// The defect at this time of the disk that the event concerns, or else of the quorum disk.
+    /// The defect at this time of the disk that the event concerns, or else of the quorum or witness disk.
     pub defect: Option<DiskDefect>,
     /// Whether the volume of that disk needed a check.
     pub needs_check: bool,
+    /// Whether the event concerns an IP Address on an interface that the cluster counts as failed.
+    pub is_interface_failed: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Debug)]
@@ -64,7 +67,8 @@ impl NodeEvents {
             _ => return,
         };
         let mut group = None;
-        let mut disk = site.spec().config.quorum_disk();
+        let mut disk = site.spec().config.quorum_disk().or(site.spec().config.witness_disk());
+        let mut is_interface_failed = false;
         match kind.observed() {
             Some(GroupTaken(id) | GroupGiven(id) | Declined { group: id, .. }) => group = Some(id),
             Some(Resource { resource: id, .. } | GaveUp { resource: id, .. }) => {
@@ -75,6 +79,13 @@ impl NodeEvents {
                 {
                     disk = Some(own);
                 }
+                if let Some(ResourceKind::IpAddress { network, .. }) =
+                    config.map(|config| &config.kind)
+                {
+                    let host = world.host(event.host).cluster();
+                    is_interface_failed =
+                        host.is_some_and(|host| host.failed_interfaces.contains(network));
+                }
             }
             _ => {}
         }
@@ -83,8 +94,17 @@ impl NodeEvents {
         let needs_check = signature.is_some_and(|disk| site.bus(world).needs_check(disk, event.at));
         let index = self.events.len();
         let has_member = member(site, world).is_some();
-        let event =
-            NodeEvent { index, at: event.at, node, kind, group, has_member, defect, needs_check };
+        let event = NodeEvent {
+            index,
+            at: event.at,
+            node,
+            kind,
+            group,
+            has_member,
+            defect,
+            needs_check,
+            is_interface_failed,
+        };
         self.events.push(event);
     }
 
@@ -162,6 +182,10 @@ impl NodeEvent {
     /// Returns `true` if the node read `key` in order to save it.
     pub(in crate::model) fn read(self, key: &KeyPath) -> bool {
         self.key_event(key) == Some(KeyEvent::Saved)
+    }
+
+    pub(in crate::model) fn is_logged(self, entry: &ClusterEvent) -> bool {
+        self.kind == NodeEventKind::Logged(entry.id())
     }
 
     pub(in crate::model) fn ends_service(self) -> bool {

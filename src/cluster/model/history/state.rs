@@ -3,6 +3,7 @@
 
 use super::key_history::{decode, file_bytes, file_holder};
 use super::key_parts::differences;
+use super::vote_state;
 use crate::model::current::{at_owner, group_online, member_service, name_of, service};
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::plan::ClusterPlanExt;
@@ -22,14 +23,23 @@ const KEYS: StateTableHeader = ("checkpointed keys", &["resource", "key", "conte
 const FILES: StateTableHeader = ("checkpoint files", KEYS.1);
 
 pub(in crate::model) fn state(view: &HostView<'_>, out: &mut StateTables) {
-    node_state(view, out);
+    match site_of(view) {
+        Some(site) if site.spec().config.is_failover_cluster() => {
+            vote_state::node_row(view, site, out)
+        }
+        Some(site) => node_row(view, site, out),
+        None => {}
+    }
+    for site in view.world.clusters() {
+        vote_state::witness_row(view, site, out);
+    }
+    member_state(view, out);
     checkpoint_files(view, out);
 }
 
-fn node_state(view: &HostView<'_>, out: &mut StateTables) {
+fn node_row(view: &HostView<'_>, site: &ClusterSite, out: &mut StateTables) {
     let world = view.world;
     let me = view.me;
-    let Some(site) = site_of(view) else { return };
     let Some(node) = service(me, world).filter(|node| node.is_member()) else {
         let is = if service(me, world).is_some() { "not a member" } else { "stopped" };
         return out.row(NODES, &[&is, &"-", &"-", &"-"]);
@@ -39,6 +49,14 @@ fn node_state(view: &HostView<'_>, out: &mut StateTables) {
     let database = node.database();
     let quorum_owner = node.quorum_owner().map_or("none", name);
     out.row(NODES, &[&"member", &members, &quorum_owner, &database.sequence]);
+}
+
+/// Adds the groups that a member owns, and its copies of the checkpointed keys.
+fn member_state(view: &HostView<'_>, out: &mut StateTables) {
+    let world = view.world;
+    let Some(site) = site_of(view) else { return };
+    let Some(node) = service(view.me, world).filter(|node| node.is_member()) else { return };
+    let database = node.database();
     for (id, group) in database.groups() {
         if site.owner(id) != Some(node.id()) {
             continue;
@@ -88,7 +106,7 @@ fn describe_key(key: &RegKey) -> String {
     Vec::from_iter(parts.iter().map(|(place, is)| place.text(is))).join(", ")
 }
 
-pub(in crate::model) fn lane(event: &HostEventKind, _: &HostView<'_>, out: &mut dyn LaneMarker) {
+pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     use ClusterObservation::{Formed, Joined, Members, RegroupBegan};
     use ClusterProtocolEvent::{Down, Observed, Up};
     let (tone, label) = match event.protocol_event() {
@@ -98,7 +116,10 @@ pub(in crate::model) fn lane(event: &HostEventKind, _: &HostView<'_>, out: &mut 
         Some(Observed(Formed | Joined | Members(_))) => (LaneTone::Serving, "cluster member"),
         _ => return,
     };
-    out.set_host_state("cluster", Some((tone, label.into())));
+    // See `vote_state::mark_lanes` for the others.
+    if site_of(view).is_some_and(|site| !site.spec().config.is_failover_cluster()) {
+        out.set_host_state("cluster", Some((tone, label.into())));
+    }
 }
 
 fn site_of<'a>(view: &HostView<'a>) -> Option<&'a ClusterSite> {

@@ -179,7 +179,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Returns a suspect for a key of the cluster.
     pub(super) fn key(&self, key: &str, value: impl Display, remedy: impl Display) -> Suspect {
-        Suspect::new(format!("cluster.{}.{key}", quoted_key(&self.plan.name)), value, remedy)
+        Suspect::new(self.plan.path_of(key), value, remedy)
     }
 
     /// Returns a suspect for a parameter of the cluster's profile.

@@ -67,6 +67,14 @@ impl Case<'_, '_> {
             let summary = format!("{failed}: its resource monitor crashed.");
             return self.event(node, "cluster.monitor-died", summary);
         }
+        if let ResourceKind::Witness(_) = config.kind {
+            return self.witness_unusable(event, started.unwrap_or(at), &format!("{failed}."));
+        }
+        if let ResourceKind::IpAddress { network, .. } = config.kind
+            && event.is_interface_failed
+        {
+            return self.interface_failed(event, network, &failed);
+        }
         if let ResourceKind::PhysicalDisk { conditional_mount, .. } = config.kind {
             return match event.defect {
                 Some(defect) => {

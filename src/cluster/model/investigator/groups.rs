@@ -11,14 +11,14 @@
 //! the calls decides which causes the user sees.
 
 use super::case::{Case, Reported};
-use crate::ClusterProfile;
+use crate::membership::HeartbeatTiming;
 use crate::model::ClusterProtocolEvent::Up;
 use crate::model::current::{GroupState, resource, service};
 use crate::model::grammar::{GroupKeys, PropertyKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, Outage, OutageCause, describe_outage_cause};
 use crate::{
-    ClusterObservation, Failback, GiveUpReason, GroupId, Inaction, NodeId, QuorumKind,
-    ResourceConfig, ResourceId, ResourceKind, ResourceState,
+    ClusterObservation, ClusterProfile, Failback, GiveUpReason, GroupId, Inaction, NodeId,
+    QuorumKind, ResourceConfig, ResourceId, ResourceKind, ResourceState,
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_language::tables::ServiceKeys;
@@ -384,7 +384,9 @@ impl Case<'_, '_> {
             Some(_) => format!("{} {delay}", self.beginning(outage)),
             None => delay.clone(),
         };
-        let detection_time = profile.heartbeat * u64::from(profile.node_lost_after + 1);
+        let heartbeats = HeartbeatTiming::slowest(&self.plan.config, node);
+        let detection_time =
+            heartbeats.map_or(SimDuration::ZERO, |timing| timing.timeout() + timing.delay);
         let regroup_time = profile.regroup_stage_timeout * REGROUP_TIMEOUTS;
         match phase {
             Phase::NoCluster => self.no_cluster(outage, node),
@@ -418,9 +420,12 @@ impl Case<'_, '_> {
         let mut before_end =
             history.on(node).filter(|event| outage.until.is_none_or(|end| event.at <= end));
         let booted = before_end.clone().rfind(|event| event.kind == NodeEventKind::Booted)?;
-        let mut during = history.events().filter(|event| outage.contains(event.at));
-        if let Some(departure) = during.rfind(|event| event.is_departure() && !event.has_member) {
-            return self.departure(departure);
+        let during = history.events().filter(|event| outage.contains(event.at));
+        if let Some(departure) =
+            during.clone().rfind(|event| event.is_departure() && !event.has_member)
+        {
+            let reported = self.departure(departure);
+            return during.rev().find_map(|event| self.not_formed(event)).or(reported);
         }
         let started = before_end.rfind(|event| event.kind == NodeEventKind::Service(Up));
         // Once the node has become a member, a later isolation says nothing about this start.

@@ -4,14 +4,17 @@
 //! The path of a group leads through membership ([`nodes`]), the choice of an owner ([`owners`])
 //! and the start of each resource ([`groups`], [`failures`]). The path of a registry change is in
 //! [`checkpoints`]. A group may be online again by the time that an expectation fails, so most
-//! answers come from the recorded [`history`](super::history).
+//! answers come from the recorded [`history`](super::history). What only failover clusters have is in
+//! [`membership`] and [`quorum`].
 
 mod case;
 mod checkpoints;
 mod failures;
 mod groups;
+mod membership;
 mod nodes;
 mod owners;
+mod quorum;
 
 use super::current::{at_owner, name_of, resource};
 use super::history::{NodeEventKind, ObservedCluster, Outage};
@@ -109,6 +112,7 @@ impl Case<'_, '_> {
                 let are_too_few = range.at_least.is_some_and(|least| (online as u64) < least);
                 if are_too_few { self.group_online(group, None) } else { None }
             }
+            (Subject::Votes, _) => self.current_votes(),
             (Subject::OneOwner, true) => self.split_brain(),
             (&Subject::Checkpoint(id), true) => self.stale_checkpoint(id),
             (&Subject::LostChanges(id, range), is_wanted) => {
@@ -118,8 +122,7 @@ impl Case<'_, '_> {
                 self.outage(self.failed_outage(group, range)?, None)
             }
             (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)
-            | (Subject::OneOwner | Subject::Checkpoint(_), false)
-            | (Subject::Votes, _) => None,
+            | (Subject::OneOwner | Subject::Checkpoint(_), false) => None,
         }
     }
 
@@ -151,7 +154,7 @@ impl Case<'_, '_> {
             } else if event.ends_service() {
                 self.departure(event)
             } else {
-                self.failure(event)
+                self.failure(event).or_else(|| self.obstacle(event))
             }
         })
     }

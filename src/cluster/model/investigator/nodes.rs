@@ -104,6 +104,10 @@ impl Case<'_, '_> {
     fn not_joined(&mut self, node: NodeId) -> Option<Reported> {
         let name = self.name(node);
         let history = self.history;
+        // The last of the exits that led to a quarantine is not why the node stays out.
+        if current::is_quarantined(node, self.now, self.site, self.world) {
+            return self.quarantined(node);
+        }
         if self.arbitration_too_short(node).is_some() {
             return Some(Reported);
         }
@@ -112,7 +116,7 @@ impl Case<'_, '_> {
         let since_boot = history.on(node).filter(|event| event.index > booted.index);
         if let Some(event) = since_boot.clone().rfind(|event| event.ends_service()) {
             let reported = self.departure(event);
-            return self.not_restarted(event).or(reported);
+            return self.not_restarted(event).or_else(|| self.kept_out(node)).or(reported);
         }
         if let Some(event) = since_boot
             .clone()
@@ -125,7 +129,12 @@ impl Case<'_, '_> {
             );
             return self.event(node, "cluster.no-adapter", summary);
         }
-        if self.no_majority(node, &format!("{name} cannot form the cluster")).is_some() {
+        let obstacle = if self.plan.config.is_failover_cluster() {
+            self.kept_out(node)
+        } else {
+            self.no_majority(node, &format!("{name} cannot form the cluster"))
+        };
+        if obstacle.is_some() {
             return Some(Reported);
         }
         let started = since_boot.clone().rfind(|event| event.kind == NodeEventKind::Service(Up));
@@ -234,6 +243,9 @@ impl Case<'_, '_> {
     fn halt(&mut self, event: NodeEvent, why: HaltReason) -> Option<Reported> {
         let NodeEvent { node, at, .. } = event;
         let halted = format!("The cluster service on {} halted at {at}", self.name(node));
+        if self.plan.config.is_failover_cluster() {
+            return self.member_halted(event, why, &halted);
+        }
         if let Some(defect) = event.defect
             && why != HaltReason::Evicted
         {
@@ -454,6 +466,9 @@ impl Case<'_, '_> {
 
     /// Blames the heartbeat timers. `effect` is a sentence without a period that states the delay.
     pub(super) fn slow_detection(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
+        if self.plan.config.is_failover_cluster() {
+            return self.slow_route(node, effect);
+        }
         let every = self.plan.config.profile.heartbeat;
         let missed = self.plan.config.profile.node_lost_after;
         let summary = format!(
@@ -470,6 +485,9 @@ impl Case<'_, '_> {
     /// Blames the arbitration timers. `effect` is a sentence without a period that states the
     /// delay.
     pub(super) fn slow_arbitration(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
+        if self.plan.config.is_failover_cluster() {
+            return self.slow_witness(node, effect);
+        }
         let profile = &self.plan.config.profile;
         let wait = profile.challenge_wait;
         let least = profile.arbitration_min;

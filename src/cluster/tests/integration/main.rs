@@ -17,6 +17,7 @@ mod soundness;
 mod stores;
 mod topology;
 mod votes;
+mod vote_reports;
 
 winstorm_test_support::lab!(
     Plugins::new(&[

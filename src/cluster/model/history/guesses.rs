@@ -1,0 +1,250 @@
+//! The guessed parameters that have had a say in the run of a failover cluster, and their alternatives.
+//!
+//! To add one, give [`Guess`] a variant, insert it in [`Guesses::record`], and give its other value in
+//! [`Guess::alternative`]. Inserting a guess too readily costs a run, but never adds a caveat.
+
+use super::inspector::{ClusterInspector, ClusterStateView};
+use crate::membership::HeartbeatTiming;
+use crate::model::ClusterProtocolEvent::{self, Down, Observed};
+use crate::model::plan::ClusterPlan;
+use crate::model::questions::{ClusterCheck, Subject};
+use crate::votes::Electorate;
+use crate::wire::Weights;
+use crate::{
+    ClusterConfig, ClusterObservation, ClusterProfile, ClusterVersion, HaltReason, NodeId, NodeSet,
+    OddVoteLoser, PruningRule, VoteRule, WitnessKind,
+};
+use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
+use winstorm_scenario::{ParameterAlternative, Plan};
+
+/// The longest `vote_adjustment_delay` that is taken to be plausible.
+const SLOW_ADJUSTMENT: SimDuration = SimDuration::from_secs(10);
+
+/// The guesses that a run has used so far.
+#[derive(Clone, Default, Debug)]
+pub(in crate::model) struct Guesses {
+    used: SortedSet<Guess>,
+    /// The current votes, if `odd_vote_loser` has chosen a node to go without one.
+    tie: Option<Tie>,
+    /// The latest change of the members, from which `vote_adjustment_delay` counts.
+    last_change: Option<MemberChange>,
+}
+
+/// A way in which a real cluster may differ from the model. Of several that change a result, the first is
+/// named.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Guess {
+    OddVoteLoser(NodeId),
+    AdjustmentDelay(SimDuration),
+    Pruning,
+    LastNodeNeedsWitness,
+    TriesFailedWitness,
+    WitnessRestart,
+    CloudArbitration,
+}
+
+#[derive(Copy, Clone, Debug)]
+struct Tie {
+    voters: NodeSet,
+    loser: NodeId,
+    /// The voters that might have lost their vote instead.
+    candidates: NodeSet,
+}
+
+#[derive(Copy, Clone, Debug)]
+struct MemberChange {
+    at: SimTime,
+    members: NodeSet,
+}
+
+impl Guesses {
+    pub(super) fn new(config: &ClusterConfig) -> Guesses {
+        let initial = config.voting().map(|_| Electorate::initial(config));
+        let tie = initial.and_then(|initial| Tie::of(initial.weights, initial.rule, config));
+        Guesses { tie, ..Guesses::default() }
+    }
+
+    /// Returns the alternatives to the guesses that were used, except for the keys that the scenario sets.
+    /// `metrics` names the metrics to compare.
+    pub(in crate::model) fn alternatives(
+        &self,
+        cluster: &ClusterPlan,
+        plan: &Plan,
+        metrics: &[String],
+    ) -> Vec<ParameterAlternative> {
+        let mut alternatives = Vec::new();
+        for guess in &self.used {
+            let alternative = guess.alternative(cluster, plan);
+            if plan.source.get(&cluster.path_of(alternative.key)).is_none() {
+                alternatives
+                    .push(ParameterAlternative { metrics: metrics.to_vec(), ..alternative });
+            }
+        }
+        alternatives
+    }
+
+    pub(super) fn record(
+        &mut self,
+        event: ClusterProtocolEvent,
+        node: NodeId,
+        now: &ClusterStateView,
+    ) {
+        use ClusterObservation::{
+            ArbitrationBegan, GaveUp, Joined, QuorumAchieved, VotesAssigned, VotesCounted,
+        };
+        let config = &now.plan.config;
+        match event {
+            Observed(VotesAssigned { weights, rule: Some(rule) }) => {
+                self.tie = Tie::of(weights, rule, config);
+                if expects_votes(now.scenario) {
+                    self.try_other_loser(weights.nodes);
+                }
+            }
+            Observed(QuorumAchieved { .. } | Joined) => {
+                self.last_change = Some(MemberChange { at: now.at, members: now.members(node) });
+            }
+            Observed(VotesCounted { nodes, .. }) => self.votes_counted(nodes, now),
+            Observed(ArbitrationBegan { challenge }) => {
+                self.arbitration_began(challenge, node, now)
+            }
+            Observed(GaveUp { resource, .. }) if config.witness_resource() == Some(resource) => {
+                self.used.insert(Guess::WitnessRestart);
+            }
+            Down(Some(HaltReason::Pruned)) => {
+                self.used.insert(Guess::Pruning);
+                // Pruning prefers the nodes with a vote.
+                self.try_other_loser(config.node_ids().collect::<NodeSet>().except(node));
+            }
+            _ => {}
+        }
+    }
+
+    fn votes_counted(&mut self, nodes: NodeSet, now: &ClusterStateView) {
+        // The odd vote decides only an even split, and then it matters only which half has lost it.
+        if let Some(Tie { voters, loser, .. }) = self.tie {
+            let all = voters.union(NodeSet::only(loser));
+            if all.intersection(nodes).len() * 2 == all.len() {
+                self.try_other_loser(if nodes.contains(loser) {
+                    all.without(nodes)
+                } else {
+                    nodes
+                });
+            }
+        }
+
+        let config = &now.plan.config;
+        if let Some(change) = self.last_change
+            && config.profile.dynamic_quorum
+            && !change.members.intersection(nodes).is_empty()
+            && let Some(lost) = change.members.without(nodes).lowest()
+            && now.at.since(change.at)
+                < SLOW_ADJUSTMENT + HeartbeatTiming::removal_time(config, lost)
+        {
+            self.used.extend([SimDuration::ZERO, SLOW_ADJUSTMENT].map(Guess::AdjustmentDelay));
+        }
+    }
+
+    fn arbitration_began(&mut self, is_challenge: bool, node: NodeId, now: &ClusterStateView) {
+        let config = &now.plan.config;
+        if is_challenge && config.witness_kind() == Some(WitnessKind::Cloud) {
+            self.used.insert(Guess::CloudArbitration);
+        }
+        let Some(service) = now.service(node) else { return };
+        let votes = service.database().quorum.votes;
+        if votes.is_witness_failed && service.is_member() {
+            self.used.insert(Guess::TriesFailedWitness);
+            if config.profile.dynamic_quorum && votes.current.nodes.len() == 2 {
+                self.used.insert(Guess::LastNodeNeedsWitness);
+            }
+        }
+    }
+
+    /// Notes that one of `nodes` might have lost the odd vote, if that is so.
+    fn try_other_loser(&mut self, nodes: NodeSet) {
+        let other = self.tie.and_then(|tie| tie.candidates.intersection(nodes).lowest());
+        self.used.extend(other.map(Guess::OddVoteLoser));
+    }
+}
+
+impl Guess {
+    /// Returns the alternative, without metrics.
+    fn alternative(self, cluster: &ClusterPlan, plan: &Plan) -> ParameterAlternative {
+        let profile = &cluster.config.profile;
+        let set = |key, value: &str, condition: &str| ParameterAlternative {
+            key,
+            setting: format!("{}={value}", cluster.path_of(key)),
+            condition: condition.into(),
+            metrics: Vec::new(),
+        };
+        match self {
+            // `odd_vote_loser` cannot name a node, so the administrator's setting stands in where it is free.
+            Guess::OddVoteLoser(node)
+                if profile.version >= ClusterVersion::W2012R2
+                    && profile.lower_quorum_priority_node_id == 0 =>
+            {
+                let condition = format!("{} loses the odd vote", plan.name_of(cluster.host(node)));
+                let by_id = set(
+                    ClusterProfile::LOWER_QUORUM_PRIORITY_NODE_ID,
+                    &node.0.to_string(),
+                    &condition,
+                );
+                ParameterAlternative { key: ClusterProfile::ODD_VOTE_LOSER, ..by_id }
+            }
+            Guess::OddVoteLoser(_) => set(
+                ClusterProfile::ODD_VOTE_LOSER,
+                keyword_of(OddVoteLoser::HighestId),
+                "the highest node ID loses the odd vote",
+            ),
+            Guess::AdjustmentDelay(delay) => set(
+                ClusterProfile::VOTE_ADJUSTMENT_DELAY,
+                &delay.to_exact_string(),
+                &format!("the votes are adjusted after {delay}"),
+            ),
+            Guess::Pruning => set(
+                ClusterProfile::PRUNING_KEEPS,
+                keyword_of(PruningRule::MostNodes),
+                "pruning ignores the votes",
+            ),
+            Guess::TriesFailedWitness => {
+                set(ClusterProfile::TRIES_FAILED_WITNESS, "false", "a failed witness is not tried")
+            }
+            Guess::WitnessRestart => {
+                // A period of zero means never, which the interval cannot express.
+                let period = if profile.retry_period.is_zero() {
+                    plan.duration
+                } else {
+                    profile.retry_period
+                };
+                let condition = format!("the witness stays failed for {period}");
+                set(ClusterProfile::WITNESS_RESTART_INTERVAL, &period.to_exact_string(), &condition)
+            }
+            Guess::LastNodeNeedsWitness => set(
+                ClusterProfile::LAST_NODE_NEEDS_WITNESS,
+                "false",
+                "the last node gets the only vote",
+            ),
+            Guess::CloudArbitration => {
+                set(ClusterProfile::ARBITRATION_DELAY, "0s", "a cloud witness is claimed at once")
+            }
+        }
+    }
+}
+
+impl Tie {
+    fn of(weights: Weights, rule: VoteRule, config: &ClusterConfig) -> Option<Tie> {
+        let voters = weights.nodes;
+        match rule {
+            VoteRule::OddVote(loser) => Some(Tie { voters, loser, candidates: voters }),
+            VoteRule::OutsidePreferredSite(loser) => {
+                Some(Tie { voters, loser, candidates: voters.without(config.voting()?.preferred) })
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Returns `true` if an expectation tests who has a vote.
+fn expects_votes(plan: &Plan) -> bool {
+    let mut checks = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
+    checks.any(|ClusterCheck(_, subject)| matches!(subject, Subject::Votes))
+}

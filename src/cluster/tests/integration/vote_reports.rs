@@ -1,0 +1,239 @@
+//! Tests what `why`, `show`, the pictures and the caveats say about the votes of a failover cluster.
+
+use crate::lab;
+use std::fmt::Write;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_cluster::model::CLUSTER;
+use winstorm_explore::{
+    Diagnosis, RunOptions, TrialRunner, run_keeping_world, state, weigh_parameters,
+};
+use winstorm_scenario::{ExplainSections, Plan};
+
+const SHARE: &str = "file_share_witness = 'fs'";
+const DISK: &str = "disk_witness = 'q'\ndisk.q.letter = 'Q'";
+const ONLINE: &str = "group_online = 'g'";
+const N2_UP: &str = "nodes_up = { nodes = 'n2' }";
+const QUICK: &str = "metric = { name = 'cluster.g.downtime', at_most = '2s' }";
+
+const N1_DIES: &str = "fault = [{ at = '3min', power_cut = 'n1' }]";
+const N2_DIES: &str = "fault = [{ at = '3min', power_cut = 'n2' }]";
+const SPLIT: &str = "fault = [{ at = '3min', partition = ['n1', 'n2'] }]";
+const UNEVEN: &str = "fault = [{ at = '3min', partition = ['n2', ['n4', 'n5']] }]";
+const N2_FLAPS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '1min' }]";
+const WRONG_NODE_RETURNS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '2min' }, { at = '4min', power_cut = 'n1' }]";
+const WITNESS_WAS_DOWN: &str = "fault = [{ at = '2min', power_cut = 'fs', lasts = '4min' }, { at = '8min', power_cut = 'n2' }]";
+
+/// Loads a cluster whose groups start on `n1`, and which must meet `condition` at the end.
+fn cluster(nodes: u8, keys: &str, entries: &str, condition: &str) -> Arc<Plan> {
+    let from = if condition == QUICK { "" } else { "from = '11min'," };
+    lab::plan(&format!(
+        "title = 'Votes'
+duration = '12min'
+subnet.lan = '10.1.0.0/24'
+host.'n{{1..{nodes}}}' = {{ on = 'lan', profile = 'w2019', service.App = {{}} }}
+host.fs = {{ on = 'lan', profile = 'w2019' }}
+expect = [{{ always = 'it works', {from} {condition} }}]
+{entries}
+[cluster.c]
+nodes = 'n*'
+networks.lan = 'all'
+group.cluster-group = {{ preferred = 'n1', failback = 'immediate' }}
+group.g.preferred = 'n1'
+group.g.failback = 'immediate'
+group.g.resource.app = {{ type = 'generic-service', service = 'App' }}
+{keys}"
+    ))
+}
+
+/// Returns faults that cut the power of `first`, and `gap` seconds later that of `second`.
+fn in_turn(first: &str, second: &str, gap: u32) -> String {
+    let later = 180 + gap;
+    format!(
+        "fault = [{{ at = '180s', power_cut = '{first}' }}, {{ at = '{later}s', power_cut = '{second}' }}]"
+    )
+}
+
+/// Loads two nodes in different subnets, with a private network besides.
+fn stretched(fault: &str, condition: &str) -> Arc<Plan> {
+    lab::plan(&format!(
+        "title = 'Two subnets'
+duration = '6min'
+subnet = {{ east = '10.1.0.0/24', west = '10.2.0.0/24', heart = '10.9.0.0/24' }}
+link.wan.joins = ['east', 'west']
+host.n1 = {{ on = 'east', also_on = 'heart', profile = 'w2016' }}
+host.n2 = {{ on = 'west', also_on = 'heart', profile = 'w2016' }}
+fault = [{{ at = '3min', {fault} }}]
+expect = [{{ always = 'it works', {condition} }}]
+[cluster.c]
+nodes = 'n*'
+networks = {{ east = 'all', west = 'all', heart = 'internal' }}
+group.g.resource.ip = {{ type = 'ip-address', address = '10.1.0.50', possible_owners = 'n1' }}"
+    ))
+}
+
+#[test]
+fn why_gives_the_count_and_its_reason() {
+    let with = |witness: &str, key: &str| format!("{witness}\n{key}");
+    let disk_fails =
+        "fault = [{ at = '3min', disk_failed = 'q' }, { at = '4min', power_cut = 'n2' }]";
+    let cases = [
+        ("odd-vote", cluster(2, "", N2_DIES, ONLINE)),
+        ("too-few-votes", cluster(3, SHARE, &in_turn("n2", "n3", 5), ONLINE)),
+        ("too-few-votes", cluster(2, "node_weight.n1 = 0", N2_DIES, ONLINE)),
+        ("fixed-votes", cluster(3, "dynamic_quorum = false", &in_turn("n1", "n2", 60), ONLINE)),
+        ("witness-unreachable", cluster(2, SHARE, &in_turn("fs", "n2", 60), ONLINE)),
+        ("witness-failed", cluster(2, DISK, disk_fails, ONLINE)),
+        (
+            "witness-not-tried",
+            cluster(2, &with(SHARE, "tries_failed_witness = false"), WITNESS_WAS_DOWN, QUICK),
+        ),
+        ("witness-taken", cluster(2, SHARE, SPLIT, N2_UP)),
+        ("witness-taken", cluster(2, DISK, SPLIT, N2_UP)),
+        (
+            "waiting-for-voters",
+            cluster(2, "odd_vote_loser = 'highest-id'", WRONG_NODE_RETURNS, ONLINE),
+        ),
+        ("behind-witness", cluster(2, SHARE, WRONG_NODE_RETURNS, ONLINE)),
+        ("quorum-prevented", cluster(2, "switches = ['preventquorum']", "", ONLINE)),
+        ("quarantined", cluster(3, "quarantine_threshold = 1", N2_FLAPS, N2_UP)),
+        ("pruned", cluster(5, "", UNEVEN, N2_UP)),
+        ("votes-assigned", cluster(3, "", N1_DIES, "votes.nodes = ['n2', 'n3']")),
+        ("slow-detection", cluster(2, SHARE, N1_DIES, QUICK)),
+        ("slow-arbitration", cluster(2, &with(SHARE, "same_subnet_threshold = 3"), N1_DIES, QUICK)),
+        (
+            "slow-detection",
+            stretched(
+                "power_cut = 'n1'",
+                "metric = { name = 'cluster.detection_time', at_most = '15s' }",
+            ),
+        ),
+        ("interface-failed", stretched("link_down = 'wan'", "from = '5min', group_online = 'g'")),
+    ];
+    let mut text = String::new();
+    for (code, plan) in cases {
+        let result = lab::run_default(&plan);
+        let runner = TrialRunner::default();
+        let diagnosis =
+            Diagnosis::new(&plan, &result, result.first_failure().expect(code), &runner).unwrap();
+        let causes = diagnosis.causes().unwrap().causes;
+        for cause in &causes {
+            writeln!(text, "{} at {}: {}", cause.code, cause.host, cause.summary).unwrap();
+            for candidate in &cause.candidates {
+                assert!(plan.with_overrides(candidate).is_ok(), "{code} proposes {candidate:?}");
+                writeln!(text, "  try {}", candidate.join(" ")).unwrap();
+            }
+        }
+        assert!(
+            causes.iter().any(|cause| cause.code.ends_with(code)),
+            "no {code} at the end of:\n{text}"
+        );
+        text.push('\n');
+    }
+    insta::assert_snapshot!(text);
+}
+
+#[test]
+fn a_result_names_the_guess_that_would_change_it() {
+    let halves = "fault = [{ at = '3min', power_cut = ['n1', 'n4'] }]";
+    let clean_stop = "fault = [{ at = '2min', power_cut = 'fs' }]
+        step = [{ at = '7min', stop_cluster_service = 'n2' }]";
+    let witness_returns = cluster(
+        4,
+        SHARE,
+        "fault = [{ at = '2min', power_cut = 'fs', lasts = '8min' }]",
+        "votes = { nodes = 'n*', witness = true }",
+    );
+    let idle_node_dies = cluster(2, "", N2_DIES, "nodes_up.at_most = 2");
+    let later = ["duration=30min".into(), "expect.1.from=29min".into()];
+    let cases = [
+        ("the voter dies", cluster(2, "", N2_DIES, ONLINE)),
+        ("the other node dies", cluster(2, "", N1_DIES, ONLINE)),
+        ("the lowest and highest of four die", cluster(4, "", halves, ONLINE)),
+        (
+            "no outage, by luck",
+            Arc::new(
+                idle_node_dies.with_overrides(&["cluster.c.nodes=['n2', 'n1']".into()]).unwrap(),
+            ),
+        ),
+        ("just too close", cluster(3, SHARE, &in_turn("n2", "n3", 23), ONLINE)),
+        ("just far enough apart", cluster(3, SHARE, &in_turn("n2", "n3", 27), ONLINE)),
+        ("pruning", cluster(5, "node_weight = { n4 = 0, n5 = 0 }", UNEVEN, N2_UP)),
+        ("a failed witness is needed", cluster(2, SHARE, WITNESS_WAS_DOWN, QUICK)),
+        ("a clean stop without the witness", cluster(2, SHARE, clean_stop, ONLINE)),
+        ("the witness returns", Arc::new(witness_returns.with_overrides(&later).unwrap())),
+    ];
+    let mut text = String::new();
+    for (name, plan) in cases {
+        let mut result = lab::run_default(&plan);
+        result.warnings.clear();
+        let runner = TrialRunner::default();
+        weigh_parameters(&plan, &mut result, &runner).unwrap();
+        writeln!(text, "{name}: {:?}, reruns: {}", result.verdict(), runner.counts().runs).unwrap();
+        let of_verdict = result.expectations[0].caveats.iter();
+        for caveat in of_verdict.chain(result.metric_caveats.values()).chain(&result.warnings) {
+            writeln!(text, "  {caveat}").unwrap();
+        }
+    }
+    insta::assert_snapshot!(text);
+}
+
+#[test]
+fn a_guess_that_is_unused_or_set_is_not_varied() {
+    for plan in [
+        cluster(2, "", "", ONLINE),
+        cluster(4, "", N2_DIES, ONLINE),
+        cluster(2, SHARE, SPLIT, ONLINE),
+        cluster(3, SHARE, &in_turn("n2", "n3", 120), ONLINE),
+        cluster(2, "odd_vote_loser = 'lowest-id'", N2_DIES, ONLINE),
+        cluster(2, "lower_quorum_priority_node_id = 1", N2_DIES, ONLINE),
+    ] {
+        assert_eq!(lab::run_default(&plan).alternatives, [], "{}", plan.text);
+    }
+}
+
+#[test]
+fn tables_lanes_and_the_map_show_the_votes() {
+    let sites = format!(
+        "{SHARE}\nquarantine_threshold = 1\nnode_weight.n3 = 0\nsites = {{ east = 'n1', west = ['n2', 'n3'] }}"
+    );
+    let mut text = String::new();
+    for plan in [
+        cluster(3, &sites, N2_FLAPS, ONLINE),
+        cluster(2, DISK, N1_DIES, ONLINE),
+        cluster(2, "", N2_DIES, ONLINE),
+        cluster(4, SHARE, WITNESS_WAS_DOWN, ONLINE),
+    ] {
+        let options = RunOptions { lanes: true, ..RunOptions::default() };
+        let (result, world) = run_keeping_world("votes", &plan, options).unwrap();
+        for table in
+            state(&plan, &world, SimTime::ZERO + plan.duration, &Vec::from_iter(plan.host_refs()))
+        {
+            let (title, columns) = table.head;
+            if columns.contains(&"current vote") {
+                writeln!(text, "{title}: {}", columns.join(" | ")).unwrap();
+                text.extend(table.rows.iter().map(|row| format!("  {}\n", row.join(" | "))));
+            }
+        }
+        for lane in result.lanes.iter().filter(|lane| lane.host.is_some()) {
+            let labels = Vec::from_iter(lane.spans.iter().map(|(_, _, label)| label.as_str()));
+            writeln!(text, "lane {}: {}", lane.name, labels.join(" > ")).unwrap();
+        }
+        let topology = (CLUSTER.reporting.topology)(&plan);
+        text.extend(topology.roles.iter().map(|(_, role)| format!("map: {role}\n")));
+        let disks = topology.composites[0].parts.iter().filter(|part| part.kind == "disk");
+        text.extend(disks.map(|disk| format!("map: {}\n", disk.detail)));
+        text.push('\n');
+    }
+    insta::assert_snapshot!(text);
+}
+
+#[test]
+fn the_description_lists_sites_and_weights() {
+    let keys =
+        "node_weight.n3 = 0\nsites = { east = 'n1', west = ['n2', 'n3'] }\npreferred_site = 'east'";
+    let mut sections = ExplainSections::default();
+    CLUSTER.setup.unwrap().explain(&cluster(3, keys, "", ONLINE), &mut sections);
+    let (_, clusters) = &sections.after_hosts[0];
+    insta::assert_snapshot!(clusters[0][1]);
+}
