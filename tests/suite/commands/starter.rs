@@ -31,7 +31,7 @@ const TEMPLATES: [(&str, &[&[&str]]); 9] = [
         "cluster",
         &[
             &["fault.outage.power_cut=both-nodes", "expect.3.within=1s"],
-            &["cluster.mars.checkpoint_save_delay=1min"],
+            &["cluster.mars.checkpoint_save_delay=20min"],
         ],
     ),
     (

@@ -21,8 +21,10 @@ const N2_DIES: &str = "fault = [{ at = '3min', power_cut = 'n2' }]";
 const SPLIT: &str = "fault = [{ at = '3min', partition = ['n1', 'n2'] }]";
 const UNEVEN: &str = "fault = [{ at = '3min', partition = ['n2', ['n4', 'n5']] }]";
 const N2_FLAPS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '1min' }]";
-const WRONG_NODE_RETURNS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '2min' }, { at = '4min', power_cut = 'n1' }]";
-const WITNESS_WAS_DOWN: &str = "fault = [{ at = '2min', power_cut = 'fs', lasts = '4min' }, { at = '8min', power_cut = 'n2' }]";
+const WRONG_NODE_RETURNS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '2min' },
+    { at = '4min', power_cut = 'n1' }]";
+const WITNESS_WAS_DOWN: &str = "fault = [{ at = '2min', power_cut = 'fs', lasts = '4min' },
+    { at = '8min', power_cut = 'n2' }]";
 
 /// Loads a cluster whose groups start on `n1`, and which must meet `condition` at the end.
 fn cluster(nodes: u8, keys: &str, entries: &str, condition: &str) -> Arc<Plan> {
@@ -195,7 +197,8 @@ fn a_guess_that_is_unused_or_set_is_not_varied() {
 #[test]
 fn tables_lanes_and_the_map_show_the_votes() {
     let sites = format!(
-        "{SHARE}\nquarantine_threshold = 1\nnode_weight.n3 = 0\nsites = {{ east = 'n1', west = ['n2', 'n3'] }}"
+        "{SHARE}\nquarantine_threshold = 1\nnode_weight.n3 = 0
+        sites = {{ east = 'n1', west = ['n2', 'n3'] }}"
     );
     let mut text = String::new();
     for plan in [
