@@ -202,8 +202,8 @@ pub(super) enum Proposer {
     Control(u32),
     /// The adjustment of the votes.
     Votes,
-    /// A save of a registry checkpoint in the database, with the ticket of the `QuorumFile` notice.
-    CheckpointSave(Ticket),
+    /// A read or save of a registry checkpoint in the database, with the ticket of its `QuorumFile` notice.
+    CheckpointAccess(Ticket),
 }
 
 impl Context<'_> {

@@ -370,8 +370,11 @@ impl Failover {
                 self.settle_vacancies(cx);
                 self.dirty.extend(self.groups.keys());
             }
-            Update::Database(_) | Update::Request(_) | Update::Votes(_) | Update::NodeUp { .. } => {
-            }
+            Update::Database(_)
+            | Update::Request(_)
+            | Update::Barrier
+            | Update::Votes(_)
+            | Update::NodeUp { .. } => {}
         }
         self.settle(cx);
     }

@@ -439,6 +439,14 @@ impl Membership {
         let epoch = regroup.epoch;
         let set = regroup.proposed_members();
         match stage {
+            // The last node to accept installs the membership in the same tick. Without poison messages,
+            // the nodes that it prunes would hear nothing more.
+            RegroupStage::Pruning if cx.config.is_failover_cluster() => {
+                let packet = regroup.packet();
+                for node in self.members.without(set).without(self.dead).iter() {
+                    self.send_everywhere(node, ClusterBody::Regroup(packet.clone()), cx);
+                }
+            }
             RegroupStage::Cleanup1 => {
                 regroup.unsettled_since = cx.now.time;
                 self.install(epoch, set, cx);

@@ -293,6 +293,7 @@ fn describe_update(update: &Update) -> String {
         }
         Update::Request(DbRequest::EvictNode(node)) => format!("evict node {}", node.0),
         Update::Request(DbRequest::SaveCheckpoint { .. }) => "save a checkpoint".into(),
+        Update::Barrier => "no change".into(),
         Update::Votes(change) => {
             format!("the voting nodes become {}", nodes(change.to.target.nodes.bits()))
         }

@@ -7,7 +7,7 @@ use super::Service;
 use crate::checkpoint_slots::ListedCheckpoint;
 use crate::context::{Context, Proposer};
 use crate::database::set_value;
-use crate::wire::{CheckpointMessage, DbRequest, QuorumFileResult, RpcKind, Wire, errors};
+use crate::wire::{CheckpointMessage, DbRequest, RpcKind, Wire, errors};
 use crate::{ClusterError, Control, DbChange, DbData, RegistryCheckpoint, ResourceId, Update};
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
@@ -78,14 +78,7 @@ impl Service {
             Proposer::Checkpoints(number) => self.checkpoints.proposed(number, result, cx),
             Proposer::Control(request) => cx.answer(request, result),
             Proposer::Votes => self.votes_proposed(cx),
-            Proposer::CheckpointSave(ticket) => {
-                let result = match result {
-                    Ok(()) => QuorumFileResult::Done,
-                    Err(errors::DISK_FULL) => QuorumFileResult::Full,
-                    Err(_) => QuorumFileResult::Failed,
-                };
-                self.checkpoints.file_done(ticket, result, cx);
-            }
+            Proposer::CheckpointAccess(ticket) => self.checkpoint_accessed(ticket, result, cx),
             Proposer::SponsorOf(joiner) => {
                 if let Err(error) = result {
                     self.membership.join_failed(joiner, error, cx);

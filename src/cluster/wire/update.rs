@@ -14,6 +14,8 @@ pub enum Update {
     /// A request whose changes depend on the database. The quorum owner turns it into
     /// [`Update::Database`] while it holds the update lock, so no member ever applies this variant.
     Request(DbRequest),
+    /// Changes nothing. Its commit shows the sender that its database is current.
+    Barrier,
     /// The votes of a failover cluster change.
     Votes(Box<VoteChange>),
     /// A node was paused or resumed.
@@ -120,6 +122,7 @@ layout!(enum Update {
     6 => Votes(change),
     7 => NodeDrained(node),
     8 => NodeFailedBack(node),
+    9 => Barrier,
 });
 
 layout!(enum DbRequest {

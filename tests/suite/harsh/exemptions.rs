@@ -18,6 +18,8 @@ pub(crate) struct Exemption {
 pub(crate) enum Demands {
     All,
     Only(Demand),
+    /// The checks for whose failure `why` finds the cause with this code.
+    Cause(&'static str),
     /// The checks that fail because of this NetBIOS name.
     About(&'static str),
 }
@@ -39,6 +41,13 @@ const ALL: &[Exemption] = &[
         ],
         demands: Demands::All,
         reason: "a step destroyed a file or disk that only a backup brings back",
+    },
+    Exemption {
+        keywords: &["restore", "wipe"],
+        families: &[Family::Failover],
+        invariants: &[],
+        demands: Demands::Cause("cluster.behind-witness"),
+        reason: "the witness is newer than every node's database, and only forced quorum helps",
     },
     Exemption {
         keywords: &["change_password"],

@@ -27,6 +27,8 @@ pub(crate) struct Failure {
     /// The demand that failed, unless the failure is one of safety.
     demand: Option<Demand>,
     objects: Vec<String>,
+    /// The codes of the causes that `why` finds.
+    causes: Vec<&'static str>,
 }
 
 pub(crate) fn judge(scenario: &mut Scenario) -> Outcome {
@@ -63,6 +65,7 @@ impl Failure {
         let is_covered = match exemption.demands {
             Demands::All => self.demand.is_some(),
             Demands::Only(demand) => self.demand == Some(demand),
+            Demands::Cause(code) => self.causes.contains(&code),
             Demands::About(name) => self.demand.is_some() && is_about(name),
         };
         is_covered || exemption.invariants.contains(&self.kind.as_str())
@@ -105,7 +108,13 @@ fn run(scenario: &mut Scenario) -> Outcome {
         }
     });
     finished.unwrap_or_else(|detail| {
-        Outcome::Failed(Failure { kind: "panic".into(), detail, demand: None, objects: Vec::new() })
+        Outcome::Failed(Failure {
+            kind: "panic".into(),
+            detail,
+            demand: None,
+            objects: Vec::new(),
+            causes: Vec::new(),
+        })
     })
 }
 
@@ -156,7 +165,7 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
                     [&[kind.as_str()], &causes[..]].concat().join("-"),
                     expectation.detail.clone(),
                 );
-                return Outcome::Failed(Failure { kind, detail, demand, objects });
+                return Outcome::Failed(Failure { kind, detail, demand, objects, causes });
             }
         }
     }
@@ -167,6 +176,7 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
             detail,
             demand: None,
             objects: Vec::new(),
+            causes: Vec::new(),
         });
     }
     outcome

@@ -4,12 +4,14 @@
 //! the vote of a disk witness, the arbiter also writes each change there, because any node that gets the
 //! disk may form a cluster from that copy.
 
-use crate::context::{Context, Notice, Proposer};
+use crate::context::{Context, Proposer};
 use crate::node::Service;
 use crate::wire::{
     DbRequest, EpochStep, QuorumFileOperation, QuorumFileResult, WitnessRecord, WitnessRequest,
+    errors,
 };
-use crate::{ClusterObservation, FileResult, HaltReason, NodeId, Ticket, Update};
+use crate::{ClusterError, ClusterObservation, FileResult, HaltReason, NodeId, Ticket, Update};
+use winstorm_base::SortedMap;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Storing {
@@ -18,6 +20,8 @@ pub(super) struct Storing {
     /// Whether a change is on its way to the disk witness.
     pub awaits_witness: bool,
     deferred: Vec<Deferred>,
+    /// The checkpoint files that are read when their barriers have been committed.
+    reads: SortedMap<Ticket, String>,
 }
 
 /// A message that waits until the database is durable.
@@ -102,7 +106,7 @@ impl Service {
         self.review_quorum(cx);
     }
 
-    /// Reads or saves a registry checkpoint. The outcome is a `QuorumFileDone` notice.
+    /// Reads or saves a registry checkpoint, in the order of the global updates.
     pub(super) fn access_checkpoint(
         &mut self,
         ticket: Ticket,
@@ -110,19 +114,38 @@ impl Service {
         operation: QuorumFileOperation,
         cx: &mut Context<'_>,
     ) {
-        let result = match operation {
-            QuorumFileOperation::Read => match self.database.saved_checkpoint(&file) {
+        let update = match operation {
+            // A node that has been cut off may have a save that the others never get, or lack theirs.
+            QuorumFileOperation::Read => {
+                self.majority.storing.reads.insert(ticket, file);
+                Update::Barrier
+            }
+            QuorumFileOperation::Replace(bytes) | QuorumFileOperation::Overwrite(bytes) => {
+                Update::Request(DbRequest::SaveCheckpoint { file, bytes })
+            }
+            // The update that removed the checkpoint from its list has removed the contents too.
+            QuorumFileOperation::Delete => return,
+        };
+        self.updates.propose(Proposer::CheckpointAccess(ticket), update, cx);
+    }
+
+    /// Handles the result of the update that [`Service::access_checkpoint`] has proposed.
+    pub(in crate::node) fn checkpoint_accessed(
+        &mut self,
+        ticket: Ticket,
+        result: Result<(), ClusterError>,
+        cx: &mut Context<'_>,
+    ) {
+        let result = match (result, self.majority.storing.reads.remove(&ticket)) {
+            (Ok(()), Some(file)) => match self.database.saved_checkpoint(&file) {
                 Some(bytes) => QuorumFileResult::Content(bytes.to_vec()),
                 None => QuorumFileResult::Missing,
             },
-            QuorumFileOperation::Replace(bytes) | QuorumFileOperation::Overwrite(bytes) => {
-                let update = Update::Request(DbRequest::SaveCheckpoint { file, bytes });
-                return self.updates.propose(Proposer::CheckpointSave(ticket), update, cx);
-            }
-            // The update that removed the checkpoint from its list has removed the contents too.
-            QuorumFileOperation::Delete => QuorumFileResult::Done,
+            (Ok(()), None) => QuorumFileResult::Done,
+            (Err(errors::DISK_FULL), _) => QuorumFileResult::Full,
+            (Err(_), _) => QuorumFileResult::Failed,
         };
-        cx.notice(Notice::QuorumFileDone { ticket, result });
+        self.checkpoints.file_done(ticket, result, cx);
     }
 
     fn send_deferred(&mut self, cx: &mut Context<'_>) {

@@ -290,6 +290,18 @@ fn a_route_is_down_after_its_own_threshold_whichever_direction_fails() {
 }
 
 #[test]
+fn a_pruned_node_halts_as_soon_as_the_others_have_agreed() {
+    for (cut, pruned) in [("'n1', 'n2'", "n2"), ("'n1', 'n3'", "n3"), ("'n2', 'n3'", "n3")] {
+        let events = format!("duration = '2min'\nfault = [{{ at = '60s', partition = [{cut}] }}]");
+        let result = lab::run(&Cluster::new(3, "").text(&events));
+        assert!(
+            delay_of(&result, pruned, "event 1006") < delay_of(&result, "n1", "a majority") + 0.3,
+            "{cut}"
+        );
+    }
+}
+
+#[test]
 fn a_hung_service_is_ended_after_its_timeout() {
     let events = "duration = '4min'\nstep = [{ at = '60s', hang_cluster_service = 'n1' }]";
     let delay = delay_of(&lab::run(&Cluster::new(2, "").text(events)), "n2", "event 1135");
