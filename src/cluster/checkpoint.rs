@@ -23,6 +23,9 @@
 //! (Q316772, Q192493). The next save then overwrites the good file with those contents. If the file
 //! is missing, nothing is restored.
 //!
+//! A failover cluster stops saving a key that is deleted while it is watched, even if the key is created
+//! again. Nothing is logged, and saving resumes with the next restore (`deleted_key_ends_saving`).
+//!
 //! Each checkpoint has a slot, which runs one operation at a time:
 //!
 //! ```text
@@ -148,6 +151,7 @@ impl Checkpoints {
         for index in self.slots.of(resource) {
             self.unwatch(index, cx);
             self.abandon(index, cx);
+            self.slot(index).was_deleted = false;
             self.slot(index).activity = Activity::Reading;
             self.file(index, QuorumFileOperation::Read, cx);
         }
@@ -254,7 +258,7 @@ impl Checkpoints {
     /// Handles a reply from the registry.
     pub(crate) fn registry(&mut self, ticket: Ticket, reply: RegistryReply, cx: &mut Context<'_>) {
         if ticket.number & WATCH != 0 {
-            return self.signalled((ticket.number & !WATCH) as usize, cx);
+            return self.signalled((ticket.number & !WATCH) as usize, &reply, cx);
         }
         if self.adding.contains_key(&ticket.number) {
             return self.first_read(ticket.number, reply, cx);
@@ -297,7 +301,7 @@ impl Checkpoints {
                 let error = if is_denied { errors::ACCESS_DENIED } else { errors::FILE_NOT_FOUND };
                 answer(asker, Err(error), cx);
             }
-            RegistryReply::Restored(_) | RegistryReply::Changed => {}
+            RegistryReply::Restored(_) | RegistryReply::Changed | RegistryReply::Deleted => {}
         }
     }
 
@@ -404,12 +408,14 @@ impl Checkpoints {
 
     /// Schedules a save of the checkpoint at `index` after its registry key has changed, and
     /// resumes watching the key.
-    fn signalled(&mut self, index: usize, cx: &mut Context<'_>) {
+    fn signalled(&mut self, index: usize, reply: &RegistryReply, cx: &mut Context<'_>) {
         // A signal can arrive after its watch has been cancelled.
         let Some(slot) = self.slots.get_mut(index) else { return };
         if !slot.watched {
             return;
         }
+        slot.was_deleted |=
+            *reply == RegistryReply::Deleted && cx.config.profile.deleted_key_ends_saving;
         slot.changed = true;
         if slot.due().is_none() {
             self.slots.set_due(index, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));
@@ -423,8 +429,12 @@ impl Checkpoints {
     fn save(&mut self, index: usize, cause: SaveCause, cx: &mut Context<'_>) {
         self.slots.set_due(index, None);
         let slot = self.slot(index);
-        (slot.activity, slot.cause) = (Activity::Saving, cause);
         (slot.changed, slot.last_save) = (false, false);
+        if slot.was_deleted && matches!(cause, SaveCause::Changed | SaveCause::Offline) {
+            let ListedCheckpoint { resource, number, .. } = slot.listed;
+            return cx.observe(ClusterObservation::CheckpointSkipped { resource, number });
+        }
+        (slot.activity, slot.cause) = (Activity::Saving, cause);
         slot.has_saved = true;
         let key = slot.listed.key.clone();
         cx.registry(self.new_ticket(index), RegistryAction::Save(key));
@@ -481,11 +491,13 @@ impl Checkpoints {
         if let Some(asker) = self.slot(index).asker.take() {
             answer(asker, result, cx);
         }
+        let resource = self.slot(index).listed.resource;
         if std::mem::take(&mut self.slot(index).last_save) {
-            return self.save(index, SaveCause::Offline, cx);
+            self.save(index, SaveCause::Offline, cx);
+            // The save may have been skipped.
+            return self.complete_wait(resource, cx);
         }
         let slot = self.slot(index);
-        let resource = slot.listed.resource;
         let is_watched = slot.watched;
         if slot.changed && slot.due().is_none() {
             self.slots.set_due(index, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));

@@ -53,6 +53,8 @@ pub(super) struct Slot {
     pub last_save: bool,
     /// Whether this node has begun a save of the key.
     pub has_saved: bool,
+    /// Whether the deletion of the key has ended its saving.
+    pub was_deleted: bool,
     /// The requester that added the checkpoint, until the first save has ended.
     pub asker: Option<Proposer>,
 }
@@ -122,6 +124,7 @@ impl Slots {
             due: None,
             last_save: false,
             has_saved: false,
+            was_deleted: false,
             asker: None,
         };
         match self.slots.get_mut(at) {

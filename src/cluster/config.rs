@@ -218,6 +218,8 @@ pub enum ResourceKind {
     TimeService,
     /// The witness of a failover cluster.
     Witness(WitnessKind),
+    /// A SQL Server availability group (Server 2008 R2 and later).
+    AvailabilityGroup(Box<crate::AvailabilityGroup>),
     /// The WINS service (Windows 2000 and later).
     Wins {
         /// The path of the WINS database, including the drive letter.
@@ -377,6 +379,25 @@ impl ResourceConfig {
         test: impl Fn(ResourceId) -> bool,
     ) -> bool {
         self.or_group_of(id).unwrap_or_default().iter().any(|&other| other != id && test(other))
+    }
+
+    /// Returns the nodes that `possible_owners` allows.
+    pub(crate) fn listed_owners(&self) -> NodeSet {
+        match &self.possible_owners[..] {
+            [] => NodeSet::from_bits(u64::MAX),
+            owners => owners.iter().copied().collect(),
+        }
+    }
+
+    /// Returns the nodes that may run the resource now.
+    pub(crate) fn eligible_owners(&self) -> NodeSet {
+        let listed = self.listed_owners();
+        self.availability_group().map_or(listed, |group| group.eligible(listed))
+    }
+
+    pub(crate) fn availability_group(&self) -> Option<&crate::AvailabilityGroup> {
+        let ResourceKind::AvailabilityGroup(group) = &self.kind else { return None };
+        Some(group)
     }
 }
 

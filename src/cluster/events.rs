@@ -88,6 +88,8 @@ events! {
     1177 QuorumLost "the cluster service stops because quorum was lost"
     1196 DnsRegistrationFailed { resource: ResourceId } "a network name could not be registered in DNS"
     1205 GroupNotOnline { group: GroupId } "a group could not be brought completely online"
+    1230 ResourceDeadlocked { resource: ResourceId }
+        "a resource did not respond, so its host process is ended"
     1254 FailoverThresholdExceeded { group: GroupId } "a group has exceeded its failover threshold"
     1561 DatabaseOutdated "the node's database is older than the tag on the witness"
     1562 WitnessUnhealthy "the witness failed its health check"

@@ -363,6 +363,8 @@ pub enum RegistryReply {
     Restored(Result<(), RegistryError>),
     /// The watched subtree has changed. The watch must be re-armed.
     Changed,
+    /// Like `Changed`, but the watched key itself was deleted. Only failover clusters get this reply.
+    Deleted,
 }
 
 /// The state of a resource (ClusAPI CLUSTER_RESOURCE_STATE).
@@ -419,6 +421,8 @@ pub enum ResourceEvent {
     MonitorDied,
     /// A network name could not be registered in DNS. The name stays online.
     DnsRegistrationFailed,
+    /// The resource's next health poll will never return.
+    HealthCheckHangs,
 }
 
 /// A cause of resource failure that has its own event log entry.
@@ -451,6 +455,13 @@ pub enum Control {
     OnlineGroup(GroupId),
     /// Takes a group offline (OfflineClusterGroup).
     OfflineGroup(GroupId),
+    /// Moves a group even if its availability group loses data (`FORCE_FAILOVER_ALLOW_DATA_LOSS`).
+    ForceFailover {
+        /// The group to move.
+        group: GroupId,
+        /// The destination node.
+        to: NodeId,
+    },
     /// Moves a group to another node (MoveClusterGroup).
     MoveGroup {
         /// The group to move.
@@ -710,6 +721,12 @@ pub enum ClusterObservation {
         cause: SaveCause,
         /// The digest of the bytes being written.
         digest: u64,
+    },
+    /// A checkpoint was not saved, because its key has been deleted since the resource came online.
+    CheckpointSkipped {
+        resource: ResourceId,
+        /// The checkpoint's number in the resource's list.
+        number: u32,
     },
     /// A checkpoint file was written.
     CheckpointSaved {

@@ -33,6 +33,7 @@
 // Some helpers of the state machines are used only by the plugin.
 #![cfg_attr(not(feature = "model"), allow(dead_code, unused_imports))]
 
+mod availability;
 mod checkpoint;
 mod checkpoint_slots;
 mod config;
@@ -60,6 +61,7 @@ pub use crate::wire::{
     ClusterError, DbChange, DbData, DiskId, GroupId, NetworkId, NodeId, NodeSet, OwnerChange,
     ResourceId, Update,
 };
+pub use availability::{AvailabilityGroup, ReplicaRecord, ReplicaState};
 pub(crate) use config::FAILOVER_PERIOD;
 pub use config::{
     ClusterConfig, DiskConfig, Failback, GroupConfig, HostRecord, NetworkConfig, NetworkRole,

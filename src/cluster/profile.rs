@@ -228,6 +228,21 @@ profile! {
     /// assumes not.
     checkpoint_save_on_failure: bool = false;
 
+    /// Whether deleting a checkpointed key ends its saving until the resource next comes online, even if
+    /// the key is created again.
+    ///
+    /// This was seen on Server 2025. It is unknown for earlier failover clusters, and assumed.
+    deleted_key_ends_saving: bool = from(W2008R2, 0);
+
+    /// How long a health check may hang before the resource's host process is ended.
+    #[key(kind = Interval)]
+    deadlock_timeout: SimDuration = SimDuration::from_mins(5);
+
+    /// Whether a renewal of an availability group's lease lasts half of its `lease_timeout`, or all of it.
+    ///
+    /// Microsoft's documents conflict.
+    lease_lasts_half: bool = true;
+
     /// Whether WINS and DHCP are available as resource types (Q174956).
     clusters_wins_and_dhcp: bool = from(W2k, 0);
 

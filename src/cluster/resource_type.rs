@@ -82,6 +82,14 @@ resource_types! {
         display_name: "DHCP",
         exists_in: |profile| profile.clusters_wins_and_dhcp,
     }
+    AvailabilityGroup("SQL Server Availability Group", "availability-group") {
+        optional: &[
+            "lease_timeout", "health_check_timeout", "session_timeout",
+            "starts_in", "synchronizes_in", "replica",
+        ],
+        display_name: "Availability Group",
+        has_dll_entry: false,
+    }
     // Listed only so that it can be rejected with an explanation.
     Dns("DNS", "dns") {
         exists_in: |_| false,
@@ -123,6 +131,7 @@ impl ResourceKind {
             ResourceKind::GenericService { .. } => ResourceType::GenericService,
             ResourceKind::GenericApplication { .. } => ResourceType::GenericApplication,
             ResourceKind::FileShare { .. } => ResourceType::FileShare,
+            ResourceKind::AvailabilityGroup(_) => ResourceType::AvailabilityGroup,
             ResourceKind::TimeService => ResourceType::TimeService,
             ResourceKind::Wins { .. } => ResourceType::Wins,
             ResourceKind::Dhcp { .. } => ResourceType::Dhcp,

@@ -17,7 +17,7 @@ pub(crate) fn set_value(key: &str, name: &str, data: DbData) -> DbChange {
 }
 
 /// A builder for the changes that create one key and set its values.
-struct KeyWriter {
+pub(super) struct KeyWriter {
     key: String,
     changes: Vec<DbChange>,
 }
@@ -27,7 +27,7 @@ impl KeyWriter {
         KeyWriter { changes: vec![DbChange::CreateKey(key.clone())], key }
     }
 
-    fn set(&mut self, name: &str, data: DbData) {
+    pub(super) fn set(&mut self, name: &str, data: DbData) {
         self.changes.push(set_value(&self.key, name, data));
     }
 
@@ -39,7 +39,7 @@ impl KeyWriter {
         self.set(name, DbData::Number(number));
     }
 
-    fn millis(&mut self, name: &str, duration: SimDuration) {
+    pub(super) fn millis(&mut self, name: &str, duration: SimDuration) {
         let millis = duration.nanos() / 1_000_000;
         self.number(name, u32::try_from(millis).unwrap_or(NONE));
     }
@@ -253,6 +253,7 @@ fn parameters(
             key.text("ShareName", share);
             key.text("Path", path);
         }
+        ResourceKind::AvailabilityGroup(group) => super::availability::write(&mut key, group),
         ResourceKind::TimeService | ResourceKind::Witness(_) => {}
         ResourceKind::Wins { database_path, backup_path }
         | ResourceKind::Dhcp { database_path, backup_path } => {
@@ -287,6 +288,6 @@ pub(super) fn checkpoint_name(number: u32) -> String {
     format!("{number:08}")
 }
 
-fn nodes(nodes: &[NodeId]) -> Vec<String> {
+pub(super) fn nodes(nodes: &[NodeId]) -> Vec<String> {
     nodes.iter().map(|node| node.0.to_string()).collect()
 }

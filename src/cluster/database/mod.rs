@@ -22,6 +22,7 @@
 //! are derived from the cluster's original name and a number, so a scenario always produces the
 //! same keys.
 
+mod availability;
 mod change;
 mod guid;
 mod index;
@@ -33,6 +34,7 @@ mod tests;
 use crate::votes::Electorate;
 use crate::wire::{DynamicVotes, PaxosTag, QuorumRecord, Wire};
 use crate::{ClusterConfig, DbChange, DbData, ResourceId};
+pub(super) use availability::set_failover_target;
 use index::Index;
 pub(super) use layout::{affects_configuration, set_value};
 use std::sync::{Arc, OnceLock};

@@ -292,6 +292,9 @@ impl Database {
             ResourceType::DiskWitness
             | ResourceType::FileShareWitness
             | ResourceType::CloudWitness => ResourceKind::Witness(config.witness_kind()?),
+            ResourceType::AvailabilityGroup => {
+                ResourceKind::AvailabilityGroup(Box::new(super::availability::read(parameters)?))
+            }
             ResourceType::TimeService => ResourceKind::TimeService,
             ResourceType::Wins => ResourceKind::Wins {
                 database_path: string("DatabasePath"),
@@ -364,7 +367,7 @@ pub(super) fn number(key: &RegKey, name: &str) -> Option<u32> {
 
 /// Reads a duration in milliseconds. Returns `None` if the value is missing or `u32::MAX`, which
 /// selects the resource type's default.
-fn millis(key: &RegKey, name: &str) -> Option<SimDuration> {
+pub(super) fn millis(key: &RegKey, name: &str) -> Option<SimDuration> {
     let millis = number(key, name).filter(|&millis| millis != NONE)?;
     Some(SimDuration::from_millis(u64::from(millis)))
 }

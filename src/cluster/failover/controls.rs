@@ -40,9 +40,13 @@ impl Failover {
             return self.carry_out_here(origin, control, cx);
         };
         let group = match (what.task, self.resources.get(&ResourceId(what.id))) {
-            (OwnerTask::OnlineGroup | OwnerTask::OfflineGroup | OwnerTask::MoveGroup, _) => {
-                GroupId(what.id)
-            }
+            (
+                OwnerTask::OnlineGroup
+                | OwnerTask::OfflineGroup
+                | OwnerTask::MoveGroup
+                | OwnerTask::ForceFailover,
+                _,
+            ) => GroupId(what.id),
             (_, Some(resource)) => resource.config.group,
             (_, None) => return origin.answer(Err(errors::RESOURCE_NOT_FOUND), cx),
         };
@@ -71,6 +75,9 @@ impl Failover {
                     let resource = *resource;
                     let key = key.clone();
                     return cx.notice(Notice::AddCheckpoint { asker, resource, key });
+                }
+                if self.propose_target(origin, control, cx) {
+                    return;
                 }
                 match self.carry_out_on(group, control, cx) {
                     Ok(changes) if !changes.is_empty() => {
@@ -156,6 +163,7 @@ impl Failover {
             }
             Control::OfflineGroup(_) => Ok(self.group_state_changes(id, false)),
             Control::MoveGroup { to, .. } => self.move_group(id, to, cx),
+            Control::ForceFailover { to, .. } => self.move_group(id, Some(to), cx),
             _ => Err(errors::INVALID_FUNCTION),
         }
     }
@@ -195,6 +203,12 @@ impl Failover {
         let group = &self.groups[&id];
         let pending = |id: &ResourceId| self.resources[id].is_pending();
         let to = match to {
+            // An availability group can be left offline on a replica that must not take over.
+            Some(to)
+                if to == cx.me && !group.can_run_on(to) && self.last_primary(group).is_some() =>
+            {
+                return Err(errors::CANT_HOST);
+            }
             Some(to) if to == cx.me => return Ok(Vec::new()),
             Some(to) if !self.nodes.contains(to) => return Err(errors::NODE_NOT_FOUND),
             Some(to) if !self.members.contains(to) => return Err(errors::NODE_DOWN),
@@ -298,6 +312,7 @@ fn for_owner(control: &Control) -> Option<OwnerRequest> {
         Control::OnlineGroup(id) => (OwnerTask::OnlineGroup, id.0, None, ""),
         Control::OfflineGroup(id) => (OwnerTask::OfflineGroup, id.0, None, ""),
         Control::MoveGroup { group, to } => (OwnerTask::MoveGroup, group.0, *to, ""),
+        Control::ForceFailover { group, to } => (OwnerTask::ForceFailover, group.0, Some(*to), ""),
         Control::AddCheckpoint { resource, key } => {
             (OwnerTask::AddCheckpoint, resource.0, None, key.as_str())
         }
@@ -318,6 +333,7 @@ pub(super) fn control_of(what: OwnerRequest) -> Option<Control> {
         OwnerTask::OnlineGroup => Control::OnlineGroup(group),
         OwnerTask::OfflineGroup => Control::OfflineGroup(group),
         OwnerTask::MoveGroup => Control::MoveGroup { group, to: what.to },
+        OwnerTask::ForceFailover => Control::ForceFailover { group, to: what.to? },
         OwnerTask::AddCheckpoint => {
             let key = KeyPath::parse(std::str::from_utf8(&what.key).ok()?).ok()?;
             Control::AddCheckpoint { resource, key }

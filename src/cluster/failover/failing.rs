@@ -2,15 +2,16 @@
 //! taken beyond them (SDK: RestartAction, RestartThreshold, RetryPeriodOnFailure; Q197047, Q260527,
 //! Q242386).
 
-use super::Failover;
 use super::coverage::Input;
 use super::group::Activity;
-use super::resource::{Hold, Phase};
+use super::resource::{Hold, Phase, Resource};
 use super::timers::Timer;
+use super::{Failover, Purpose};
 use crate::context::Context;
+use crate::database::set_value;
 use crate::{
-    ClusterEvent, ClusterObservation, GiveUpReason, GroupId, OwnerChange, ResourceId, ResourceKind,
-    RestartAction,
+    ClusterEvent, ClusterObservation, DbData, GiveUpReason, GroupId, OwnerChange, ResourceId,
+    ResourceKind, RestartAction, Update,
 };
 use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime};
@@ -29,10 +30,7 @@ impl Failover {
             self.timers.clear(Timer::Poll(id));
             return;
         }
-        let next = |every: SimDuration| {
-            let first = resource.online_at + resource.poll_phase.first_wait(every);
-            if first > cx.now.time { first } else { next_poll(first, every, cx.now.time) }
-        };
+        let next = |every| next_poll(resource, every, cx.now.time);
         let mut at = next(resource.config.is_alive.unwrap_or(profile.is_alive));
         if !resource.looks_alive {
             at = at.min(next(resource.config.looks_alive.unwrap_or(profile.looks_alive)));
@@ -43,7 +41,8 @@ impl Failover {
     /// Handles a poll that finds a resource dead.
     pub(super) fn polled(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let resource = &self.resources[&id];
-        if resource.phase() == Phase::Online && !resource.is_alive {
+        let is_hung = self.timers.is_set(Timer::Deadlock(id));
+        if resource.phase() == Phase::Online && !resource.is_alive && !is_hung {
             self.failed(id, cx);
         }
     }
@@ -191,6 +190,26 @@ impl Failover {
         }
     }
 
+    /// Schedules the detection of a deadlock that begins with the resource's next poll.
+    pub(super) fn health_check_hangs(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        let profile = &cx.config.profile;
+        let resource = &self.resources[&id];
+        if resource.phase() == Phase::Online && !self.timers.is_set(Timer::Deadlock(id)) {
+            let every = resource.config.looks_alive.unwrap_or(profile.looks_alive);
+            let poll = next_poll(resource, every, cx.now.time);
+            self.timers.set(Timer::Deadlock(id), poll + profile.deadlock_timeout);
+        }
+    }
+
+    /// Ends the monitor of a hung resource, and gives the resource a monitor of its own.
+    pub(super) fn deadlocked(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        cx.log(ClusterEvent::ResourceDeadlocked { resource: id });
+        self.monitor_died(id, cx);
+        let key = format!("Resources\\{}", self.resources[&id].guid);
+        let change = set_value(&key, "SeparateMonitor", DbData::Number(1));
+        self.propose(Update::Database([change].into()), Purpose::SeparateMonitor, cx);
+    }
+
     /// Handles the death of a resource monitor by restarting all its resources in a new one
     /// (Q242386).
     ///
@@ -222,7 +241,11 @@ impl Failover {
 }
 
 /// Returns the time of the first poll after `now`.
-fn next_poll(since: SimTime, every: SimDuration, now: SimTime) -> SimTime {
+fn next_poll(resource: &Resource, every: SimDuration, now: SimTime) -> SimTime {
+    let since = resource.online_at + resource.poll_phase.first_wait(every);
+    if since > now {
+        return since;
+    }
     let every = every.nanos().max(1);
     let polls = now.since(since).nanos() / every + 1;
     since + SimDuration::from_nanos(every.saturating_mul(polls))

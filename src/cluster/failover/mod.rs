@@ -27,6 +27,7 @@ mod group;
 mod moving;
 mod owners;
 mod progress;
+mod replicas;
 mod resource;
 mod running;
 mod stopping;
@@ -89,6 +90,14 @@ enum Purpose {
     Answer(Requester),
     /// The addition of a checkpoint. The group stays here until the key has been saved.
     AddCheckpoint(GroupId, Requester),
+    /// The naming of `to` as the target of a manual or forced failover.
+    Target {
+        group: GroupId,
+        to: NodeId,
+        origin: Requester,
+    },
+    /// The isolation of a resource that has hung. Nothing waits for the result.
+    SeparateMonitor,
 }
 
 /// The origin of a control request.
@@ -395,7 +404,13 @@ impl Failover {
             }
             Some(Purpose::Claim(group)) => self.claim_answered(group, cx),
             Some(Purpose::Handover(group)) => self.handover_answered(group, number, cx),
-            None => {}
+            Some(Purpose::Target { group, to, origin }) => {
+                origin.answer(result, cx);
+                if result.is_ok() {
+                    self.move_to_target(group, to, cx.me);
+                }
+            }
+            Some(Purpose::SeparateMonitor) | None => {}
         }
         self.settle(cx);
     }
@@ -419,6 +434,7 @@ impl Failover {
                 (resource.looks_alive, resource.is_alive) = (looks_alive, is_alive);
                 self.plan_poll(id, cx);
             }
+            ResourceEvent::HealthCheckHangs => self.health_check_hangs(id, cx),
             ResourceEvent::MonitorDied => self.monitor_died(id, cx),
             ResourceEvent::DnsRegistrationFailed => {
                 cx.log(ClusterEvent::DnsRegistrationFailed { resource: id })
@@ -507,6 +523,7 @@ impl Failover {
                 // Deleting a resource cancels its timers.
                 Timer::Pending(id) => self.failed(id, cx),
                 Timer::Poll(id) => self.polled(id, cx),
+                Timer::Deadlock(id) => self.deadlocked(id, cx),
                 Timer::Restart(id) => self.release(id),
                 Timer::Retry(id) => self.retry(id),
                 Timer::Kill(id) => self.kill(id, cx),

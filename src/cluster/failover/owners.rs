@@ -65,7 +65,7 @@ impl Failover {
     }
 
     /// Returns the members that accept groups: those that are neither paused nor stopping.
-    fn available_members(&self) -> NodeSet {
+    pub(super) fn available_members(&self) -> NodeSet {
         self.members.without(self.paused).without(self.stopping)
     }
 
@@ -136,6 +136,12 @@ impl Failover {
             candidates.rotate_left(at as usize);
         }
         sort_by_site(&mut candidates, group, config);
+        // After a cold start, an availability group returns to its last primary.
+        if let Some(primary) = self.last_primary(group)
+            && let Some(at) = candidates.iter().position(|&node| node == primary)
+        {
+            candidates.rotate_left(at);
+        }
         // Even if no node can take the group normally, one must own it. Prefer a node that could
         // run it, even a paused one.
         if candidates.is_empty() {

@@ -138,9 +138,6 @@ impl Resource {
 
     /// Returns the nodes that can run the resource.
     pub(super) fn possible_owners(&self) -> NodeSet {
-        match &self.config.possible_owners[..] {
-            [] => NodeSet::from_bits(u64::MAX),
-            owners => owners.iter().copied().collect(),
-        }
+        self.config.eligible_owners()
     }
 }

@@ -254,6 +254,7 @@ impl Failover {
     pub(super) fn save_keys(&mut self, id: ResourceId, save: bool, cx: &mut Context<'_>) {
         self.timers.clear(Timer::Pending(id));
         self.timers.clear(Timer::Kill(id));
+        self.timers.clear(Timer::Deadlock(id));
         self.timers.clear(Timer::Poll(id));
         if self.resources[&id].is_quorum {
             self.give_disk(id, cx);

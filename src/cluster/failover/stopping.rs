@@ -157,6 +157,7 @@ impl Failover {
         }
         let asked = self.proposals.values().filter_map(|proposal| match proposal {
             Purpose::Answer(Requester::Local { request })
+            | Purpose::Target { origin: Requester::Local { request }, .. }
             | Purpose::AddCheckpoint(_, Requester::Local { request }) => Some(*request),
             _ => None,
         });

@@ -10,6 +10,8 @@ pub(super) enum Timer {
     Pending(ResourceId),
     /// The health poll that will find the resource dead is due. Other polls are skipped.
     Poll(ResourceId),
+    /// A health poll has not returned within the deadlock timeout.
+    Deadlock(ResourceId),
     /// The restart delay has passed.
     Restart(ResourceId),
     /// A resource that was left failed is retried.
@@ -54,7 +56,14 @@ impl Timers {
 
     /// Cancels all timers of a resource.
     pub(crate) fn clear_resource(&mut self, id: ResourceId) {
-        for timer in [Timer::Pending, Timer::Poll, Timer::Restart, Timer::Retry, Timer::Kill] {
+        for timer in [
+            Timer::Pending,
+            Timer::Poll,
+            Timer::Deadlock,
+            Timer::Restart,
+            Timer::Retry,
+            Timer::Kill,
+        ] {
             self.clear(timer(id));
         }
     }

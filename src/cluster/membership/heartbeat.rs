@@ -126,7 +126,9 @@ impl Membership {
                 self.record_reception(route, cx)
             }
             ClusterBody::HeartbeatRequest(number) => self.on_request(&header, route, number, cx),
-            ClusterBody::HeartbeatResponse(number) => self.on_response(&header, route, number),
+            ClusterBody::HeartbeatResponse(number) => {
+                self.on_response(&header, route, number, cx.now.time)
+            }
             _ => {}
         }
     }

@@ -9,8 +9,10 @@ use super::heartbeat::next_tick;
 use super::routes::{Route, RouteId};
 use crate::context::Context;
 use crate::wire::{ClusterBody, ClusterHeader};
-use crate::{ClusterEvent, ClusterObservation, ClusterOutput, ClusterVersion, NetworkId, NodeSet};
-use winstorm_base::earliest;
+use crate::{
+    ClusterEvent, ClusterObservation, ClusterOutput, ClusterVersion, NetworkId, NodeId, NodeSet,
+};
+use winstorm_base::{SimTime, earliest};
 
 impl Route {
     /// Returns the number of requests that have had a whole interval for their response, in vain.
@@ -33,6 +35,11 @@ impl Route {
 }
 
 impl Membership {
+    /// Returns the time of the latest response from `node` on any route.
+    pub(crate) fn heard_at(&self, node: NodeId) -> SimTime {
+        self.routes.to(node).map(|id| self.routes[id].answered_at).max().unwrap_or(SimTime::ZERO)
+    }
+
     /// Sends the requests that are due, and returns the members to which all routes are down.
     pub(super) fn send_requests(&mut self, cx: &mut Context<'_>) -> NodeSet {
         let mut is_any_lost = false;
@@ -79,10 +86,17 @@ impl Membership {
     }
 
     #[inline]
-    pub(super) fn on_response(&mut self, header: &ClusterHeader, route: RouteId, number: u64) {
+    pub(super) fn on_response(
+        &mut self,
+        header: &ClusterHeader,
+        route: RouteId,
+        number: u64,
+        now: SimTime,
+    ) {
         if self.is_current(header) {
             let route = &mut self.routes[route];
             route.unanswered = route.unanswered.min(route.sent.saturating_sub(number));
+            route.answered_at = now;
             route.is_lost &= route.missed() > 0;
         }
     }

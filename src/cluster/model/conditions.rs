@@ -59,6 +59,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         "Cluster Administrator shows this state in the \"State\" column.",
         resource_state,
     ),
+    super::replica_condition::REPLICA_STATE,
     table_keyword(
         key(
             "resources_online",
@@ -365,7 +366,7 @@ fn violation_seen(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
 
 /// Builds a condition on the current state of a cluster. `holds` evaluates the condition, and
 /// `describe` words the observed state.
-fn on_state(
+pub(super) fn on_state(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
     subject: Subject,
@@ -389,10 +390,11 @@ fn on_state(
 /// Returns `true` if `event` may change the outcome of a condition that [`on_state`] built.
 fn may_change_state(event: &HostEventKind) -> bool {
     use ClusterObservation::{Applied, Committed};
-    use ClusterProtocolEvent::{Down, Observed, Up};
+    use ClusterProtocolEvent::{Down, Observed, Replica, Up};
     match event.protocol_event() {
         Some(Observed(Applied { is_routine, .. } | Committed { is_routine, .. })) => !is_routine,
-        Some(event) => matches!(event, Up | Down(_) | Observed(_)),
+        Some(Up | Down(_) | Observed(_) | Replica { .. }) => true,
+        Some(_) => is_service_exit(event),
         None => {
             event.moves_roles()
                 || is_service_exit(event)
@@ -682,7 +684,13 @@ fn checkpoint_equals(
     compared.peek()?;
     Some(compared.all(|(number, key)| {
         let file = database.checkpoint_file(id, *number);
-        system.registry().save(key, caller).is_ok_and(|bytes| is_stored(site, &file, &bytes, world))
+        system.registry().save(key, caller).is_ok_and(|bytes| {
+            if service.config().is_failover_cluster() {
+                database.saved_checkpoint(&file) == Some(&bytes)
+            } else {
+                is_stored(site, &file, &bytes, world)
+            }
+        })
     }))
 }
 

@@ -3,6 +3,8 @@
 //! During a run, resources are created, deleted, moved and renamed, and addresses change. The plan
 //! holds only the initial state, so these queries read the nodes' databases.
 
+use super::ClusterProtocolEvent::ResourceError;
+use super::resources::codes::LEASE_EXPIRED;
 use super::storage::own_path;
 use super::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::votes::Votes;
@@ -41,13 +43,18 @@ pub(super) fn votes(site: &ClusterSite, world: &World) -> Votes {
     if let Some(service) = member_service(site, world) {
         return service.votes();
     }
+    newest_stored_database(site, world).votes(&site.spec().config, site.spec().switches)
+}
+
+/// Returns the newest database on a node's disk, or else the initial one.
+pub(super) fn newest_stored_database(site: &ClusterSite, world: &World) -> Database {
     let spec = site.spec();
     let stored = spec.hosts.iter().filter_map(|&host| stored_database(host, world));
     let newest = stored.max_by_key(|database| {
         let tag = database.quorum.tag;
         (tag.last_update_epoch, tag.sequence, database.sequence)
     });
-    newest.unwrap_or_else(|| Database::initial(&spec.config)).votes(&spec.config, spec.switches)
+    newest.unwrap_or_else(|| Database::initial(&spec.config))
 }
 
 /// Returns `true` if a member keeps `node` in quarantine at the time `now`.
@@ -293,10 +300,11 @@ pub(crate) fn crashed_resource(
     at_owner(group, site, world)?.crashed_in(group)
 }
 
-/// Returns `true` if `event` may be the crash of a service that a resource runs.
+/// Returns `true` if `event` may be the crash of a service that a resource runs, or the end of its lease.
 pub(crate) fn is_service_exit(event: &HostEventKind<'_>) -> bool {
     matches!(event, HostEventKind::Program { runs: false, .. })
         || matches!(event.protocol_event(), Some(ServiceControlEvent { runs: false, .. }))
+        || matches!(event.protocol_event(), Some(ResourceError { error: LEASE_EXPIRED, .. }))
 }
 
 /// Returns the reason why the owner of a group is up but not serving, if that is the case.

@@ -73,6 +73,7 @@ impl ClusterHost {
                         ClusterEvent::NodeRemoved { .. }
                             | ClusterEvent::FailoverThresholdExceeded { .. }
                             | ClusterEvent::QuorumLost
+                            | ClusterEvent::ResourceDeadlocked { .. }
                             | ClusterEvent::NodeQuarantined { .. }
                     );
                     let is_rare =
@@ -82,7 +83,9 @@ impl ClusterHost {
                 }
                 ClusterOutput::Answer { request, result } => {
                     let error = result.err().map(|error| error.0);
-                    if request != OWN_REQUEST {
+                    if request != OWN_REQUEST
+                        && !self.replicas.take_answer(request, result.is_ok(), cx.time())
+                    {
                         self.open_requests.remove(&request);
                         cx.emit_event(ClusterProtocolEvent::Answer { request, error });
                     }
@@ -110,6 +113,12 @@ impl ClusterHost {
             }
             ClusterObservation::Reloaded(Some(group)) => self.site(cx).changes.record(group),
             ClusterObservation::Reloaded(None) => self.site(cx).record_change_of_all_groups(),
+            ClusterObservation::Members(_) | ClusterObservation::Joined
+                if self.spec.config.is_failover_cluster() =>
+            {
+                let members = self.service().map(|service| service.members()).unwrap_or_default();
+                self.replicas.set_members(members, cx.time());
+            }
             ClusterObservation::Applied { digest, .. } => cx.fold(digest),
             _ => {}
         }

@@ -1,6 +1,6 @@
 //! The protocol events and event log entries that a simulated cluster service emits.
 
-use crate::{ClusterEvent, ClusterObservation, HaltReason, ResourceId};
+use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, ReplicaState, ResourceId};
 use winstorm_registry::KeyPath;
 use winstorm_sim::{LogEntry, ProtocolEvent};
 
@@ -58,6 +58,15 @@ pub enum ClusterProtocolEvent {
         /// The digest of the key's subtree after the event.
         digest: u64,
     },
+    /// The primary of an availability group sees a secondary in a new state.
+    Replica {
+        /// The availability group.
+        resource: ResourceId,
+        /// The node of the secondary.
+        node: NodeId,
+        /// The new state.
+        state: ReplicaState,
+    },
 }
 
 impl ProtocolEvent for ClusterProtocolEvent {
@@ -86,6 +95,8 @@ pub enum KeyEvent {
     Watched,
     /// The service stopped watching the key.
     Unwatched,
+    /// The key was deleted while a failover cluster was watching it.
+    Deleted,
 }
 
 impl KeyEvent {

@@ -217,6 +217,12 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
         ResourceKind::Witness(WitnessKind::Disk(disk)) => {
             format!("{type_name} on {}", config.disks[usize::from(disk.0)].name)
         }
+        ResourceKind::AvailabilityGroup(group) => format!(
+            "{type_name}, {} synchronous and {} automatic replicas, lease timeout {}",
+            group.synchronous.len(),
+            group.automatic.len(),
+            group.lease_timeout
+        ),
         ResourceKind::Witness(_) | ResourceKind::TimeService => type_name.to_string(),
         ResourceKind::Wins { database_path, backup_path }
         | ResourceKind::Dhcp { database_path, backup_path } => {

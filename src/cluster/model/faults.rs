@@ -1,18 +1,19 @@
 //! Cluster faults, which affect network adapters, the shared bus and its disks, and resource
 //! monitors.
 
-use super::current::owner_host_of;
+use super::current::{owner_host_of, state_of};
 use super::explain::{describe_disks, describe_resource};
 use super::keywords::ANY_CLUSTER;
+use super::lowering::features::require_version;
 use super::lowering::refs::{
     all_named, cluster_named, disk_named, network_named, node_target, resource_named,
 };
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::{ClusterHost, ClusterWorld};
-use crate::DiskId;
+use crate::{ClusterVersion, DiskId, ResourceEvent, ResourceKind, ResourceState};
 use winstorm_base::{ActorId, Odds, SortedMap};
 use winstorm_language::Keys;
-use winstorm_language::document::Item;
+use winstorm_language::document::{Entry, Item};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::parameters::keyword_enum;
@@ -131,6 +132,16 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
             Some(fault.instantaneous())
         },
     ),
+    keyword(
+        key(
+            "health_check_hangs",
+            Ref("resource"),
+            "Makes the next health check of a resource hang.",
+        ),
+        "A resource waits forever for a server or a driver. After `deadlock_timeout`, a failover cluster \
+         ends the host process (rhs.exe), with all other resources in it.",
+        health_check_hangs,
+    ),
 ];
 
 /// The value of `cut_network`: a table, or a network name alone.
@@ -216,6 +227,35 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         Undo::NOTHING
     });
     Some(Fault { hosts: Some(nodes), ..fault })
+}
+
+fn health_check_hangs(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Fault> {
+    let (cluster, id) = resource_named(builder, &entry.node)?;
+    let version = builder.plan.cluster(cluster).config.profile.version;
+    require_version(builder, entry.key_span, &entry.key, ClusterVersion::W2008R2, version);
+    if matches!(builder.plan.cluster(cluster).kind(id), ResourceKind::PhysicalDisk { .. }) {
+        let message = "the health check of a disk is not simulated";
+        builder.out.refuse(entry.node.span, message, "use `slow_disk` or `disk_failed`");
+    }
+    let description =
+        format!("the health check of {} hangs", describe_resource(builder, cluster, id));
+    let fault = Fault::new(description, move |hit, context| {
+        let site = &context.world.clusters()[cluster.index()];
+        if let Some(host) = owner_host_of(id, site, context.world)
+            && state_of(id, site, context.world) == Some(ResourceState::Online)
+            && context.world.host(host).state() == HostState::On
+        {
+            context.world.with(host, context.sched, |node: &mut ClusterHost, cx| {
+                node.report_to_service(id, ResourceEvent::HealthCheckHangs);
+                node.drain(cx);
+            });
+            hit.hosts.push(host);
+        } else {
+            hit.no_effect_reason = Some("the resource is not online");
+        }
+        Undo::NOTHING
+    });
+    Some(fault.instantaneous())
 }
 
 /// The key under which active faults that pull a host's cable to the shared disks are counted. The

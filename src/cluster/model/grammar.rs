@@ -1,6 +1,7 @@
 //! The scenario keys for clusters: nodes, networks, disks, groups, resources and version-specific
 //! behaviour.
 
+use super::lowering::availability::AvailabilityKeys;
 use crate::{ClusterProfile, NetworkRole, ResourceType, RestartAction};
 use std::net::Ipv4Addr;
 use winstorm_base::{DurationRange, SimDuration};
@@ -250,7 +251,7 @@ pub(crate) struct PropertyKeys<'a> {
     #[key(kind = BareName)]
     pub name: Option<&'a str>,
     /// Whether a `network-name` resource also registers its offline addresses in DNS (Server 2008 R2 and
-    /// later). Default: false.
+    /// later). Default: true in a group with an `availability-group`, whose listener it is; otherwise false.
     pub register_all_providers_ip: Spanned<'a, Option<bool>>,
     /// The time to live of the DNS records of a `network-name` resource (Server 2008 R2 and later).
     /// Default: 20min.
@@ -277,6 +278,8 @@ pub(crate) struct PropertyKeys<'a> {
     /// The server settings of a `wins` resource. Default: the default settings of a WINS server.
     #[key(kind = Table(ServerKeys::SPEC))]
     pub server: &'a Table,
+    #[key(flatten)]
+    pub availability: AvailabilityKeys<'a>,
 }
 
 /// The key with which a step or a condition names the cluster that it applies to.

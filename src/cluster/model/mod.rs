@@ -25,6 +25,7 @@ mod publish;
 mod questions;
 mod registry;
 mod repairs;
+mod replica_condition;
 mod resources;
 mod scenario;
 mod service;
@@ -104,6 +105,7 @@ pub static CLUSTER: Plugin = Plugin {
             "cluster.interface-failed",
             "cluster.join-incomplete",
             "cluster.left-failed",
+            "cluster.manual-failover",
             "cluster.never-restarted",
             "cluster.no-adapter",
             "cluster.no-other-node",
@@ -112,6 +114,7 @@ pub static CLUSTER: Plugin = Plugin {
             "cluster.pruned",
             "cluster.quarantined",
             "cluster.quorum-prevented",
+            "cluster.replica-not-synchronized",
             "cluster.too-few-votes",
             "cluster.torn-database",
             "cluster.waiting-for-voters",

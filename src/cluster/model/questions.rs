@@ -20,6 +20,8 @@ pub(super) enum Subject {
     Online(Vec<GroupId>, Option<NodeId>),
     Owner(GroupId, NodeId),
     State(ResourceId, ResourceState),
+    /// The state of the replica of an availability group on the node.
+    Replica(ResourceId, NodeId),
     /// The number of online resources is within the range.
     Resources(GroupId, CountRange),
     /// The nodes are members, and the number of members is within the range.
@@ -43,7 +45,9 @@ impl Subject {
             | Subject::Downtime(group, _) => {
                 vec![group_name(group)]
             }
-            Subject::State(id, _) => vec![plan.resource(*id).name.to_string()],
+            Subject::State(id, _) | Subject::Replica(id, _) => {
+                vec![plan.resource(*id).name.to_string()]
+            }
             Subject::Checkpoint(id) | Subject::LostChanges(Some(id), _) => {
                 plan.resource(*id).checkpoints.iter().map(ToString::to_string).collect()
             }

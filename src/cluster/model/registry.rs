@@ -58,7 +58,8 @@ impl ClusterHost {
                 let digest = registry.digest(&key);
                 if let Ok(watch) = registry.watch(&there, true, WatchFilter::ALL) {
                     cx.emit_event(KeyEvent::Watched.on(&key, digest));
-                    self.watches.insert(ticket, watch, key);
+                    let exists = there == key;
+                    self.watches.insert(ticket, watch, key, exists);
                 }
             }
             RegistryAction::Unwatch => {
@@ -94,8 +95,17 @@ impl ClusterHost {
             return;
         };
         for signal in registry.take_signals() {
-            let ticket = self.watches.ticket_of(signal);
-            self.answers.extend(ticket.map(|ticket| answer(ticket, RegistryReply::Changed)));
+            let Some(ticket) = self.watches.ticket_of(signal) else { continue };
+            let mut reply = RegistryReply::Changed;
+            if self.spec.config.is_failover_cluster()
+                && let Some(registry) = cx.registry()
+                && let Some(key) = self.watches.deleted_key(ticket, registry)
+            {
+                let digest = registry.digest(key);
+                cx.emit_event(KeyEvent::Deleted.on(key, digest));
+                reply = RegistryReply::Deleted;
+            }
+            self.answers.push_back(answer(ticket, reply));
         }
     }
 

@@ -16,7 +16,7 @@
 
 use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
 use super::key_watches::KeyWatches;
-use super::resources::{Dll, HeldAddress, Topic};
+use super::resources::{Dll, HeldAddress, Replicas, Topic};
 use super::shares::ShareSession;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
@@ -118,6 +118,7 @@ pub struct ClusterHost {
     /// The connections to the quorum shares of other nodes, and to the witness.
     pub(super) sessions: SortedMap<ShareHost, ShareSession>,
     pub(super) watches: KeyWatches,
+    pub(super) replicas: Replicas,
     pub(super) hive_writer: HiveWriter,
     /// The code of each resource, indexed by resource.
     pub(super) dlls: Vec<Dll>,
@@ -170,6 +171,7 @@ impl ClusterHost {
             next_due: None,
             sessions: SortedMap::new(),
             watches: KeyWatches::default(),
+            replicas: Replicas::default(),
             hive_writer: HiveWriter::default(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
             running: SortedSet::new(),
@@ -488,6 +490,7 @@ impl ClusterHost {
             self.watches.clear(registry);
         }
         self.end_all_resources(cx);
+        self.replicas = Replicas::default();
         cx.on_bus(|bus, me, now| {
             for disk in &self.spec.disks {
                 bus.abandon_mount(me, disk.signature, now);
@@ -565,7 +568,16 @@ impl Service for ClusterHost {
         } else {
             self.sessions.values().filter_map(|session| session.deadline).min()
         };
-        earliest(&[machine, self.next_due, sessions, self.start_at, self.stop_by, self.hang_limit])
+        let replicas = self.replicas.next_deadline(self.hung);
+        earliest(&[
+            machine,
+            replicas,
+            self.next_due,
+            sessions,
+            self.start_at,
+            self.stop_by,
+            self.hang_limit,
+        ])
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
@@ -579,6 +591,9 @@ impl Service for ClusterHost {
         if !self.sessions.is_empty() {
             self.time_out_sessions(cx);
             self.drain(cx);
+        }
+        if is_due(self.replicas.next_deadline(self.hung)) {
+            self.run_primaries(cx);
         }
         if is_due(self.hang_limit) {
             self.kill(cx);
@@ -624,6 +639,10 @@ impl Service for ClusterHost {
 
     fn resumed(&mut self, cx: &mut HostContext<'_>) {
         self.resumed_at = Some(cx.sim_time());
+        // A primary whose lease has expired must not serve for even an instant.
+        if self.replicas.next_deadline(self.hung).is_some() {
+            self.run_primaries(cx);
+        }
     }
 
     fn registry_changed(&mut self, key: Option<&KeyPath>, cx: &mut HostContext<'_>) {

@@ -12,11 +12,11 @@ use super::questions::{FailsResource, MovesGroup};
 use super::{ClusterSite, ClusterWorld, configuration, maintenance};
 use crate::{ClusterNode, Control, GroupId, NodeId, ResourceId, ResourceState};
 use std::sync::Arc;
-use winstorm_language::Keys;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Entry, Item, Span, Table};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;
+use winstorm_language::{Keys, Spanned};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::{
     ActionContext, EffectCheck, Keyword, PlanBuilder, Step, amounts, keyword, table_keyword,
@@ -353,6 +353,9 @@ struct MoveGroupKeys<'a> {
     /// The node to which the group is moved. Default: the best available other node.
     #[key(kind = Ref("host"))]
     to: Option<&'a Item>,
+    /// Whether an availability group is forced over to `to` even if that replica is not synchronized.
+    #[key(default = false)]
+    allow_data_loss: Spanned<'a, bool>,
     #[key(flatten)]
     recipient: RecipientKeys<'a>,
 }
@@ -366,11 +369,25 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     };
     let recipient = Recipient::read(builder, cluster, &keys.recipient);
     let there = to.map_or("the best other node".into(), |to| node_names(builder, cluster, &[to]));
-    let what = format!("{} is moved to {there}", describe_group(builder, cluster, group));
-    let control = Control::MoveGroup { group, to };
+    let mut what = format!("{} is moved to {there}", describe_group(builder, cluster, group));
+    let mut control = Control::MoveGroup { group, to };
+    let mut resources = builder.plan.cluster(cluster).config.resources.iter();
+    let has_replicas =
+        resources.any(|config| config.group == group && config.availability_group().is_some());
+    if keys.allow_data_loss.value {
+        if !has_replicas || to.is_none() {
+            let message = "`allow_data_loss` needs `to`, and a group with an `availability-group`";
+            builder.report_error(keys.allow_data_loss.span(), message);
+        }
+        control = Control::ForceFailover { group, to: to? };
+        what += ", allowing data loss";
+    }
     let step = recipient.step(what, control, move |view| {
         let is_there = to.is_some() && view.site.owner(group) == to;
-        is_there.then_some(format!("{} is already on that node", view.group(group)?))
+        // An availability group may be waiting there for the administrator's decision.
+        let may_start = has_replicas && !group_online(group, view.site, view.world);
+        (is_there && !may_start)
+            .then_some(format!("{} is already on that node", view.group(group)?))
     });
     Some(step.with_fact(MovesGroup(cluster, group)).with_change_check(
         move |world| -> EffectCheck {
@@ -382,7 +399,7 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             let (owner, online) = now(world);
             Arc::new(move |world| {
                 let (here, is_online) = now(world);
-                here != owner || online && !is_online
+                here != owner || online && !is_online || has_replicas && !online
             })
         },
     ))

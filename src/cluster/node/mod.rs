@@ -188,6 +188,11 @@ impl ClusterNode {
         self.service.membership.members()
     }
 
+    /// Returns the time at which `node` last answered a heartbeat of this failover cluster node.
+    pub(crate) fn heard_at(&self, node: NodeId) -> SimTime {
+        self.service.membership.heard_at(node)
+    }
+
     /// Returns `true` if `node` is paused, as far as this node knows.
     pub fn is_paused(&self, node: NodeId) -> bool {
         self.service.failover.is_paused(node)

@@ -48,10 +48,11 @@ pub enum OwnerTask {
     MoveGroup,
     DeleteResource,
     AddCheckpoint,
+    ForceFailover,
 }
 layout!(enum OwnerTask {
     1 => OnlineResource, 2 => OfflineResource, 3 => FailResource, 4 => OnlineGroup,
-    5 => OfflineGroup, 6 => MoveGroup, 7 => DeleteResource, 8 => AddCheckpoint,
+    5 => OfflineGroup, 6 => MoveGroup, 7 => DeleteResource, 8 => AddCheckpoint, 9 => ForceFailover,
 });
 
 /// The owner of each group, and the nodes that are eligible to own groups.

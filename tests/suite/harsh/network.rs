@@ -138,10 +138,19 @@ fn cluster(family: Family, random: &mut Random) -> Network {
     };
     let (sync, delay) = (random.pick(&[10, slow.min(100), slow]), random.pick(&[1, 20, 100]));
     let failback = random.pick(&["never", "immediate"]);
+    // A stretched cluster has its last node behind a router, and a second address for each name.
+    let is_stretched = family == Family::Failover && random.one_in(3);
+    let stretched = |text: &str| if is_stretched { text.to_string() } else { String::new() };
+    let remote_subnet = stretched(&format!(
+        "subnet.c = '10.3.0.0/24'\nrouter.r1.on = ['a', 'c']\nhost.node-{count}.on = 'c'\n"
+    ));
+    let remote_network = stretched(", c = 'all'");
+    let or_remote_ip = stretched(" or ip-c");
+    let address = if is_stretched { "['10.1.0.40', '10.3.0.40']" } else { "'10.1.0.40'" };
     let mut text = format!(
         r#"subnet.a = {{ network = '10.1.0.0/24', delay = '{delay}ms' }}
 subnet.b = {{ network = '10.2.0.0/24', delay = '{delay}ms' }}
-host.node-1.switch = 'sw'
+{remote_subnet}host.node-1.switch = 'sw'
 [host.'node-{{1..{count}}}']
 on = {subnets}
 profile = '{profile}'
@@ -165,19 +174,24 @@ service.Old = {{}}
 disk.sync = '{sync}ms'
 [cluster.mars]
 nodes = 'node-*'
-address = '10.1.0.40'
-networks = {{ {networks} }}
+address = {address}
+networks = {{ {networks}{remote_network} }}
 group.work.preferred = ['node-2']
 group.work.failback = '{failback}'
 group.work.resource.base = {{ type = 'ip-address', address = '10.1.0.51' }}
 group.work.resource.ip = {{ type = 'ip-address', address = '10.1.0.50' }}
-group.work.resource.name = {{ type = 'network-name', name = 'WORK', depends_on = 'ip' }}
+group.work.resource.name = {{ type = 'network-name', name = 'WORK', depends_on = 'ip{or_remote_ip}' }}
 group.work.resource.app = {{ type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }}
 group.idle = {{ online_at_start = false, resource.old = {{ type = 'generic-service', service = 'Old' }} }}
 group.side.resource.two = {{ type = 'generic-service', service = 'Two', checkpoints = ['Software\Two'] }}
 group.side.resource.kept = {{ type = 'generic-service', service = 'Kept', checkpoints = ['Software\Kept'] }}
 "#
     );
+    text += &stretched(
+        "group.work.resource.base-c = { type = 'ip-address', address = '10.3.0.51' }
+group.work.resource.ip-c = { type = 'ip-address', address = '10.3.0.50' }
+group.work.resource.base-name = { type = 'network-name', name = 'BASE', depends_on = 'base or base-c' }
+");
     text += &match family {
         Family::Majority => "quorum = 'majority-node-set'\n".to_string(),
         Family::Failover => failover_settings(profile, random),
@@ -215,6 +229,7 @@ fn failover_settings(profile: &str, random: &mut Random) -> String {
         "disk.data.letter = 'F'",
         "group.work.resource.data.type = 'physical-disk'",
     ];
+    lines.push(random.pick(&["", "group.sql.resource.ag.type = 'availability-group'"]));
     if profile >= "w2012" {
         lines.push(random.pick(&[
             "",

@@ -143,6 +143,12 @@ impl Values<'_> {
         self.word(match what {
             "cluster" => &["mars"],
             "WINS server" => &["wins-1", "wins-2", "wins-3"],
+            "group" if self.network.family == Family::Failover => {
+                &["work", "side", "cluster-group", "sql"]
+            }
+            "resource" if self.network.family == Family::Failover => {
+                &["app", "app", "two", "two", "old", "ip", "name", "data", "ag", "witness"]
+            }
             "group" => &["work", "side", "cluster-group"],
             "resource" => &["app", "app", "two", "two", "old", "old", "ip", "name", "data"],
             "disk" => &["quorum", "quorum", "data"],

@@ -44,6 +44,14 @@ were [not compared with real Windows](validation.md).
 
 ";
 
+const FAILOVER_CLUSTERS: &str = "
+## Failover clusters
+
+These scenarios have one cluster each, and follow
+[published logs and reports](validation.md#failover-clusters).
+
+";
+
 const TABLE_HEADER: &str =
     "| Symptom | Affected | Fix | Article | Scenario |\n| --- | --- | --- | --- | --- |\n";
 
@@ -141,5 +149,8 @@ fn generated_gallery_is_current() {
         tables += &format!("\n## {heading}\n\n{TABLE_HEADER}");
         tables.extend(names.iter().map(|name| row(name)));
     }
+    contents += "- [Failover clusters](#failover-clusters)\n";
+    tables += FAILOVER_CLUSTERS;
+    tables += &super::published_clusters::gallery_table();
     generated::check(GALLERY, format!("{HEADER}{contents}{tables}"));
 }

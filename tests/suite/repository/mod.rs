@@ -1,6 +1,7 @@
 //! Checks of the shipped scenarios, the documents and the conventions of the repository.
 
 mod kb;
+mod published_clusters;
 mod readme;
 pub(crate) mod regressions;
 mod rule_coverage;

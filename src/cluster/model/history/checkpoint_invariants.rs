@@ -95,6 +95,8 @@ struct TrackedNode {
     /// The keys that still had unsaved changes when the node stopped watching them. The node must
     /// save each of these keys before the key's resource goes offline.
     owed: SortedSet<u64>,
+    /// The checkpoints whose key has been deleted since their resource began to come online.
+    deleted: SortedSet<CheckpointId>,
     /// The resources that have failed or have not finished coming online. Such a resource is
     /// terminated instead of being stopped cleanly, so its keys need not be saved.
     exempt: SortedSet<ResourceId>,
@@ -257,6 +259,10 @@ impl CheckpointChecker {
                 tracked.forget_change(key);
                 tracked.owed.remove(&key);
             }
+            KeyEvent::Deleted => {
+                let listed = cluster.listed(node).into_iter().filter(|listed| listed.key == key);
+                tracked.deleted.extend(listed.map(|listed| (listed.resource, listed.number)));
+            }
             KeyEvent::Unwatched => {
                 if tracked.forget_change(key) {
                     tracked.owed.insert(key);
@@ -344,6 +350,17 @@ impl CheckpointChecker {
             ClusterObservation::CheckpointMissing { resource, number } => {
                 self.check_missing(cx, resource, number)
             }
+            // Only the documented case releases the node from a save.
+            ClusterObservation::CheckpointSkipped { resource, number } => {
+                let tracked = self.node_mut(node);
+                if cx.profile().deleted_key_ends_saving
+                    && tracked.deleted.contains(&(resource, number))
+                    && let Some(checkpoint) = cluster.checkpoint(node, resource, number)
+                {
+                    tracked.forget_change(checkpoint.key);
+                    tracked.owed.remove(&checkpoint.key);
+                }
+            }
             ClusterObservation::ShutdownTimedOut => self.node_mut(node).owed.clear(),
             ClusterObservation::Formed => {
                 let is_undone =
@@ -393,6 +410,7 @@ impl CheckpointChecker {
         match state {
             ResourceState::OnlinePending => {
                 tracked.exempt.insert(resource);
+                tracked.deleted.retain(|&(of, _)| of != resource);
                 self.starts(cx.node, resource, cx.cluster);
             }
             ResourceState::Online => _ = tracked.exempt.remove(&resource),

@@ -9,12 +9,14 @@ use super::keys::KeyTracker;
 use super::membership::Membership;
 use super::node_events::NodeEvents;
 use super::vote_state::mark_lanes;
-use crate::model::ClusterProtocolEvent::{Down, Observed};
+use crate::model::ClusterProtocolEvent::{Down, Observed, Replica, ResourceError};
 use crate::model::current::{is_service_exit, name_of, resource};
 use crate::model::explain::describe_votes;
 use crate::model::metrics;
 use crate::model::plan::ClusterPlan;
+use crate::model::resources::codes;
 use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
+use winstorm_base::keyword_of;
 use winstorm_scenario::metrics::Counts;
 use winstorm_scenario::observation::serving::{BootAborted, is_silent_change};
 use winstorm_scenario::{Detail, Recording};
@@ -179,7 +181,9 @@ fn timeline_subject(event: HostEventKind, now: &ClusterStateView) -> Option<Stri
         Observed(
             ClusterObservation::Resource { resource, .. }
             | ClusterObservation::GaveUp { resource, .. },
-        ) => Some(name_of(resource, now.site, now.world)),
+        )
+        | Replica { resource, .. }
+        | ResourceError { resource, .. } => Some(name_of(resource, now.site, now.world)),
         _ => None,
     }
 }
@@ -189,6 +193,18 @@ fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String
     let name = |id| name_of(id, now.site, now.world);
     Some(match (event, event.protocol_event()) {
         (_, Some(&Down(why))) => format!("cluster service halts: {}", describe_halt(why?)),
+        (_, Some(&Replica { resource, node, state })) => format!(
+            "the replica of {} on {} is {}",
+            name(resource),
+            now.node(node),
+            keyword_of(state)
+        ),
+        (_, Some(&ResourceError { resource, error: codes::LEASE_EXPIRED })) => {
+            format!("the lease of {} has expired", name(resource))
+        }
+        (_, Some(&ResourceError { resource, error: codes::TIMEOUT })) => {
+            format!("the health check of {} has timed out", name(resource))
+        }
         (HostEventKind::VolumeChecked { status }, _) => {
             format!("checks a volume: chkdsk exits with status {status}")
         }

@@ -87,6 +87,7 @@ pub(in crate::model) fn describe_outage_cause(
         OutageCause::ServiceExited(id) => {
             format!("the service of {} exits on {node}", resource(id))
         }
+        OutageCause::LeaseExpired(id) => format!("the lease of {} expires on {node}", resource(id)),
         OutageCause::ResourceFailed(id) => format!("{} fails on {node}", resource(id)),
         OutageCause::ResourceOffline(id) => format!("{} goes offline on {node}", resource(id)),
         OutageCause::HandedOver => format!("{node} hands over the group"),

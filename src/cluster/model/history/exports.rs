@@ -1,7 +1,7 @@
 //! Exports the registry checkpoints of a cluster as `.reg` files.
 
 use crate::model::ClusterWorld;
-use crate::model::current::service;
+use crate::model::current::{newest_stored_database, service};
 use crate::model::plan::ClusterPlanExt;
 use crate::{Database, RegistryCheckpoint};
 use winstorm_registry::{Caller, Checks, Registry, RestoreOptions};
@@ -27,14 +27,18 @@ fn checkpoints(plan: &Plan, world: &World, index: usize) -> Vec<(String, Vec<u8>
     let mut files = Vec::new();
     let cluster = &plan.clusters()[index];
     let site = &world.clusters()[index];
-    let Some(disk) = site.spec().quorum_signature() else { return files };
     let running = site.spec().hosts.iter().find_map(|&host| service(host, world));
     let database = match running {
+        _ if cluster.config.is_failover_cluster() => &newest_stored_database(site, world),
         Some(service) => service.database(),
         None => &Database::initial(&cluster.config),
     };
     for RegistryCheckpoint { resource, number, key } in database.all_checkpoints() {
-        let bytes = site.bus(world).file_bytes(disk, &database.checkpoint_file(resource, number));
+        let file = database.checkpoint_file(resource, number);
+        let bytes = match site.spec().quorum_signature() {
+            Some(disk) => site.bus(world).file_bytes(disk, &file),
+            None => database.saved_checkpoint(&file).unwrap_or_default().to_vec(),
+        };
         if bytes.is_empty() {
             continue;
         }

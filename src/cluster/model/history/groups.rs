@@ -4,11 +4,12 @@
 //! The first start of a group is no outage, unless faults prevent it.
 
 use super::inspector::ClusterStateView;
-use crate::model::ClusterProtocolEvent::{Down, Observed};
+use crate::model::ClusterProtocolEvent::{Down, Observed, ResourceError};
 use crate::model::ClusterSite;
 use crate::model::current::{
     GroupState, crashed_resource, group_online, group_state, member_service,
 };
+use crate::model::resources::codes::LEASE_EXPIRED;
 use crate::{
     ClusterObservation, GiveUpReason, GroupId, NodeId, NodeSet, ResourceId, ResourceState,
 };
@@ -78,6 +79,8 @@ pub(in crate::model) enum OutageCause {
     ClusterServiceStopped,
     /// The service that the resource runs has exited.
     ServiceExited(ResourceId),
+    /// The lease of this availability group has expired.
+    LeaseExpired(ResourceId),
     ResourceFailed(ResourceId),
     ResourceOffline(ResourceId),
     HandedOver,
@@ -312,6 +315,9 @@ impl GroupHistory {
         node: NodeId,
         &ClusterStateView { site, world, .. }: &ClusterStateView,
     ) -> (OutageCause, NodeId) {
+        if let Some(&ResourceError { resource, error: LEASE_EXPIRED }) = event.protocol_event() {
+            return (OutageCause::LeaseExpired(resource), node);
+        }
         // One fault can hit several nodes, and the world already shows its whole effect when the
         // first of them reports it. The state therefore says more than the event.
         let state = self.state();

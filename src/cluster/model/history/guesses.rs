@@ -5,9 +5,10 @@
 
 use super::inspector::{ClusterInspector, ClusterStateView};
 use crate::membership::HeartbeatTiming;
-use crate::model::ClusterProtocolEvent::{self, Down, Observed};
+use crate::model::ClusterProtocolEvent::{self, Down, Observed, ResourceError};
 use crate::model::plan::ClusterPlan;
 use crate::model::questions::{ClusterCheck, Subject};
+use crate::model::resources::codes::LEASE_EXPIRED;
 use crate::votes::Electorate;
 use crate::wire::Weights;
 use crate::{
@@ -41,6 +42,9 @@ enum Guess {
     TriesFailedWitness,
     WitnessRestart,
     CloudArbitration,
+    SameSite,
+    Lease,
+    DeletedKey,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -90,7 +94,8 @@ impl Guesses {
         now: &ClusterStateView,
     ) {
         use ClusterObservation::{
-            ArbitrationBegan, GaveUp, Joined, QuorumAchieved, VotesAssigned, VotesCounted,
+            ArbitrationBegan, CheckpointSkipped, GaveUp, Joined, QuorumAchieved, VotesAssigned,
+            VotesCounted,
         };
         let config = &now.plan.config;
         match event {
@@ -109,6 +114,14 @@ impl Guesses {
             }
             Observed(GaveUp { resource, .. }) if config.witness_resource() == Some(resource) => {
                 self.used.insert(Guess::WitnessRestart);
+            }
+            ResourceError { error: LEASE_EXPIRED, .. } => {
+                self.used.insert(Guess::Lease);
+            }
+            Observed(CheckpointSkipped { .. })
+                if config.profile.version < ClusterVersion::W2025 =>
+            {
+                self.used.insert(Guess::DeletedKey);
             }
             Down(Some(HaltReason::Pruned)) => {
                 self.used.insert(Guess::Pruning);
@@ -133,6 +146,12 @@ impl Guesses {
         }
 
         let config = &now.plan.config;
+        let has_sites = config.nodes.iter().any(|node| node.site.is_some());
+        let has_lost_member =
+            self.last_change.is_some_and(|change| !nodes.is_superset(change.members));
+        if has_sites && has_lost_member && nodes.len() > 1 {
+            self.used.insert(Guess::SameSite);
+        }
         if let Some(change) = self.last_change
             && config.profile.dynamic_quorum
             && !change.members.intersection(nodes).is_empty()
@@ -222,6 +241,17 @@ impl Guess {
                 ClusterProfile::LAST_NODE_NEEDS_WITNESS,
                 "false",
                 "the last node gets the only vote",
+            ),
+            Guess::SameSite => {
+                set(ClusterProfile::PREFERS_SAME_SITE, "false", "groups do not stay in their site")
+            }
+            Guess::Lease => {
+                set(ClusterProfile::LEASE_LASTS_HALF, "false", "the lease lasts its whole timeout")
+            }
+            Guess::DeletedKey => set(
+                ClusterProfile::DELETED_KEY_ENDS_SAVING,
+                "false",
+                "this version saves a re-created key",
             ),
             Guess::CloudArbitration => {
                 set(ClusterProfile::ARBITRATION_DELAY, "0s", "a cloud witness is claimed at once")

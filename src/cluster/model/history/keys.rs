@@ -60,8 +60,8 @@ pub(in crate::model) struct KeyLoss {
     lost_content: PartContent,
     /// The content that the affected value or subkey has now, after the change was lost.
     current_content: PartContent,
-    /// The time at which the checkpoint was last saved.
-    saved: Option<SimTime>,
+    /// The time at which the checkpoint was last saved, or `None` if that save is gone.
+    pub(crate) saved: Option<SimTime>,
 }
 
 /// The tracker of one cluster's checkpointed keys.
@@ -89,6 +89,8 @@ pub(in crate::model) struct KeyTracker {
     interrupted: SortedMap<(NodeId, CheckpointId), Save>,
     /// For each checkpoint, the time at which the content of its file was read from the registry.
     saved_at: SortedMap<CheckpointId, SimTime>,
+    /// The digest of the content that each checkpoint last had when it was saved or restored.
+    digests: SortedMap<CheckpointId, u64>,
     /// The number of saves of each checkpoint that were caused by a change to its key. The count is
     /// reset when the timeline reports a restore, or a save for any other reason.
     save_counts: SortedMap<CheckpointId, u32>,
@@ -211,6 +213,10 @@ impl KeyTracker {
                 let text = format!("cannot save {key}: {why}; the checkpoint is unchanged");
                 self.notes.push((key.clone(), text));
             }
+            KeyEvent::Deleted if view.plan.config.profile.deleted_key_ends_saving => {
+                let text = format!("silently stops saving {key}, because the key was deleted");
+                self.notes.push((key.clone(), text));
+            }
             KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key.clone(), view),
             _ => {}
         }
@@ -284,6 +290,11 @@ impl KeyTracker {
             return self.notes.push((key, text));
         };
 
+        // An older database brings back an older save, whose time is no longer known.
+        let is_other = self.digests.insert(id, digest).is_some_and(|latest| latest != digest);
+        if is_other && view.plan.config.is_failover_cluster() {
+            self.saved_at.remove(&id);
+        }
         // A save can reach the file although its node never learned so.
         for (&(_, checkpoint), save) in self.saving.iter().chain(&self.interrupted) {
             let was_restored = checkpoint == id && save.digest == digest;
@@ -380,6 +391,7 @@ impl KeyTracker {
         let Save { read, cause, .. } = save;
         let Some(key) = self.listed.get(&id).cloned() else { return };
         self.saved_at.insert(id, read);
+        self.digests.insert(id, save.digest);
         let saves = self.save_counts.entry(id).or_default();
         *saves += u32::from(cause == SaveCause::Changed);
         let is_shown = cause != SaveCause::Changed || *saves <= SHOWN_MAX;

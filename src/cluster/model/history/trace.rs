@@ -61,7 +61,9 @@ impl ObservedCluster {
                     format!("detects that {} has failed{error}", view.resource(node, resource));
                 Some(Annotation::new(Decision, description, subjects_of(resource, node, view)))
             }
-            ClusterProtocolEvent::Down(_) | ClusterProtocolEvent::Answer { .. } => None,
+            ClusterProtocolEvent::Down(_)
+            | ClusterProtocolEvent::Answer { .. }
+            | ClusterProtocolEvent::Replica { .. } => None,
         }
     }
 
@@ -249,6 +251,7 @@ impl ObservedCluster {
             | ClusterObservation::Formed
             | ClusterObservation::Joined
             | ClusterObservation::ArbitrationEnded { .. }
+            | ClusterObservation::CheckpointSkipped { .. }
             | ClusterObservation::CheckpointSaving { .. }
             | ClusterObservation::GroupTaken(_)
             | ClusterObservation::Resource { .. }

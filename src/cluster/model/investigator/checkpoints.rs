@@ -8,7 +8,7 @@
 //! that returns [`Reported`] has added a cause to the inquiry.
 
 use super::case::{Case, Reported};
-use crate::ClusterObservation::CheckpointSaved;
+use crate::ClusterObservation::{CheckpointSaved, CheckpointSkipped};
 use crate::model::ClusterProtocolEvent::Observed;
 use crate::model::current::{group_online, member, owner_of, resource, service};
 use crate::model::grammar::ResourceKeys;
@@ -49,6 +49,8 @@ enum SaveOutcome {
     WriteFailed(Option<DiskDefect>),
     /// The latest attempt could not read the key.
     KeyUnreadable,
+    /// The node had stopped saving the key, which was deleted at this time.
+    KeyDeleted(SimTime),
     /// No attempt has completed. `end` is the failure of the resource or the end of the cluster
     /// service, if either has occurred.
     Unfinished {
@@ -240,6 +242,14 @@ impl Case<'_, '_> {
                 );
                 return self.event(node, "cluster.checkpoint-unreadable", summary);
             }
+            SaveOutcome::KeyDeleted(deleted) => {
+                let summary = format!(
+                    "{changed}, but was not saved: the key was deleted at {deleted}, which ends its \
+                     saving until {} next comes online, even if the key is created again.",
+                    config.name
+                );
+                return self.event(node, "cluster.checkpoint-key-deleted", summary);
+            }
             SaveOutcome::Unfinished { end } => end,
         };
 
@@ -277,6 +287,24 @@ impl Case<'_, '_> {
                     if was_read && resource == change.resource =>
                 {
                     return SaveOutcome::Saved;
+                }
+                NodeEventKind::Service(Observed(CheckpointSkipped { resource, .. }))
+                    if !was_read && resource == change.resource =>
+                {
+                    // The skipped checkpoint may be that of another key.
+                    let earlier = self
+                        .history
+                        .on(change.node)
+                        .rev()
+                        .skip_while(|other| other.index > event.index);
+                    let mut since_start = earlier.take_while(|other| {
+                        other.state() != Some((resource, ResourceState::OnlinePending))
+                    });
+                    if let Some(deletion) = since_start
+                        .find(|other| other.key_event(change.key) == Some(KeyEvent::Deleted))
+                    {
+                        return SaveOutcome::KeyDeleted(deletion.at);
+                    }
                 }
                 NodeEventKind::Logged(WRITE_FAILED) => {
                     failed_attempt = Some(SaveOutcome::WriteFailed(event.defect));
@@ -376,6 +404,16 @@ impl Case<'_, '_> {
             };
             if self.unsaved(&change).is_some() {
                 return Some(Reported);
+            }
+            if loss.saved.is_none() && self.plan.config.is_failover_cluster() {
+                let summary = format!(
+                    "{} was changed at {last_changed} and saved, but {} restored it at {} from an older \
+                     copy of the cluster database, as happens after forced quorum.",
+                    change.what,
+                    self.name(loss.successor),
+                    loss.at
+                );
+                return self.event(loss.successor, "cluster.checkpoint-rolled-back", summary);
             }
         }
         self.failed_restore(self.history.events().rfind(|event| event.is_failed_restore())?)

@@ -24,6 +24,8 @@ use winstorm_scenario::{amounts, host_name_at};
 
 /// The event that reports the death of a resource monitor.
 const MONITOR_DIED: u16 = 1146;
+/// The event that reports a hung resource.
+const DEADLOCK: u16 = 1230;
 
 /// The meaning of a resource's error code.
 struct Diagnosis {
@@ -62,6 +64,11 @@ impl Case<'_, '_> {
         if self.was_forced_to_fail(id, at) && started.is_none() {
             let summary = format!("{failed}: a step forced it to fail.");
             return self.event(node, "cluster.forced-failure", summary);
+        }
+        if self.history.logged_with(event, &[DEADLOCK]) {
+            let summary =
+                format!("{failed}: its host process was ended, because a health check in it hung.");
+            return self.event(node, "cluster.resource-deadlock", summary);
         }
         if self.history.logged_with(event, &[MONITOR_DIED]) {
             let summary = format!("{failed}: its resource monitor crashed.");
@@ -160,6 +167,20 @@ impl Case<'_, '_> {
                      disk"
                 );
                 ("cluster.share-without-disk", reason)
+            }
+            (ResourceKind::AvailabilityGroup(group), Some(codes::LEASE_EXPIRED)) => {
+                let lease = group.lease(&self.plan.config.profile);
+                (
+                    "cluster.lease-expired",
+                    format!("the node did not renew its lease for {lease} (`lease_timeout`)"),
+                )
+            }
+            (ResourceKind::AvailabilityGroup(group), Some(codes::TIMEOUT)) => {
+                let timeout = group.health_check_timeout;
+                (
+                    "cluster.health-check-timeout",
+                    format!("it sent no health report for {timeout} (`health_check_timeout`)"),
+                )
             }
             (_, Some(codes::MODULE_NOT_FOUND)) => {
                 ("cluster.dll-missing", "the node cannot find its resource DLL (Q176522)".into())

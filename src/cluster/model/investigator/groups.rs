@@ -215,6 +215,9 @@ impl Case<'_, '_> {
         match outage.cause {
             OutageCause::RunBegan => return self.missing_members(&[]),
             OutageCause::CutOff | OutageCause::AlreadyCutOff => return self.cut_off(node, at, ""),
+            OutageCause::LeaseExpired(_) => {
+                return self.event(node, "cluster.lease-expired", self.beginning(outage));
+            }
             OutageCause::ServiceExited(_) | OutageCause::AddressTaken => {
                 return self.event(node, "cluster.group-unusable", self.beginning(outage));
             }

@@ -15,6 +15,7 @@ mod membership;
 mod nodes;
 mod owners;
 mod quorum;
+mod replicas;
 
 use super::current::{at_owner, name_of, resource};
 use super::history::{NodeEventKind, ObservedCluster, Outage};
@@ -76,6 +77,10 @@ impl Case<'_, '_> {
             let scope = self.inquiry.violation.as_ref().and_then(|failed| failed.scope.as_ref());
             let is_own = scope.is_none_or(|scope| *scope == self.plan.name);
             let is_split = splits.iter().any(|split| split.name == *name);
+            if is_own && *name == invariant::NEWEST_IS_RESTORED.name && config.is_failover_cluster()
+            {
+                return self.lost_change(None);
+            }
             if is_own && is_split { self.split_brain() } else { None }
         } else {
             self.metric(&question.downcast_ref::<FailedMetric>()?.0)
@@ -113,6 +118,7 @@ impl Case<'_, '_> {
                 if are_too_few { self.group_online(group, None) } else { None }
             }
             (Subject::Votes, _) => self.current_votes(),
+            (&Subject::Replica(id, node), _) => self.lagging_replica(id, node),
             (Subject::OneOwner, true) => self.split_brain(),
             (&Subject::Checkpoint(id), true) => self.stale_checkpoint(id),
             (&Subject::LostChanges(id, range), is_wanted) => {

@@ -30,6 +30,7 @@ impl<'a> Case<'a, '_> {
             return self.wrong_owner(group, node);
         }
         match group_state(group, self.site, self.world) {
+            GroupState::Crashed(_) if self.expired_lease(group).is_some() => Some(Reported),
             GroupState::Serving(_) | GroupState::Crashed(_) => self.unnoticed_crash(group),
             _ => self.group_offline(group, None),
         }
@@ -185,6 +186,9 @@ impl<'a> Case<'a, '_> {
 
     /// Reports that `node` is not a possible owner of the resource `id`.
     fn not_possible_owner(&mut self, id: ResourceId, node: NodeId) -> Option<Reported> {
+        if self.ineligible_replica(id, node).is_some() {
+            return Some(Reported);
+        }
         let config = resource(id, self.site, self.world)?;
         // Every resource of the group must allow the node.
         let mut suspects = Vec::new();
@@ -343,5 +347,5 @@ impl<'a> Case<'a, '_> {
 
 /// Returns `true` if `node` is not a possible owner of a resource. An empty list allows every node.
 fn excludes(config: &ResourceConfig, node: NodeId) -> bool {
-    !config.possible_owners.is_empty() && !config.possible_owners.contains(&node)
+    !config.eligible_owners().contains(node)
 }

@@ -324,7 +324,8 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
     let resource = &config.resources[usize::from(id.0)];
     let ResourceKind::IpAddress { network, .. } = resource.kind else { return };
     // A resource that the setup program creates has no `possible_owners` to correct.
-    if draft.resources[usize::from(id.0)].table.is_none() {
+    let is_from_setup = draft.resources[usize::from(id.0)].table.is_none();
+    if is_from_setup && !config.is_failover_cluster() {
         return;
     }
     for node in owners(draft, resource).iter() {
@@ -334,6 +335,12 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
             let name = builder.plan.name_of(draft.plan.host(node));
             let span = draft.span_of(id, ResourceKeys::POSSIBLE_OWNERS);
             let message = format!("`{name}` has no adapter on network `{network}`");
+            if is_from_setup {
+                let warning = Diagnostic::new(draft.keys.address[0].span, message)
+                    .hint("give `address` a list with one address for each subnet")
+                    .note("the cluster's address and name cannot come online on that node");
+                return builder.out.warn(warning);
+            }
             let hint = if config.is_failover_cluster() {
                 "add an address in its subnet and depend on \"A or B\", or set `possible_owners`"
             } else {

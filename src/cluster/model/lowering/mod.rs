@@ -11,6 +11,7 @@
 //! `config.nodes`; `subnets` with `config.networks` and each node's `addresses`; and `disks` with
 //! `config.disks`.
 
+pub(super) mod availability;
 mod checks;
 mod dependencies;
 mod draft;

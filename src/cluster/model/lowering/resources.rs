@@ -5,6 +5,7 @@
 //! placeholder type. [`DraftResource::known`] then keeps later checks from reporting errors that
 //! only follow from the first one.
 
+use super::availability::availability_group;
 use super::dependencies::{Dependencies, read_dependencies, setup_dependencies};
 use super::draft::{Draft, DraftResource};
 use super::features::require_version;
@@ -33,7 +34,8 @@ pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft
         let id = ResourceId(index as u16);
         let DraftResource { group, table, .. } = draft.resources[index];
         let keys = ResourceKeys::read(table.unwrap_or_default());
-        let kind = resource_kind(builder, draft, id, &keys);
+        let possible_owners = possible_owners(builder, draft, keys.possible_owners);
+        let kind = resource_kind(builder, draft, id, &keys, &possible_owners);
         let name = draft.full_name(id);
         let Dependencies { depends_on, or_groups, has_errors } = match table {
             Some(_) => read_dependencies(builder, draft, id, keys.depends_on),
@@ -46,7 +48,7 @@ pub(super) fn cluster_resources(builder: &mut PlanBuilder<'_>, draft: &mut Draft
             group,
             depends_on,
             or_groups,
-            possible_owners: possible_owners(builder, draft, keys.possible_owners),
+            possible_owners,
             looks_alive: keys.looks_alive,
             is_alive: keys.is_alive,
             pending_timeout: keys.pending_timeout,
@@ -66,6 +68,7 @@ fn resource_kind(
     draft: &mut Draft<'_>,
     id: ResourceId,
     keys: &ResourceKeys<'_>,
+    owners: &[NodeId],
 ) -> Option<ResourceKind> {
     let properties = &keys.properties;
     let resource = &draft.resources[usize::from(id.0)];
@@ -79,7 +82,7 @@ fn resource_kind(
         return match resource.key.as_str() {
             CLUSTER_NAME => Some(ResourceKind::NetworkName {
                 name: draft.config().name.clone(),
-                dns: host_record(builder, draft, properties),
+                dns: host_record(builder, draft, id, properties),
             }),
             WITNESS if draft.witness.is_some() => draft.witness.map(ResourceKind::Witness),
             disk => Some(physical_disk(draft.disk(disk)?, properties)),
@@ -112,7 +115,7 @@ fn resource_kind(
         }
         ResourceType::NetworkName => ResourceKind::NetworkName {
             name: netbios_uppercase(&text(properties.name), draft.plan.code_page),
-            dns: host_record(builder, draft, properties),
+            dns: host_record(builder, draft, id, properties),
         },
         ResourceType::GenericService => {
             ResourceKind::GenericService { service: text(properties.service), use_network_name }
@@ -130,6 +133,16 @@ fn resource_kind(
             ResourceKind::Wins { database_path, backup_path }
         }
         ResourceType::Dhcp => ResourceKind::Dhcp { database_path, backup_path },
+        ResourceType::AvailabilityGroup => {
+            let group = availability_group(
+                builder,
+                draft,
+                &properties.availability,
+                owners,
+                keys.r#type.span(),
+            );
+            ResourceKind::AvailabilityGroup(Box::new(group))
+        }
         ResourceType::Dns => unreachable!("no version supports DNS resources"),
         ResourceType::DiskWitness | ResourceType::FileShareWitness | ResourceType::CloudWitness => {
             unreachable!("a witness has no keyword")
@@ -283,11 +296,17 @@ pub(super) fn address_in(item: &Item) -> Option<Ipv4Addr> {
 fn host_record(
     builder: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
+    id: ResourceId,
     properties: &PropertyKeys<'_>,
 ) -> Option<HostRecord> {
     let PropertyKeys { register_all_providers_ip: all, host_record_ttl: ttl, .. } = *properties;
     let version = draft.config().profile.version;
-    let mut record = HostRecord::DEFAULT;
+    let group = draft.resources[usize::from(id.0)].group;
+    let is_listener = draft.resources.iter().filter(|other| other.group == group).any(|other| {
+        ResourceKeys::read(other.table.unwrap_or_default()).r#type.value
+            == Some(ResourceType::AvailabilityGroup)
+    });
+    let mut record = HostRecord { registers_all: is_listener, ..HostRecord::DEFAULT };
     if let Some(registers_all) = all.value {
         require_version(builder, all.span(), all.name, ClusterVersion::W2008R2, version);
         record.registers_all = registers_all;
@@ -418,7 +437,7 @@ fn with_service_keys(mut config: ResourceConfig) -> ResourceConfig {
 
 /// Prefixes a type name with "a" or "an".
 fn with_article(word: &str) -> String {
-    format!("{} {word}", if word.starts_with('i') { "an" } else { "a" })
+    format!("{} {word}", if word.starts_with(['a', 'i']) { "an" } else { "a" })
 }
 
 /// Returns a placeholder type for a resource that could not be read.

@@ -8,15 +8,19 @@
 //! | Generic Service, Generic Application | starts a service or program on the host | stops or kills it |
 //! | WINS, DHCP | starts the server, with its database on a shared disk and an address of the group | stops or kills it |
 //! | File Share | checks for its folder's disk (event 1068), then a short delay | a short delay |
+//! | Availability Group | makes the replica on this node the primary | a short delay |
 //! | Time Service | a short delay | a short delay |
 //!
 //! The cluster service implements disks and the witness itself. Poll results are reported only when they
 //! change, so an idle DLL costs nothing to simulate.
 
 mod address;
+mod availability;
 mod host_record;
 mod name;
 mod program;
+
+pub(super) use availability::Replicas;
 
 use super::events::ClusterProtocolEvent;
 use super::plan::dependency_closure;
@@ -39,9 +43,12 @@ pub(super) mod codes {
     pub(crate) const DUPLICATE_NAME: u32 = 52;
     pub(crate) const MODULE_NOT_FOUND: u32 = 126;
     pub(crate) const NO_SYSTEM_RESOURCES: u32 = 1450;
+    pub(crate) const TIMEOUT: u32 = 1460;
     pub(crate) const RESOURCE_NOT_FOUND: u32 = 5007;
     pub(crate) const INVALID_NETWORK: u32 = 5054;
     pub(crate) const ADDRESS_IN_USE: u32 = 5057;
+    /// SQL Server's own error number.
+    pub(crate) const LEASE_EXPIRED: u32 = 19407;
 }
 
 /// The time that a resource takes to go online or offline if it does not run a program. The real
@@ -97,6 +104,7 @@ enum DllBehavior {
     Address(Option<InterfaceId>),
     Name,
     Share,
+    AvailabilityGroup,
     /// Runs the host's service or program of this name, if there is one.
     Program {
         /// The name of the service or program.
@@ -192,6 +200,7 @@ impl DllBehavior {
             | ResourceKind::TimeService
             | ResourceKind::Witness(_) => DllBehavior::Delay,
             ResourceKind::FileShare { .. } => DllBehavior::Share,
+            ResourceKind::AvailabilityGroup(_) => DllBehavior::AvailabilityGroup,
             ResourceKind::GenericService { service: name, .. } => service(name),
             ResourceKind::Wins { .. } => service(wins::SERVICE),
             ResourceKind::Dhcp { .. } => service(dhcp::SERVICE),
@@ -331,6 +340,7 @@ impl ClusterHost {
                     DllBehavior::Address(_) => self.done_after(resource, ARP_PROBES, cx),
                     DllBehavior::Name => self.name_online(resource, cx),
                     DllBehavior::Share => self.share_online(resource, cx),
+                    DllBehavior::AvailabilityGroup => self.primary_online(resource, cx),
                     DllBehavior::Program { name, .. } => self.program_online(resource, name, cx),
                 }
             }
@@ -338,6 +348,10 @@ impl ClusterHost {
                 self.set_phase(resource, DllPhase::Stopping);
                 match code {
                     DllBehavior::Delay | DllBehavior::Address(_) | DllBehavior::Share => {
+                        self.done_after(resource, TRANSITION_DELAY, cx);
+                    }
+                    DllBehavior::AvailabilityGroup => {
+                        self.replicas.stop(resource);
                         self.done_after(resource, TRANSITION_DELAY, cx);
                     }
                     DllBehavior::Name => self.name_offline(resource, cx),
@@ -414,6 +428,7 @@ impl ClusterHost {
         }
         match &self.dlls[index].code {
             DllBehavior::Delay | DllBehavior::Share => {}
+            DllBehavior::AvailabilityGroup => self.replicas.stop(resource),
             DllBehavior::Address(_) => self.drop_address(resource, cx),
             DllBehavior::Name => self.drop_name(resource, cx),
             DllBehavior::Program { name, .. } => {
@@ -430,8 +445,14 @@ impl ClusterHost {
 
     /// Kills the resource monitor that hosts `resource`, along with all code in it.
     pub(super) fn kill_monitor(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        // The witness gets no calls here, so only the service knows its state and properties.
+        let witness = self.spec.config.witness_resource();
+        if let Some(witness) = witness {
+            self.reread_resource(witness);
+        }
+        let is_hosted = |&id: &ResourceId| self.runs(id) || Some(id) == witness;
         let separate = |id| self.dll(id).is_some_and(|dll| dll.config.separate_monitor);
-        let all = (0..self.dlls.len() as u16).map(ResourceId).filter(|&id| self.runs(id));
+        let all = (0..self.dlls.len() as u16).map(ResourceId).filter(is_hosted);
         let dead: Vec<ResourceId> = if separate(resource) {
             all.filter(|&id| id == resource).collect()
         } else {

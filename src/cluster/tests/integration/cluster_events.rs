@@ -6,10 +6,9 @@ use winstorm_base::SortedSet;
 use winstorm_cluster::ClusterEvent;
 
 /// Event IDs that no scenario expects, each with the reason.
-const UNSEEN: [(u16, &str); 3] = [
+const UNSEEN: [(u16, &str); 2] = [
     (1000, "fatal errors of a node whose own files are gone: tests of the quorum and of the node"),
     (1066, "a volume that the check cannot mend: the module `cluster`, a disk that is not mounted"),
-    (1073, "a node that cannot apply an update: tests of the global updates"),
 ];
 
 /// Collects the IDs in `event_logged = { id = N, .. }` from all files under `folder`.

@@ -2,6 +2,7 @@
 
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use files")]
 
+mod availability_groups;
 mod checkpoint_cuts;
 mod cluster;
 mod cluster_errors;
@@ -9,6 +10,7 @@ mod cluster_events;
 mod cluster_scenarios;
 mod cluster_support;
 mod clustered_wins;
+mod database_checkpoints;
 mod history;
 mod key_history;
 mod packet_fields;
@@ -16,8 +18,8 @@ mod placement;
 mod soundness;
 mod stores;
 mod topology;
-mod votes;
 mod vote_reports;
+mod votes;
 
 winstorm_test_support::lab!(
     Plugins::new(&[

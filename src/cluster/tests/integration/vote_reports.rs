@@ -240,3 +240,21 @@ fn the_description_lists_sites_and_weights() {
     let (_, clusters) = &sections.after_hosts[0];
     insta::assert_snapshot!(clusters[0][1]);
 }
+
+#[test]
+fn the_lease_the_site_and_a_deleted_key_are_varied() {
+    let freeze = "fault = [{ at = '3min', pause = 'n1', lasts = '15s' }]";
+    let recreated = crate::topology::shipped("../failover-cluster/recreated-key-is-not-saved");
+    for (plan, key) in [
+        (
+            cluster(3, "group.g.resource.ag.type = 'availability-group'", freeze, ONLINE),
+            "lease_lasts_half",
+        ),
+        (cluster(3, "sites.east = ['n1', 'n3']", N1_DIES, ONLINE), "prefers_same_site"),
+        (lab::plan(&recreated.replace("w2025", "w2019")), "deleted_key_ends_saving"),
+    ] {
+        let keys =
+            Vec::from_iter(lab::run_default(&plan).alternatives.iter().map(|other| other.key));
+        assert_eq!(keys, [key]);
+    }
+}

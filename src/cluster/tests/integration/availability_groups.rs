@@ -1,0 +1,189 @@
+//! Tests availability groups, and the host process that they share with the witness.
+
+use crate::history::Case;
+use crate::lab;
+
+const SCENARIO: &str = include_str!("data/cases/availability-group.toml");
+const PRIMARY_DIES: &str = "fault=[{ at = '3min', power_cut = 'n1' }]";
+const MANUAL: &str = "cluster.c.group.g.resource.ag.replica={ 'n{2..3}'.failover_mode = 'manual' }";
+const ASYNCHRONOUS: &str =
+    "cluster.c.group.g.resource.ag.replica={ 'n{2..3}'.availability_mode = 'asynchronous-commit' }";
+const STAYS_ONLINE: &str = "expect=[{ always = 'up', from = '2min', group_online = 'g' }]";
+const RECOVERS: &str = "expect=[{ always = 'up', from = '6min', group_online = 'g' }]";
+
+fn run(overrides: &[&str]) -> Case {
+    Case::run("availability-group", overrides)
+}
+
+/// Returns the nodes on which the group came online, in order.
+fn primaries(case: &Case) -> Vec<String> {
+    let starts = case.result.notable.iter().filter(|line| line.what == "g is online");
+    starts.map(|line| line.who.to_string()).collect()
+}
+
+/// Returns the times of the timeline's lines that contain `text`, in whole seconds.
+fn seconds_of(case: &Case, text: &str) -> Vec<u64> {
+    let lines = case.result.notable.iter().filter(|line| line.what.contains(text));
+    lines.map(|line| line.at.0 / 1_000_000_000).collect()
+}
+
+#[test]
+fn automatic_failover_skips_a_manual_replica() {
+    for (manual, next) in [("n2", "n3"), ("n3", "n2")] {
+        let mode = format!("cluster.c.group.g.resource.ag.replica.{manual}.failover_mode=manual");
+        assert_eq!(primaries(&run(&[PRIMARY_DIES, &mode])), ["n1", next]);
+    }
+}
+
+#[test]
+fn a_group_without_a_target_stays_offline_and_why_says_so() {
+    for (setting, code) in [
+        (MANUAL, "cluster.manual-failover"),
+        (ASYNCHRONOUS, "cluster.manual-failover"),
+        (
+            "cluster.c.group.g.resource.ag.replica.n1.failover_mode=manual",
+            "cluster.manual-failover",
+        ),
+        ("cluster.c.group.g.resource.ag.synchronizes_in=5min", "cluster.replica-not-synchronized"),
+    ] {
+        assert_eq!(run(&[PRIMARY_DIES, RECOVERS, setting]).cause().code, code, "{setting}");
+    }
+    let returns = "fault=[{ at = '3min', power_cut = 'n1', lasts = '1min' }]";
+    assert_eq!(primaries(&run(&[returns, MANUAL])), ["n1", "n1"]);
+}
+
+#[test]
+fn a_manual_failover_needs_a_synchronized_replica_unless_it_is_forced() {
+    for fault in ["fault=[]", PRIMARY_DIES] {
+        for to in ["n2", "n3"] {
+            let step = |force| {
+                format!(
+                    "step=[{{ at = '5min', move_group = {{ group = 'g', to = '{to}', {force} }} }}]"
+                )
+            };
+            let [planned, forced] = ["allow_data_loss = false", "allow_data_loss = true"].map(step);
+            assert_eq!(primaries(&run(&[fault, MANUAL, &planned])), ["n1", to]);
+            assert_eq!(primaries(&run(&[fault, ASYNCHRONOUS, &forced])), ["n1", to]);
+            assert_eq!(seconds_of(&run(&[fault, ASYNCHRONOUS, &planned]), "error 5071"), [300]);
+        }
+    }
+}
+
+#[test]
+fn a_cold_start_returns_the_group_to_its_last_primary() {
+    let case = run(&[
+        "step=[{ at = '2min', move_group = { group = 'g', to = 'n3' } }]",
+        "fault=[{ at = '3min', power_cut = 'n*', lasts = '1min' }]",
+    ]);
+    assert_eq!(primaries(&case), ["n1", "n3", "n3"]);
+}
+
+#[test]
+fn a_silent_secondary_is_disconnected_and_catches_up_later() {
+    let case = run(&["fault=[{ at = '180.01s', pause = 'n2', lasts = '14s' }]"]);
+    assert_eq!(seconds_of(&case, "is disconnected"), [190]);
+    let reconnected = seconds_of(&case, "n2 is synchronizing")[1];
+    assert_eq!(seconds_of(&case, "n2 is synchronized")[1], reconnected + 10);
+    assert_eq!(primaries(&case), ["n1"]);
+}
+
+#[test]
+fn a_quarantined_secondary_stays_disconnected() {
+    run(&[
+        "cluster.c.quarantine_threshold=1",
+        "fault=[{ at = '2min', power_cut = 'n2', lasts = '30s' }]",
+        "expect=[{ always = 'out', from = '3min', \
+         replica_state = { resource = 'ag', on = 'n2', state = 'disconnected' } }]",
+    ])
+    .assert_passes();
+}
+
+#[test]
+fn a_freeze_ends_the_lease_after_half_or_all_of_its_timeout() {
+    for (freeze, lasts_half, expirations) in [(8, true, 0), (15, true, 1), (15, false, 0)] {
+        let case = run(&[
+            &format!("fault=[{{ at = '3min', pause = 'n1', lasts = '{freeze}s' }}]"),
+            &format!("cluster.c.lease_lasts_half={lasts_half}"),
+        ]);
+        assert_eq!(seconds_of(&case, "lease of ag has expired").len(), expirations, "{freeze} s");
+    }
+}
+
+#[test]
+fn a_primary_that_was_replaced_while_frozen_never_serves_again() {
+    run(&[
+        "fault=[{ at = '3min', pause = 'n1', lasts = '1min' }]",
+        "expect=[{ never = 'two', from = '181s', group_online = { group = 'g', on = 'n1' } }]",
+    ])
+    .assert_passes();
+}
+
+#[test]
+fn the_primary_stops_serving_while_its_cluster_service_hangs() {
+    let hang = "step=[{ at = '3min', hang_cluster_service = { on = 'n1', lasts = '40s' } }]";
+    let case = run(&[hang, STAYS_ONLINE]);
+    assert_eq!(seconds_of(&case, "g is no longer online"), [189]);
+    assert_eq!(primaries(&case), ["n1", "n1"]);
+    assert_eq!(case.cause().code, "cluster.lease-expired");
+}
+
+#[test]
+fn why_names_a_stalled_disk_and_a_deadlock() {
+    for (fault, code) in [
+        ("slow_disk = { on = 'n1', factor = 100000 }", "cluster.health-check-timeout"),
+        ("health_check_hangs = 'ag'", "cluster.resource-deadlock"),
+    ] {
+        let fault = format!("fault=[{{ at = '3min', {fault} }}]");
+        assert_eq!(
+            run(&[&fault, "cluster.c.deadlock_timeout=1min", STAYS_ONLINE]).cause().code,
+            code
+        );
+    }
+}
+
+#[test]
+fn the_monitor_of_the_witness_can_die_whether_or_not_it_is_shared() {
+    let faults = "fault=[{ at = '2min', monitor_dies = 'witness' }, \
+                  { at = '3min', health_check_hangs = 'witness' }, \
+                  { at = '10min', monitor_dies = 'witness' }]";
+    let overrides = [faults, "cluster.prod.restart_threshold=5"];
+    let case = Case::run_in(
+        "scenarios/failover-cluster",
+        "hung-witness-restarts-availability-group",
+        &overrides,
+    );
+    assert_eq!(seconds_of(&case, "witness has failed"), [120, 480, 600]);
+    assert_eq!(seconds_of(&case, "ag has failed"), [120, 480]);
+}
+
+#[test]
+fn bad_settings_are_reported() {
+    let conflict =
+        "replica.n2 = { availability_mode = 'asynchronous-commit', failover_mode = 'automatic' }";
+    let with = |line| format!("{SCENARIO}group.g.resource.ag.{line}");
+    assert_eq!(lab::warnings_of(SCENARIO), "");
+    insta::assert_snapshot!(
+        [
+            lab::warnings_of(&with("lease_timeout = '40s'")),
+            lab::errors_of(&with("health_check_timeout = '14s'")),
+            lab::errors_of(&with(conflict)),
+            lab::errors_of(&with("possible_owners = 'n1'\ngroup.g.resource.ag.replica.n2 = {}")),
+            lab::errors_of(&(SCENARIO.replace("w2022", "w2k3") + "quorum = 'majority-node-set'")),
+        ]
+        .join("\n")
+    );
+}
+
+#[test]
+fn a_listener_registers_all_addresses_by_default() {
+    let text = format!(
+        "{SCENARIO}address = '10.1.0.40'
+        group.g.resource.ip = {{ type = 'ip-address', address = '10.1.0.50' }}
+        group.g.resource.name = {{ type = 'network-name', name = 'SQL', depends_on = 'ip' }}"
+    );
+    let mut sections = Default::default();
+    winstorm_cluster::model::CLUSTER.setup.unwrap().explain(&lab::plan(&text), &mut sections);
+    let expanded = format!("{sections:?}");
+    assert!(expanded.contains("Name SQL, all addresses"), "{expanded}");
+    assert!(expanded.contains("Name C, online addresses"), "{expanded}");
+}
