@@ -594,6 +594,10 @@ pub(crate) struct ClusterInjectedBugs {
     pub adjusts_votes_first: bool,
     /// A member of a failover cluster acknowledges a change before the change is on its disk.
     pub lazy_database_write: bool,
+    /// A partition counts the vote of the witness without competing for it.
+    pub assumes_witness_vote: bool,
+    /// Starting nodes that lack one vote form a failover cluster without asking the witness.
+    pub forms_without_majority: bool,
 }
 
 impl ClusterProfile {

@@ -154,10 +154,11 @@ pub(crate) fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) ->
 /// Returns `true` if a group has resources and all of them are online on its owner
 /// (`GetClusterGroupState`). Of the alternatives in an "or" dependency, one is enough.
 pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    site.owner_host(group).is_some_and(|owner| is_online_on(group, owner, world))
+    site.owner_host(group).is_some_and(|owner| is_online_on(group, owner, None, world))
 }
 
-fn is_online_on(group: GroupId, host: HostId, world: &World) -> bool {
+/// Returns `true` if the resources of a group, except for `ignored`, are online on `host`.
+fn is_online_on(group: GroupId, host: HostId, ignored: Option<ResourceId>, world: &World) -> bool {
     let host = world.host(host);
     if host.state() == HostState::Off {
         return false;
@@ -167,7 +168,9 @@ fn is_online_on(group: GroupId, host: HostId, world: &World) -> bool {
     // The last resource tends to be the last to go online and the first to go offline.
     let mut resources = service.resources_of(group).rev().peekable();
     resources.peek().is_some()
-        && resources.all(|id| node.state(id) == ResourceState::Online || is_replaced(id, node))
+        && resources.all(|id| {
+            node.state(id) == ResourceState::Online || is_replaced(id, node) || Some(id) == ignored
+        })
 }
 
 /// Returns `true` if a resource is not online on `node`, but an alternative serves its dependents.
@@ -258,7 +261,9 @@ fn state_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> 
         return GroupState::Paused(node);
     }
     let is_node_unreachable = host.is_running() && is_unreachable(id, world);
-    if !host.is_running() || !is_online_on(group, id, world) {
+    // Clients do not use the witness, so its failure is no outage.
+    let witness = site.spec().config.witness_resource();
+    if !host.is_running() || !is_online_on(group, id, witness, world) {
         return if is_node_unreachable {
             GroupState::Unreachable(node)
         } else {

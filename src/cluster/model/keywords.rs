@@ -27,8 +27,8 @@ keyword_enum! { SurvivalRule {
     "previous-majority" => PreviousMajority,
 } }
 
-/// The names of the bugs that can be injected.
-const INJECTED_BUGS: [&str; 8] = [
+/// The names of the bugs that can be injected, in the order of [`ClusterInjectedBugs::switches`].
+const INJECTED_BUGS: [&str; 10] = [
     "late-rearm",
     "restore-after-online",
     "keeps-earlier-record",
@@ -37,40 +37,43 @@ const INJECTED_BUGS: [&str; 8] = [
     "ignores-witness-tag",
     "adjusts-votes-first",
     "lazy-database-write",
+    "assumes-witness-vote",
+    "forms-without-majority",
 ];
+
+impl ClusterInjectedBugs {
+    fn switches(&mut self) -> [&mut bool; INJECTED_BUGS.len()] {
+        [
+            &mut self.late_rearm,
+            &mut self.restore_after_online,
+            &mut self.keeps_earlier_record,
+            &mut self.hasty_challenger,
+            &mut self.no_locker_succession,
+            &mut self.ignores_witness_tag,
+            &mut self.adjusts_votes_first,
+            &mut self.lazy_database_write,
+            &mut self.assumes_witness_vote,
+            &mut self.forms_without_majority,
+        ]
+    }
+}
 
 impl winstorm_language::Value<'_> for ClusterInjectedBugs {
     const KIND: Kind = List(&Keyword(&INJECTED_BUGS));
 
     fn from_item(node: &Item, _: &Kind) -> Option<ClusterInjectedBugs> {
-        let on =
-            INJECTED_BUGS.map(|word| node.items().iter().any(|item| item.text() == Some(word)));
-        Some(ClusterInjectedBugs {
-            late_rearm: on[0],
-            restore_after_online: on[1],
-            keeps_earlier_record: on[2],
-            hasty_challenger: on[3],
-            no_locker_succession: on[4],
-            ignores_witness_tag: on[5],
-            adjusts_votes_first: on[6],
-            lazy_database_write: on[7],
-        })
+        let mut bugs = ClusterInjectedBugs::default();
+        for (name, is_on) in INJECTED_BUGS.into_iter().zip(bugs.switches()) {
+            *is_on = node.items().iter().any(|item| item.text() == Some(name));
+        }
+        Some(bugs)
     }
 }
 
 impl ToScenarioValue for ClusterInjectedBugs {
     fn to_scenario_value(&self, kind: &Kind) -> Option<String> {
-        let on = [
-            self.late_rearm,
-            self.restore_after_online,
-            self.keeps_earlier_record,
-            self.hasty_challenger,
-            self.no_locker_succession,
-            self.ignores_witness_tag,
-            self.adjusts_votes_first,
-            self.lazy_database_write,
-        ];
-        let names = INJECTED_BUGS.iter().zip(on).filter(|(_, on)| *on);
+        let mut bugs = *self;
+        let names = INJECTED_BUGS.iter().zip(bugs.switches()).filter(|(_, is_on)| **is_on);
         Vec::from_iter(names.map(|(name, _)| name.to_string())).to_scenario_value(kind)
     }
 }

@@ -35,7 +35,7 @@ pub(super) const RESUME_NODE: Keyword<Step> = keyword(
 #[derive(Keys)]
 #[keys(table = "a node pause")]
 struct PauseKeys<'a> {
-    /// The node to pause.
+    /// The node that is to take no more groups.
     #[key(required, kind = Ref("host"))]
     node: Option<&'a Item>,
     /// Whether the node's groups move to other nodes (Server 2012 and later).
@@ -46,7 +46,7 @@ struct PauseKeys<'a> {
 #[derive(Keys)]
 #[keys(table = "a node resumption")]
 struct ResumeKeys<'a> {
-    /// The node to resume.
+    /// The node that is to take groups again.
     #[key(required, kind = Ref("host"))]
     node: Option<&'a Item>,
     /// Whether the groups that were drained from the node move back (Server 2012 and later).

@@ -102,6 +102,7 @@ pub static CLUSTER: Plugin = Plugin {
             "cluster.failover-threshold",
             "cluster.fixed-votes",
             "cluster.group-not-affected",
+            "cluster.host-record-ttl",
             "cluster.interface-failed",
             "cluster.join-incomplete",
             "cluster.left-failed",

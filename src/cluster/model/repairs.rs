@@ -188,7 +188,7 @@ fn at_services(
     builder: &PlanBuilder<'_>,
     nodes: HostTarget,
     how: &str,
-    why_not: fn(HostId, &World) -> Option<&'static str>,
+    why_not: impl Fn(HostId, &World) -> Option<&'static str> + Copy + Send + Sync + 'static,
     act: impl Fn(HostId, &mut ActionContext<'_>) + Send + Sync + 'static,
 ) -> Step {
     let description =
@@ -225,12 +225,24 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
     let switches = start_switches(builder, &plan, &keys.switches, keys.force_quorum);
     let with = super::explain::start_switches(&switches);
     let how = if with.is_empty() { "is started".into() } else { format!("is started with {with}") };
-    let why_not = |host, world: &World| match unavailable_reason(host, world) {
-        None if runs(host, world) => Some("is already running the cluster service"),
+    // Windows has usually restarted the service by the time that an administrator reaches for a switch.
+    let restarts_waiting = plan.config.is_failover_cluster() && !with.is_empty();
+    let must_restart = move |host, world: &World| {
+        restarts_waiting
+            && super::current::service(host, world).is_some_and(|service| !service.is_member())
+    };
+    let why_not = move |host, world: &World| match unavailable_reason(host, world) {
+        None if runs(host, world) && !must_restart(host, world) => {
+            Some("is already running the cluster service")
+        }
         reason => reason,
     };
     Some(at_services(builder, nodes, &how, why_not, move |host, context| {
+        let must_restart = must_restart(host, context.world);
         at_service(context.world, host, context.sched, |service, cx| {
+            if must_restart {
+                service.kill(cx);
+            }
             service.start_with(switches, cx)
         });
     }))

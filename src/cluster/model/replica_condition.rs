@@ -37,7 +37,7 @@ keyword_enum! { ReplicaState {
 #[derive(Keys)]
 #[keys(table = "a replica state condition")]
 struct ReplicaStateKeys<'a> {
-    /// The `availability-group` resource.
+    /// The resource, which must be an `availability-group`.
     #[key(required, kind = Ref("resource"))]
     resource: Option<&'a Item>,
     /// The node that has the replica.
@@ -70,7 +70,13 @@ fn replica_state(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditi
     Some(condition.with_fact(DependsOnHistory))
 }
 
-fn state_of(id: ResourceId, node: NodeId, site: &ClusterSite, world: &World) -> ReplicaState {
+/// Returns the state of the replica on `node`, as the primary of the availability group `id` sees it.
+pub(super) fn state_of(
+    id: ResourceId,
+    node: NodeId,
+    site: &ClusterSite,
+    world: &World,
+) -> ReplicaState {
     let owner = owner_host_of(id, site, world).map(|host| world.host(host));
     let awake = owner.filter(|host| host.state() != HostState::Paused);
     awake

@@ -102,8 +102,7 @@ pub enum RpcKind {
     /// The quorum of a failover cluster: an [`EpochMessage`].
     Epoch,
 }
-layout!(enum RpcKind { 1 => GlobalUpdate, 2 => Failover, 3 => QuorumFile, 5 => Checkpoint,    6 => Epoch,
-});
+layout!(enum RpcKind { 1 => GlobalUpdate, 2 => Failover, 3 => QuorumFile, 5 => Checkpoint, 6 => Epoch, });
 
 /// The header of a cluster datagram, which identifies the sender and the receiver.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

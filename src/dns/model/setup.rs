@@ -12,6 +12,7 @@ use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, keyword_of};
 use winstorm_language::Keys;
+use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::Toml;
 use winstorm_language::grammar::ContributedKeys;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
@@ -31,6 +32,9 @@ impl Setup for DnsSetup {
     }
 
     fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
+        if pass == ReadPass::Checks {
+            warn_of_unregistered_names(builder);
+        }
         if pass != ReadPass::Settings {
             return;
         }
@@ -160,6 +164,22 @@ fn declare_dns_names(plan: &mut WorldPlan) {
     }
     declare_aliases(plan, &names);
     plan.parts.of_mut().append(&mut names);
+}
+
+/// Warns of the first cluster node that cannot register a name although the scenario has a DNS server.
+fn warn_of_unregistered_names(builder: &mut PlanBuilder<'_>) {
+    let plan = &builder.plan;
+    let mut nodes = plan.virtual_servers().iter().flat_map(|server| &server.needs_dns_on);
+    if let Some(&node) = nodes.find(|&&node| plan.resolver_of(node).is_none())
+        && plan.dns_servers().next().is_some()
+        && let Some(entry) = builder.entry_of(node)
+    {
+        let message =
+            format!("`{}` has no `dns`, so it registers none of its cluster's names", entry.key);
+        builder.out.warn(
+            Diagnostic::new(entry.key_span, message).hint("set `dns.servers` and `dns.domain`"),
+        );
+    }
 }
 
 fn describe_server(describer: &Describer<'_>, config: &DnsServerConfig) -> String {

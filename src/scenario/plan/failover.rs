@@ -37,6 +37,8 @@ pub struct VirtualServer {
     /// The addresses of which the name needs only one, such as one in each subnet of its cluster. Empty
     /// if the name has the same addresses on every node.
     pub alternatives: Vec<Ipv4Addr>,
+    /// The nodes that have to register the name in DNS. Empty if the name has NetBIOS.
+    pub needs_dns_on: Vec<HostId>,
     /// A number that identifies the server to the plugin that created it, unique within the plan.
     pub id: u32,
     /// Returns the current state of the server with the given `id`.

@@ -34,6 +34,7 @@ pub(crate) const KINDS: &[&str] = &[
     "disk_failed",
     "dirty_volume",
     "monitor_dies",
+    "health_check_hangs",
 ];
 
 /// The kinds that stop a service or cut it off. They are drawn more often, because most of the
@@ -41,7 +42,8 @@ pub(crate) const KINDS: &[&str] = &[
 const OUTAGES: &[&str] = &["crash", "power_cut", "pause", "partition", "switch_down", "loss"];
 
 /// The kinds that happen at one moment, and take no `lasts`.
-const MOMENTARY: &[&str] = &["bus_reset", "dirty_volume", "monitor_dies", "clock_jump"];
+const MOMENTARY: &[&str] =
+    &["bus_reset", "dirty_volume", "monitor_dies", "health_check_hangs", "clock_jump"];
 
 /// The end of a list of all hosts. It is removed from a scenario that has no probes.
 pub(crate) const AND_PROBES: &str = ", 'probe-*'";
@@ -106,6 +108,9 @@ pub(crate) fn applies(kind: &str, shape: &Shape) -> bool {
         "link_down" => shape.subnets > 1 && shape.has_links,
         "router_down" => shape.subnets > 1,
         "partition" => shape.has_clients || shape.nodes() > 1,
+        "health_check_hangs" => {
+            matches!(shape.quorum, Some(Quorum::NodeMajority | Quorum::DiskWitness))
+        }
         "cut_network" | "monitor_dies" => shape.quorum.is_some(),
         "bus_reset" | "cable_pulled" | "disk_failed" | "dirty_volume" => {
             shape.quorum == Some(Quorum::Disk)
@@ -221,7 +226,7 @@ impl Draw<'_> {
             "bus_reset" => "true".into(),
             "cable_pulled" => format!("'{}'", self.node()),
             "disk_failed" | "dirty_volume" => format!("'{disk}'"),
-            "monitor_dies" => "'sql'".into(),
+            "monitor_dies" | "health_check_hangs" => "'sql'".into(),
             _ => panic!("`{kind}` is not a kind of fault"),
         }
     }

@@ -190,6 +190,7 @@ group.side.resource.kept = {{ type = 'generic-service', service = 'Kept', checkp
     text += &stretched(
         "group.work.resource.base-c = { type = 'ip-address', address = '10.3.0.51' }
 group.work.resource.ip-c = { type = 'ip-address', address = '10.3.0.50' }
+group.work.resource.alias = { type = 'network-name', name = 'ALIAS', depends_on = 'ip or ip-c' }
 group.work.resource.base-name = { type = 'network-name', name = 'BASE', depends_on = 'base or base-c' }
 ");
     text += &match family {

@@ -167,7 +167,7 @@ const CASES: &[(&str, &str, &str)] = &[
         "missing required key `networks` in a cluster",
     ),
     (r#"quorum = "quorum""#, r#"quorum = "qorum""#, "unknown shared disk `qorum`"),
-    ("quorum = \"quorum\"\n", "", "missing required key `quorum` in a cluster"),
+    ("quorum = \"quorum\"\n", "", "a cluster of Windows 2000 SP4 requires the key `quorum`"),
     (
         r#"disk.data = { letter = "F" }"#,
         r#"disk.data = { letter = "FF" }"#,

@@ -2,6 +2,7 @@
 //! node gave up and why, what operators and checkpoints did, and when groups and resources differ
 //! from the scenario's setup.
 
+use crate::support::program::output_of;
 use crate::lab::{self, plan_of, run_default};
 use crate::support::assert_contains;
 use winstorm_cluster::model::plan::ClusterPlanExt;
@@ -429,4 +430,25 @@ fn a_generated_disk_signature_avoids_the_declared_ones() {
     let plan = lab::file_plan("scenarios/cluster/split-brain-w2k.toml", &declared);
     let disks = &plan.clusters()[0].config.disks;
     assert_eq!([disks[0].signature, disks[1].signature], [0x5743_0002, 0x5743_0003]);
+}
+
+const TWO_SUBNETS: &str = "scenarios/failover-cluster/two-subnets-dns-ttl.toml";
+
+#[test]
+fn the_old_address_of_a_clustered_name_is_blamed_on_its_ttl() {
+    let text = output_of(0, &["why", TWO_SUBNETS, "--metric", "lookup.stale"]);
+    assert!(text.contains("host_record_ttl") && !text.contains("cache_life"), "{text}");
+}
+
+#[test]
+fn a_node_that_cannot_register_its_names_gets_a_warning() {
+    let text = output_of(0, &["check", TWO_SUBNETS, "--set", "host.node-west.dns="]);
+    assert!(text.contains("`node-west` has no `dns`"), "{text}");
+}
+
+#[test]
+fn show_lists_the_replicas_of_an_availability_group() {
+    let file = "scenarios/failover-cluster/file-share-witness.toml";
+    let text = output_of(0, &["show", file, "--at", "3min"]);
+    assert!(text.contains("primary") && text.contains("disconnected"), "{text}");
 }

@@ -48,7 +48,7 @@ fn quoted_articles(text: &str) -> SortedSet<&str> {
 /// An exemption would have no effect if it cited an article that no invariant ever reports.
 #[test]
 fn violations_are_excused_only_by_articles_that_invariants_name() {
-    let rules = ["invariants", "checkpoint_invariants"]
+    let rules = ["invariants", "invariants/epochs", "checkpoint_invariants"]
         .map(|file| read_file(format!("src/cluster/model/history/{file}.rs")))
         .concat();
     let named = quoted_articles(&rules);

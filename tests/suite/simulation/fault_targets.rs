@@ -10,7 +10,7 @@ use winstorm_test_support::sample;
 
 /// A network in which every target is busy from 3 to 6 minutes.
 const NETWORK: &str = include_str!("../data/fault_targets.toml");
-const HOST_COUNT: u32 = 15;
+const HOST_COUNT: u32 = 16;
 
 const HOSTS: &[&str] =
     &["client", "leased", "browser", "writer", "wins", "dhcp", "dns", "disk-1", "set-1", "off"];
@@ -48,13 +48,14 @@ const FAULTS: &[(&str, &str, &[&str])] = &[
     ("bus_reset", "@", &["mars", "venus"]),
     ("cut_network", "@", &["mars/a", "venus/a"]),
     ("monitor_dies", "@", &["mars/app", "venus/app", "data"]),
+    ("health_check_hangs", "@", &["pluto/app"]),
     ("link_down", "@", &["wan"]),
     ("router_down", "@", &["r1"]),
     ("switch_down", "@", &["sw"]),
 ];
 
 const INSTANTANEOUS: &[&str] =
-    &["bus_reset", "clock_jump", "dirty_volume", "monitor_dies", "reboot"];
+    &["bus_reset", "clock_jump", "dirty_volume", "health_check_hangs", "monitor_dies", "reboot"];
 
 /// Returns numbers that change with anything that happens to a host or a disk. The digest of the run
 /// would not do, because it includes the beginning and the end of the fault itself.

@@ -28,6 +28,9 @@ const ORIGIN: UpdateOrigin = UpdateOrigin { node: NodeId(2), start: 7, number: 9
 const PAUSED: Update = Update::NodePaused { node: NODE, paused: true };
 const NUMBERED: SequencedUpdate = SequencedUpdate { sequence: 5, origin: ORIGIN, update: PAUSED };
 
+const TAG: PaxosTag = PaxosTag { next_epoch: 3, last_update_epoch: 2, sequence: 9 };
+const TAG_BYTES: &str = "0300000000000000 0200000000000000 0900000000000000";
+
 /// Golden bytes, and a function that decodes and re-encodes bytes of their type.
 #[derive(Clone, Debug)]
 pub(crate) struct Sample {
@@ -69,7 +72,7 @@ fn datagrams() -> Vec<Sample> {
         let checksum = crc32fast::hash(&parse_hex(&content)).swap_bytes();
         format!("{content}\n{} {checksum:08x}", "00".repeat(padding))
     };
-    let of = |code, body| padded(code, body, 0);
+    let of = |code, body: &str| padded(code, body, 0);
     let applicant = Applicant { version_highest: 3, version_lowest: 2, account: 0x0100 };
     let regroup = Regroup {
         epoch: 9,
@@ -86,6 +89,16 @@ fn datagrams() -> Vec<Sample> {
     let segment =
         Segment { sequence: 4, ack: 3, selective_ack: 2, kind: 1, flags: 1, bytes: b"abc" };
     assert!(segment.is_last());
+    let nodes = NodeSet::from_bits(7);
+    let seeker = Seeker {
+        tag: TAG,
+        hears: nodes,
+        is_candidate: true,
+        is_forced: false,
+        clears_quarantine: true,
+    };
+    let seek = format!("{TAG_BYTES} 0700000000000000 01 00 01");
+    let view = format!("{TAG_BYTES} 0700000000000000 01");
     let samples = samples! { Packet:
         packet(ClusterBody::Heartbeat { epoch: 5, members: 7 })
             => padded(1, "0500000000000000 0700000000000000", 58),
@@ -103,6 +116,11 @@ fn datagrams() -> Vec<Sample> {
             => of(9, "0400000000000000 0300000000000000 0200000000000000 01 01 0300 616263"),
         packet(ClusterBody::ShutsDown { epoch: 5 }) => of(10, "0500000000000000"),
         packet(ClusterBody::Ballot(Ballot::ClusterExists)) => of(11, "03"),
+        packet(ClusterBody::HeartbeatRequest(5)) => of(12, "0500000000000000"),
+        packet(ClusterBody::HeartbeatResponse(5)) => of(13, "0500000000000000"),
+        packet(ClusterBody::Seek(seeker)) => of(14, &seek),
+        packet(ClusterBody::View(ViewStatus { tag: TAG, members: nodes, admits: true })) => of(15, &view),
+        packet(ClusterBody::Reset) => of(16, ""),
         packet(ClusterBody::Unknown { code: 77, bytes: b"later" }) => of(77, "6c61746572"),
     };
     has_every_kind("Body", ClusterBody::CODES, &samples, 5);
@@ -111,6 +129,7 @@ fn datagrams() -> Vec<Sample> {
         RpcKind::Failover => "02",
         RpcKind::QuorumFile => "03",
         RpcKind::Checkpoint => "05",
+        RpcKind::Epoch => "06",
     };
     let ballots = samples! { every Ballot:
         Ballot::Request { sent: SimTime(8), voters: NodeSet::from_bits(7) }
@@ -170,6 +189,11 @@ fn updates() -> Vec<Sample> {
             => format!("08 0200000000000000 0400000000000000 01 {numbered}"),
         UpdateMessage::Repaired { epoch: 2 } => "09 0200000000000000",
     };
+    let votes = DynamicVotes {
+        current: Weights { nodes: NodeSet::from_bits(7), witness: false },
+        target: Weights { nodes: NodeSet::from_bits(3), witness: true },
+        is_witness_failed: false,
+    };
     let updates = samples! { every Update:
         Update::Database([DbChange::DeleteKey("K".into())].into()) => "01 01000000 02 01000000 4b",
         PAUSED => "02 03 01",
@@ -177,6 +201,12 @@ fn updates() -> Vec<Sample> {
         Update::GroupOwner { group: GroupId(5), node: NODE, generation: 6, reason: OwnerChange::Claimed }
             => "04 0500 03 06000000 02",
         Update::Request(DbRequest::EvictNode(NODE)) => "05 04 03",
+        Update::Votes(Box::new(VoteChange { epoch: 2, from: DynamicVotes::default(), to: votes }))
+            => "06 0200000000000000 0000000000000000 00 0000000000000000 00 00
+                0700000000000000 00 0300000000000000 01 00",
+        Update::NodeDrained(NODE) => "07 03",
+        Update::NodeFailedBack(NODE) => "08 03",
+        Update::Barrier => "09",
     };
     let resource = ResourceId(5);
     let requests = samples! { every DbRequest:
@@ -184,11 +214,13 @@ fn updates() -> Vec<Sample> {
         DbRequest::AddCheckpoint { resource, number: 2, key: "K".into() } => "02 0500 02000000 01000000 4b",
         DbRequest::DeleteCheckpoint { resource, key: "K".into() } => "03 0500 01000000 4b",
         DbRequest::EvictNode(NODE) => "04 03",
+        DbRequest::SaveCheckpoint { file: "F".into(), bytes: vec![9] } => "05 01000000 46 01000000 09",
     };
     let reasons = samples! { every OwnerChange:
         OwnerChange::Moved => "00",
         OwnerChange::FailedOver => "01",
         OwnerChange::Claimed => "02",
+        OwnerChange::Drained => "03",
     };
     let changes = samples! { every DbChange:
         DbChange::CreateKey("K".into()) => "01 01000000 4b",
@@ -226,6 +258,7 @@ fn failovers() -> Vec<Sample> {
         OwnerTask::MoveGroup => "06",
         OwnerTask::DeleteResource => "07",
         OwnerTask::AddCheckpoint => "08",
+        OwnerTask::ForceFailover => "09",
     };
     [messages, tasks].concat()
 }
@@ -271,19 +304,53 @@ fn shares() -> Vec<Sample> {
         ShareRequest::Update { base, stamp, changes: vec![] }
             => "03 0000000000000000 0000000000000000 0000000000000000
                 0200000000000000 0300000000000000 0700000000000000 00000000",
+        ShareRequest::Witness { cluster: "C".into(), request: WitnessRequest::Check } => "04 01000000 43 01",
     };
     let responses = samples! { every ShareResponse:
         ShareResponse::Claimed { stamp, files: vec![file()] } => format!("01 {replica}"),
         ShareResponse::Stored => "02",
         ShareResponse::Superseded { epoch: 2 } => "03 0200000000000000",
         ShareResponse::Failed => "04",
+        ShareResponse::Witness(WitnessResponse::Healthy) => "05 01",
     };
     [changes, requests, responses].concat()
 }
 
+fn epochs() -> Vec<Sample> {
+    let message = samples! { EpochMessage:
+        EpochMessage { view: 4, step: EpochStep::Accepted } => "0400000000000000 06",
+    };
+    let steps = samples! { every EpochStep:
+        EpochStep::Lead { failures: 1 } => "01 01000000",
+        EpochStep::Prepare { epoch: 2 } => "02 0200000000000000",
+        EpochStep::Promised { epoch: 2 } => "03 0200000000000000",
+        EpochStep::Refused { epoch: 2 } => "04 0200000000000000",
+        EpochStep::Accept { epoch: 2 } => "05 0200000000000000",
+        EpochStep::Accepted => "06",
+        EpochStep::Established => "07",
+        EpochStep::TooFewVotes => "08",
+        EpochStep::Outdated => "09",
+    };
+    let record = || WitnessRecord { tag: TAG, hive: vec![9] };
+    let requests = samples! { every WitnessRequest:
+        WitnessRequest::Check => "01",
+        WitnessRequest::Claim(TAG) => format!("02 {TAG_BYTES}"),
+        WitnessRequest::Store(record()) => format!("03 {TAG_BYTES} 01000000 09"),
+    };
+    let responses = samples! { every WitnessResponse:
+        WitnessResponse::Healthy => "01",
+        WitnessResponse::Granted(2) => "02 0200000000000000",
+        WitnessResponse::Outdated(record()) => format!("03 {TAG_BYTES} 01000000 09"),
+        WitnessResponse::Stored => "04",
+        WitnessResponse::Superseded => "05",
+        WitnessResponse::Failed => "06",
+    };
+    [message, steps, requests, responses].concat()
+}
+
 /// Returns every sample, after checking each against its value.
 pub(crate) fn all() -> Vec<Sample> {
-    [datagrams(), joins(), updates(), failovers(), files(), shares()].concat()
+    [datagrams(), joins(), updates(), failovers(), files(), shares(), epochs()].concat()
 }
 
 #[test]

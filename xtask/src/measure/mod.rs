@@ -21,6 +21,7 @@ topics (see results/README.md):
   browsers                     time and memory of the large browser scenarios
   build COMMIT                 build and test times of HEAD against COMMIT
   cluster [SEEDS]              what the cluster swarms find, and what they cover
+  cluster-versions             the cost of an event in Server 2022 against Server 2003
   early-end bugs | SEED COUNT  the findings of searches with and without --run-to-end
   engines [ENGINE..]           one sweep on GNU parallel, HyperQueue and Slurm
   failure                      the cost of a large run that fails, beside one that passes
@@ -61,6 +62,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         ["build", commit] => build::build(sh, commit)?,
         ["cluster"] => swarms::cluster(sh, None)?,
         ["cluster", seeds] => swarms::cluster(sh, Some(seeds.parse()?))?,
+        ["cluster-versions"] => cost::cluster_versions(sh)?,
         ["failure"] => cost::failure(sh)?,
         ["import"] => cost::import(sh, 100_000)?,
         ["import", records] => cost::import(sh, records.parse()?)?,

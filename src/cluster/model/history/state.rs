@@ -7,8 +7,8 @@ use super::vote_state;
 use crate::model::current::{at_owner, group_online, member_service, name_of, service};
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::plan::ClusterPlanExt;
-use crate::model::{ClusterSite, ClusterWorld};
-use crate::{ClusterObservation, Database, NodeId, RegistryCheckpoint};
+use crate::model::{ClusterSite, ClusterWorld, replica_condition};
+use crate::{ClusterObservation, Database, NodeId, RegistryCheckpoint, ResourceId};
 use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::HostView;
@@ -19,6 +19,8 @@ const NODES: StateTableHeader =
     ("cluster nodes", &["service", "members", "quorum owner", "last update"]);
 const GROUPS: StateTableHeader = ("cluster groups", &["group", "state"]);
 const RESOURCES: StateTableHeader = ("cluster resources", &["group", "resource", "state"]);
+const REPLICAS: StateTableHeader =
+    ("availability replicas", &["resource", "replica", "state", "commit", "failover"]);
 const KEYS: StateTableHeader = ("checkpointed keys", &["resource", "key", "content"]);
 const FILES: StateTableHeader = ("checkpoint files", KEYS.1);
 
@@ -67,12 +69,28 @@ fn member_state(view: &HostView<'_>, out: &mut StateTables) {
         for resource in node.resources_of(id) {
             let state = keyword_of(owner.state(resource));
             out.row(RESOURCES, &[&group.name, &name_of(resource, site, world), &state]);
+            replica_rows(resource, site, view, out);
         }
     }
     for RegistryCheckpoint { resource, key, .. } in database.all_checkpoints() {
         let content = view.host().system().and_then(|system| system.registry().key(&key));
         let content = content.map_or("missing".into(), describe_key);
         out.row(KEYS, &[&name_of(resource, site, world), &key, &content]);
+    }
+}
+
+/// Adds the replicas of the resource `id`, if it is an availability group.
+fn replica_rows(id: ResourceId, site: &ClusterSite, view: &HostView<'_>, out: &mut StateTables) {
+    let Some(config) = service(view.me, view.world).and_then(|node| node.resource(id)) else {
+        return;
+    };
+    let Some(group) = config.availability_group() else { return };
+    for node in config.listed_owners().iter() {
+        let Some(host) = site.host(node) else { continue };
+        let state = keyword_of(replica_condition::state_of(id, node, site, view.world));
+        let commit = if group.synchronous.contains(node) { "synchronous" } else { "asynchronous" };
+        let failover = if group.automatic.contains(node) { "automatic" } else { "manual" };
+        out.row(REPLICAS, &[&config.name, &view.plan.name_of(host), &state, &commit, &failover]);
     }
 }
 

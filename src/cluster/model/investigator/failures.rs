@@ -101,7 +101,7 @@ impl Case<'_, '_> {
         if error.is_none() && started.is_some_and(|started| at.since(started) >= timeout) {
             return self.start_timed_out(id, node, timeout, &failed);
         }
-        if let Some(Diagnosis { code, reason }) = self.diagnose(id, &config.kind, error) {
+        if let Some(Diagnosis { code, reason }) = self.diagnose(id, node, &config.kind, error) {
             return self.event(node, code, format!("{failed}: {reason}."));
         }
         let question = FailedService {
@@ -125,6 +125,7 @@ impl Case<'_, '_> {
     fn diagnose(
         &self,
         id: ResourceId,
+        node: NodeId,
         kind: &ResourceKind,
         error: Option<u32>,
     ) -> Option<Diagnosis> {
@@ -143,6 +144,10 @@ impl Case<'_, '_> {
             (ResourceKind::IpAddress { .. }, Some(codes::NO_SYSTEM_RESOURCES)) => (
                 "cluster.too-many-addresses",
                 "the node already has 64 addresses with NetBIOS enabled (Q248605)".into(),
+            ),
+            _ if self.plan.config.is_foreign_address(kind, node) => (
+                "cluster.no-adapter",
+                "the address belongs to a subnet that the node is not on".into(),
             ),
             (ResourceKind::IpAddress { network, .. }, _) => {
                 let network = &self.plan.config.networks[usize::from(network.0)].name;

@@ -12,6 +12,7 @@ mod checkpoints;
 mod failures;
 mod groups;
 mod membership;
+mod names;
 mod nodes;
 mod owners;
 mod quorum;
@@ -60,6 +61,8 @@ impl Case<'_, '_> {
             let (_, id, _) =
                 self.plan.network_names().find(|(own, ..)| own.base() == name.base())?;
             self.resource_offline(id)
+        } else if let Some(cached) = question.downcast_ref() {
+            self.cached_address(cached)
         } else if let Some(value) = question.downcast_ref::<UnreplicatedValue>() {
             self.unreplicated(value)
         } else if let Some(UnstartedService { host, service }) = question.downcast_ref() {

@@ -210,14 +210,17 @@ impl Case<'_, '_> {
             count.absent().len() == count.nodes.intersection(count.weights.nodes).len() + 1;
         match self.rule_of(count.weights, count.event.at) {
             Some(
-                VoteRule::OddVote(loser)
+                rule @ (VoteRule::OddVote(loser)
                 | VoteRule::LowerPriority(loser)
-                | VoteRule::OutsidePreferredSite(loser),
+                | VoteRule::OutsidePreferredSite(loser)),
             ) if is_one_short && count.nodes.contains(loser) => {
                 summary += match config.witness_kind() {
                     Some(_) => " The witness would break the tie, but it had failed.",
                     None => " A witness would break the tie.",
                 };
+                if matches!(rule, VoteRule::OddVote(_)) {
+                    summary += " In a real cluster, another node may be the one without a vote.";
+                }
                 self.report(node, Setting, "cluster.odd-vote", summary, self.missing_witness())
             }
             Some(VoteRule::Fixed) => {

@@ -8,6 +8,8 @@ use crate::{GroupId, NodeId, ReplicaState, ResourceId};
 use winstorm_base::keyword_of;
 use winstorm_scenario::metrics::CauseKind::Setting;
 
+const BY_HAND: &str = "An administrator can force it (`move_group` with `allow_data_loss`).";
+
 impl Case<'_, '_> {
     /// Explains the latest outage of `group`, if the end of a lease began it.
     pub(super) fn expired_lease(&mut self, group: GroupId) -> Option<Reported> {
@@ -29,13 +31,16 @@ impl Case<'_, '_> {
                 } else {
                     "asynchronous commit"
                 };
-                let summary =
-                    format!("{refusal}: the replica on {} has {mode}.", self.name(replica));
+                let summary = format!(
+                    "{refusal}: the replica on {} has {mode}. {BY_HAND}",
+                    self.name(replica)
+                );
                 return self.report(node, Setting, "cluster.manual-failover", summary, []);
             }
         }
-        let summary =
-            format!("{refusal}: that replica was not synchronized, so data could be lost.");
+        let summary = format!(
+            "{refusal}: that replica was not synchronized, so data could be lost. {BY_HAND}"
+        );
         self.event(node, "cluster.replica-not-synchronized", summary)
     }
 

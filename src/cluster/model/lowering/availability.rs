@@ -4,7 +4,7 @@ use super::draft::Draft;
 use super::features::require_version;
 use super::node_list;
 use crate::membership::HeartbeatTiming;
-use crate::{AvailabilityGroup, ClusterVersion, NodeId, NodeSet, ReplicaRecord};
+use crate::{AvailabilityGroup, ClusterVersion, NodeId, NodeSet, ReplicaRecord, ResourceId};
 use winstorm_base::SimDuration;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Item, Span, Table, text_node};
@@ -124,9 +124,6 @@ pub(super) fn availability_group(
         }
         read_modes(builder, &entry.node, nodes, &mut group);
     }
-    if config.is_failover_cluster() {
-        warn_of_long_lease(builder, draft, &group, keys.lease_timeout.span_or(span));
-    }
     group
 }
 
@@ -154,12 +151,14 @@ fn read_modes(
     }
 }
 
-fn warn_of_long_lease(
-    builder: &mut PlanBuilder<'_>,
-    draft: &Draft<'_>,
-    group: &AvailabilityGroup,
-    span: Span,
-) {
+/// Warns if `id` is an availability group whose lease outlasts failure detection. The sites must have been
+/// read, because they have thresholds of their own.
+pub(super) fn warn_of_long_lease(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
+    let Some(group) = draft.plan.resource(id).availability_group() else { return };
+    if !draft.config().is_failover_cluster() {
+        return;
+    }
+    let span = draft.span_of(id, AvailabilityKeys::LEASE_TIMEOUT);
     let lease = group.lease(&draft.config().profile);
     let timeouts = HeartbeatTiming::of_all_routes(draft.config()).map(HeartbeatTiming::timeout);
     if let Some(detection) = timeouts.min()

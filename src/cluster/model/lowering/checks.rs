@@ -125,6 +125,7 @@ pub(super) fn check_cluster(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
         check_required_dependencies(builder, draft, id);
         check_owners(builder, draft, id);
         check_program(builder, draft, id);
+        super::availability::warn_of_long_lease(builder, draft, id);
     }
     check_singletons(builder, draft);
     check_groups(builder, draft);

@@ -174,10 +174,7 @@ impl Service {
                 weights: votes.binding(members),
             });
         }
-        let has_shrunk = profile.injected_bugs.adjusts_votes_first
-            && self.is_member()
-            && self.electorate().adjust(votes, cx.config).is_some();
-        let verdict = if has_shrunk { Verdict::Continues } else { self.verdict() };
+        let verdict = if self.has_bogus_majority(cx) { Verdict::Continues } else { self.verdict() };
         let needs_witness = verdict == Verdict::Arbitrates;
         let skips_witness =
             votes.is_witness_failed && !profile.tries_failed_witness && self.is_member();
@@ -207,6 +204,17 @@ impl Service {
         self.majority.leading =
             Some(Leading { stage: Stage::Waiting { until }, epoch, needs_witness, failures });
         self.leading_deadline(cx);
+    }
+
+    /// Returns `true` if an injected bug makes the view continue whatever its votes.
+    fn has_bogus_majority(&self, cx: &Context<'_>) -> bool {
+        let bugs = cx.config.profile.injected_bugs;
+        if !self.is_member() {
+            return bugs.forms_without_majority;
+        }
+        let votes = self.database.quorum.votes;
+        bugs.adjusts_votes_first && self.electorate().adjust(votes, cx.config).is_some()
+            || bugs.assumes_witness_vote && self.verdict() == Verdict::Arbitrates
     }
 
     /// Starts an attempt at a new epoch, if the leader has waited long enough.

@@ -187,3 +187,10 @@ fn a_listener_registers_all_addresses_by_default() {
     assert!(expanded.contains("Name SQL, all addresses"), "{expanded}");
     assert!(expanded.contains("Name C, online addresses"), "{expanded}");
 }
+
+#[test]
+fn the_lease_is_compared_with_the_threshold_between_sites() {
+    let text =
+        format!("{SCENARIO}sites = {{ a = 'n1', b = 'n{{2..3}}' }}\ncross_site_threshold = 5");
+    assert!(lab::warnings_of(&text).contains("is removed after 5 s"));
+}

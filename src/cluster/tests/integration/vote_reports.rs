@@ -258,3 +258,23 @@ fn the_lease_the_site_and_a_deleted_key_are_varied() {
         assert_eq!(keys, [key]);
     }
 }
+
+#[test]
+fn a_failed_witness_is_no_lasting_outage() {
+    let keys = format!("{SHARE}\naddress = '10.1.0.40'");
+    let plan = cluster(
+        2,
+        &keys,
+        "fault = [{ at = '2min', power_cut = 'fs' }]",
+        "group_online = 'cluster-group'",
+    );
+    assert_eq!(lab::run_default(&plan).verdict(), winstorm_scenario::metrics::Verdict::Pass);
+}
+
+#[test]
+fn quorum_can_be_forced_on_a_node_that_is_waiting() {
+    let step =
+        "step = [{ at = '8min', start_cluster_service = { on = 'n1', switches = ['fixquorum'] } }]";
+    let result = lab::run_default(&cluster(2, "", &format!("{N2_DIES}\n{step}"), ONLINE));
+    assert_eq!(result.verdict(), winstorm_scenario::metrics::Verdict::Pass);
+}

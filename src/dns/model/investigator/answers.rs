@@ -19,7 +19,7 @@ use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_language::document::{quoted, quoted_list};
 use winstorm_language::tables::HostKeys;
-use winstorm_netbios::nbt::model::questions::{ReusedAddress, WrongAddress};
+use winstorm_netbios::nbt::model::questions::{CachedVirtualAddress, ReusedAddress, WrongAddress};
 use winstorm_scenario::HostProfile;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::CauseKind;
@@ -57,6 +57,12 @@ impl Case<'_, '_> {
             self.inquiry.name(client),
             self.inquiry.name(trail.server)
         );
+        if let Some((name, &address)) = self.netbios_name(name).zip(lookup.failed.found.first())
+            && let Some(cause) = self.inquiry.ask(&CachedVirtualAddress { name, address })
+        {
+            cause.summary = format!("{summary} {}", cause.summary);
+            return;
+        }
         let ttl_fix = self.no_caching_fix(trail, ZoneKeys::TTL);
         let blame =
             Blame::key(key).by_default(&quoted(&life.to_exact_string())).wanted("0s".to_string());

@@ -107,3 +107,11 @@ pub struct WrongAddress {
     pub source: LookupOutcome,
     pub address: Ipv4Addr,
 }
+
+/// Asks why a client may keep the address that a clustered name had in another subnet.
+pub struct CachedVirtualAddress {
+    /// The name, with any suffix.
+    pub name: NetbiosName,
+    /// The address in the client's DNS cache.
+    pub address: Ipv4Addr,
+}
