@@ -67,7 +67,9 @@ pub use plan::facts::{
     AffectedPart, Boots, DependsOnHistory, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress,
     ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests, SetsClocks,
 };
-pub use plan::failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
+pub use plan::failover::{
+    FailoverSet, NodesAndWitness, VirtualServer, VirtualServerRef, VirtualServerState,
+};
 pub use plan::failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
 pub use plan::fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use plan::installed::{InstalledPlan, InstalledService};

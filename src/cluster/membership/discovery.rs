@@ -202,15 +202,6 @@ impl Membership {
         }
     }
 
-    /// Quarantines the nodes that have dropped out too often. Call this when the members have quorum.
-    pub(crate) fn count_exits(&mut self, cx: &mut Context<'_>) {
-        self.quarantine.count_exits(cx);
-    }
-
-    pub(crate) fn quarantines(&self, node: NodeId, now: SimTime) -> bool {
-        self.quarantine.contains(node, now)
-    }
-
     fn is_settled(&self) -> bool {
         self.quorum.standing == Standing::HasQuorum && self.regroup.is_none()
     }

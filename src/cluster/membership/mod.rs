@@ -112,7 +112,7 @@ pub(super) struct Membership {
     // Only for failover clusters.
     quorum: QuorumState,
     discovery: Discovery,
-    quarantine: Quarantine,
+    pub quarantine: Quarantine,
     /// The networks on which this node's interface was last reported as failed.
     failed_interfaces: Vec<NetworkId>,
 }

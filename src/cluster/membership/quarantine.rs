@@ -1,8 +1,10 @@
 //! Quarantine, which keeps a node that drops out repeatedly from joining (Server 2016 and later).
 //!
-//! Each member counts the exits that it has seen. A node joins only if every member admits it.
+//! Each member counts the exits, beginning with those of its sponsor.
+//! A node joins only if every member admits it.
 
 use crate::context::Context;
+use crate::wire::{NodeExit, Wire};
 use crate::{ClusterEvent, ClusterObservation, NodeId, NodeSet};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
@@ -10,22 +12,58 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 const PERIOD: SimDuration = SimDuration::from_hours(1);
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Quarantine {
+pub(crate) struct Quarantine {
     /// The nodes that have left unannounced since this node last had quorum.
     dropped: NodeSet,
-    /// The times of each node's recent exits.
+    /// The times until which each node's recent exits count.
     exits: SortedMap<NodeId, Vec<SimTime>>,
     /// The end of each quarantine.
     until: SortedMap<NodeId, SimTime>,
 }
 
 impl Quarantine {
-    pub(super) fn contains(&self, node: NodeId, now: SimTime) -> bool {
+    pub(crate) fn contains(&self, node: NodeId, now: SimTime) -> bool {
         self.until.get(&node).is_some_and(|&until| now < until)
     }
 
     pub(super) fn clear(&mut self, node: NodeId) {
         self.until.remove(&node);
+    }
+
+    /// Encodes the exits for a joining node, whose clock is another.
+    pub(crate) fn snapshot(&self, now: SimTime) -> Vec<u8> {
+        let mut exits = Vec::new();
+        let mut add = |node, until: SimTime, is_quarantined| {
+            if now < until {
+                exits.push(NodeExit {
+                    node,
+                    is_quarantined,
+                    remaining_ns: until.since(now).nanos(),
+                });
+            }
+        };
+        for (&node, times) in self.exits.iter() {
+            for &until in times {
+                add(node, until, false);
+            }
+        }
+        for (&node, &until) in self.until.iter() {
+            add(node, until, true);
+        }
+        if exits.is_empty() { Vec::new() } else { exits.to_bytes() }
+    }
+
+    /// Replaces the exits with those of the sponsor's [snapshot](Quarantine::snapshot).
+    pub(crate) fn restore(&mut self, snapshot: &[u8], now: SimTime) {
+        *self = Quarantine::default();
+        for exit in Vec::<NodeExit>::decode(snapshot).unwrap_or_default() {
+            let until = now + SimDuration::from_nanos(exit.remaining_ns);
+            if exit.is_quarantined {
+                self.until.insert(exit.node, until);
+            } else {
+                self.exits.entry(exit.node).or_default().push(until);
+            }
+        }
     }
 
     /// Records that a regroup has removed `nodes`, which had not announced that they were leaving.
@@ -34,7 +72,7 @@ impl Quarantine {
     }
 
     /// Counts the exits of the dropped nodes, now that the remaining members have quorum.
-    pub(super) fn count_exits(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn count_exits(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.time;
         let profile = &cx.config.profile;
         if profile.quarantine_threshold == 0 {
@@ -45,8 +83,8 @@ impl Quarantine {
         let quarantined_max = (cx.config.nodes.len() / 4).max(1);
         for node in std::mem::take(&mut self.dropped).iter() {
             let exits = self.exits.entry(node).or_default();
-            exits.retain(|&exit| now.since(exit) < PERIOD);
-            exits.push(now);
+            exits.retain(|&until| now < until);
+            exits.push(now + PERIOD);
             if exits.len() >= profile.quarantine_threshold as usize
                 && self.until.len() < quarantined_max
             {

@@ -253,6 +253,20 @@ pub(crate) fn serves_on(group: GroupId, node: NodeId, site: &ClusterSite, world:
     site.claimants(group).contains(node) && state_on(group, node, site, world).server().is_some()
 }
 
+/// Returns the nodes on which a group is online, whether or not clients can use it there.
+pub(crate) fn online_nodes(group: GroupId, site: &ClusterSite, world: &World) -> NodeSet {
+    let is_online = |host| world.host(host).is_running() && is_online_on(group, host, None, world);
+    site.claimants(group).iter().filter(|&node| site.host(node).is_some_and(is_online)).collect()
+}
+
+/// Returns `true` if `group`, which another node has taken, has an availability group and `node` lacks quorum.
+/// That primary can commit nothing: it can neither reach its secondary nor record that it goes on without it.
+fn is_deposed_primary(group: GroupId, node: &ClusterHost) -> bool {
+    let Some(service) = node.service() else { return false };
+    let mut resources = service.resources_of(group).filter_map(|id| service.resource(id));
+    !service.has_quorum() && resources.any(|config| config.availability_group().is_some())
+}
+
 /// Returns the state of a group on `node`, which claims to own it.
 fn state_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> GroupState {
     let id = site.host(node).expect("a claimant is a node");
@@ -289,7 +303,9 @@ fn state_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> 
     if is_node_unreachable && !has_address {
         return GroupState::Unreachable(node);
     }
-    if own.crashed_in(group).is_some() {
+    if site.owner(group) != Some(node) && is_deposed_primary(group, own) {
+        GroupState::NotOnline(node)
+    } else if own.crashed_in(group).is_some() {
         GroupState::Crashed(node)
     } else {
         GroupState::Serving(node)

@@ -58,6 +58,8 @@ pub enum ClusterProtocolEvent {
         /// The digest of the key's subtree after the event.
         digest: u64,
     },
+    /// The cluster service has hung for `clus_svc_hang_timeout`, and is about to be ended.
+    HangTimedOut,
     /// The primary of an availability group sees a secondary in a new state.
     Replica {
         /// The availability group.

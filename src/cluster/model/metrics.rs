@@ -364,6 +364,10 @@ impl Measurement<'_> {
                 clauses.push(format!("{noun} {} {state}", names.join(", ")));
             }
         }
+        if let Some(overlap) = self.observed.overlap {
+            let group = group_key(self.group_name(self.observed.group(overlap.group)));
+            clauses.push(format!("group \"{group}\" was online on two nodes at {}, because its former owner had not yet stopped", overlap.at));
+        }
         if clauses.is_empty() {
             return;
         }

@@ -192,7 +192,7 @@ fn describe_epoch_step(step: EpochStep) -> String {
         EpochStep::Prepare { epoch } => format!("a request to promise epoch {epoch}"),
         EpochStep::Promised { epoch } => format!("a promise of epoch {epoch}"),
         EpochStep::Refused { epoch } => format!("a notice that epoch {epoch} is taken"),
-        EpochStep::Accept { epoch } => format!("a request to begin epoch {epoch}"),
+        EpochStep::Accept { epoch, .. } => format!("a request to begin epoch {epoch}"),
         EpochStep::Accepted => "a confirmation of the new epoch".into(),
         EpochStep::Established => "a notice that the members have quorum".into(),
         EpochStep::TooFewVotes => "a notice that the members have too few votes".into(),

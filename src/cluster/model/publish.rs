@@ -6,7 +6,9 @@ use super::plan::{ClusterPlan, ClusterPlanExt};
 use crate::{ResourceId, ResourceKind, ResourceState};
 use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlan};
 use winstorm_registry::services::dhcp;
-use winstorm_scenario::{FailoverSet, VirtualServer, VirtualServerState, WorldPlan};
+use winstorm_scenario::{
+    FailoverSet, NodesAndWitness, VirtualServer, VirtualServerState, WorldPlan,
+};
 use winstorm_sim::World;
 
 /// Records a cluster's nodes, network names and WINS server in `plan`, where other plugins can find
@@ -24,6 +26,10 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
     let name = cluster.name.clone();
     let hosts = cluster.hosts.clone();
     plan.parts.of_mut().push(FailoverSet { name, hosts, addresses, services });
+
+    if let Some(witness) = cluster.witness {
+        plan.parts.of_mut().push(NodesAndWitness([&cluster.hosts[..], &[witness]].concat()));
+    }
 
     let index = plan.clusters().len() as u32;
     for (name, resource, address) in cluster.network_names() {

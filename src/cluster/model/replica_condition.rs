@@ -56,6 +56,10 @@ fn replica_state(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditi
     let name = describe_resource(builder, cluster, id);
     let host = node_names(builder, cluster, &[node]);
     let config = builder.plan.cluster(cluster).resource(id);
+    let subject = match wanted {
+        ReplicaState::Primary => Subject::Online(vec![config.group], Some(node)),
+        _ => Subject::Replica(id, node),
+    };
     if config.availability_group().is_none() || !config.listed_owners().contains(node) {
         let hint = "name an `availability-group` resource and one of its possible owners";
         builder.out.refuse(keys.resource?.span, format!("{name} has no replica on {host}"), hint);
@@ -65,8 +69,7 @@ fn replica_state(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditi
     let describe = move |site: &ClusterSite, view: &View<'_>| {
         Some(format!("the replica is {}", keyword_of(state_of(id, node, site, view.world))))
     };
-    let condition =
-        on_state(builder, cluster, Subject::Replica(id, node), description, holds, describe);
+    let condition = on_state(builder, cluster, subject, description, holds, describe);
     Some(condition.with_fact(DependsOnHistory))
 }
 

@@ -596,6 +596,7 @@ impl Service for ClusterHost {
             self.run_primaries(cx);
         }
         if is_due(self.hang_limit) {
+            cx.emit_event(ClusterProtocolEvent::HangTimedOut);
             self.kill(cx);
         }
         if is_due(self.start_at) {

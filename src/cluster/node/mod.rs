@@ -210,7 +210,7 @@ impl ClusterNode {
 
     /// Returns `true` if this node keeps `node` in quarantine at the time `now`.
     pub(crate) fn quarantines(&self, node: NodeId, now: SimTime) -> bool {
-        self.service.membership.quarantines(node, now)
+        self.service.membership.quarantine.contains(node, now)
     }
 
     /// Returns the votes as this node knows them.
@@ -254,6 +254,11 @@ impl ClusterNode {
         } else {
             self.service.quorum.owner()
         }
+    }
+
+    /// Returns `true` if this node's view of a failover cluster has achieved quorum.
+    pub(crate) fn has_quorum(&self) -> bool {
+        self.service.majority.has_quorum()
     }
 
     /// Decides whether this node's view of a failover cluster has quorum by its votes.
@@ -798,6 +803,7 @@ impl Service {
             failover: self.failover.snapshot(),
             quorum_owner: self.quorum.owner().or(self.majority.leader()),
             absent_nodes: self.quorum.absent_nodes(),
+            exits: self.membership.quarantine.snapshot(cx.now.time),
         };
         let sequence = self.updates.sequence();
         self.membership.send_snapshot(joiner, sequence, &snapshot.to_bytes(), cx);

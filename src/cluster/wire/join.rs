@@ -81,11 +81,25 @@ pub struct Snapshot {
     pub forced_voters: NodeSet,
     /// The nodes that are not members.
     pub absent_nodes: Vec<AbsentNode>,
+    /// An encoded list of [`NodeExit`], or no bytes if there is none.
+    pub exits: Vec<u8>,
 }
 layout!(struct Snapshot {
     hive as Counted, updates as Counted, failover as Counted, quorum_owner, forced_voters,
-    absent_nodes as ShortList
+    absent_nodes as ShortList, exits as Rest
 });
+
+/// An unannounced exit from a failover cluster that still counts against its node.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct NodeExit {
+    /// The node that dropped out.
+    pub node: NodeId,
+    /// Whether the exit has put the node in quarantine.
+    pub is_quarantined: bool,
+    /// The time until the exit is forgotten or the quarantine ends, in nanoseconds.
+    pub remaining_ns: u64,
+}
+layout!(struct NodeExit { node, is_quarantined, remaining_ns });
 
 /// A node that is not a member.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

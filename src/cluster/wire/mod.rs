@@ -53,7 +53,7 @@ pub use failover::{FailoverMessage, OwnerRequest, OwnerRow, OwnerTable, OwnerTas
 pub use files::{CheckpointMessage, FileMessage, QuorumFileOperation, QuorumFileResult};
 pub use global_update::{RepairReport, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin};
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
-pub use join::{AbsentNode, Ballot, JoinMessage, Snapshot};
+pub use join::{AbsentNode, Ballot, JoinMessage, NodeExit, Snapshot};
 pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire};
 pub use paxos::{
     DynamicVotes, EpochMessage, EpochStep, PaxosTag, QuorumRecord, Seeker, ViewStatus, VoteChange,

@@ -100,7 +100,8 @@ pub enum EpochStep {
     /// The sender has already promised `epoch`.
     Refused { epoch: u64 },
     /// Asks the receiver to store its database under `epoch`.
-    Accept { epoch: u64 },
+    /// If the view `has_witness`, it has a majority, which ends forced quorum.
+    Accept { epoch: u64, has_witness: bool },
     /// The database is on the sender's disk.
     Accepted,
     /// Tells the locker that the view has quorum.
@@ -185,7 +186,7 @@ layout!(enum EpochStep {
     2 => Prepare { epoch },
     3 => Promised { epoch },
     4 => Refused { epoch },
-    5 => Accept { epoch },
+    5 => Accept { epoch, has_witness },
     6 => Accepted,
     7 => Established,
     8 => TooFewVotes,

@@ -9,7 +9,8 @@
 //! boot, even while it is off again. An idle host is no client, so that adding one changes no result.
 //! If no client has a route to a server, a client is assumed on each subnet without servers, or else
 //! on the server's own subnet. Such a server is also unreachable while it is cut off from all the
-//! hosts that a partition names, because the scenario evidently means them as its clients.
+//! hosts that a partition names, because the scenario evidently means them as its clients. So is a
+//! cluster node that a partition cuts off from all other nodes and from the witness.
 //!
 //! A role that serves only its own subnet, such as an elected one, is not served while its host is
 //! *isolated*, which means that faults separate the host from all its peers on that subnet.
@@ -17,6 +18,7 @@
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
 use crate::plan::facts::{PartitionedHosts, PerformsLookups};
+use crate::plan::failover::NodesAndWitness;
 use crate::plan::fault::Fault;
 use crate::plan::scenario_plan::Plan;
 use crate::plan::workload::{ProbeSource, WorkloadPlan};
@@ -94,6 +96,8 @@ struct Clients {
     has_booted: Vec<bool>,
     /// The hosts other than servers that each partition names.
     partitioned: SortedSet<Vec<HostId>>,
+    /// The nodes and the witness of each cluster that a partition names in full.
+    partitioned_clusters: SortedSet<Vec<HostId>>,
     /// The subnets on which no server has an adapter.
     subnets: Vec<SubnetId>,
 }
@@ -160,6 +164,11 @@ impl Reachability {
     /// Records that `fault` begins. The hosts that a partition names may stand in for clients.
     pub fn add_fault(&mut self, fault: &Fault, plan: &Plan) {
         for PartitionedHosts(named) in fault.facts.of() {
+            for NodesAndWitness(hosts) in plan.parts.of() {
+                if hosts.len() > 2 && hosts.iter().all(|host| named.contains(host)) {
+                    self.clients.partitioned_clusters.insert(hosts.clone());
+                }
+            }
             let mut named = named.clone();
             named.retain(|host| !is_server(&plan.hosts[host.index()]));
             self.clients.partitioned.insert(named);
@@ -233,10 +242,10 @@ impl Clients {
     /// Finds the clients of `plan`. `has_server` has an entry for each subnet.
     fn new(plan: &Plan, has_server: &[bool]) -> Clients {
         let hosts = clients_of(plan);
-        let partitioned = SortedSet::new();
+
         let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
         let subnets = subnets.filter(|subnet| !has_server[subnet.index()]).collect();
-        Clients { has_booted: vec![false; hosts.len()], hosts, partitioned, subnets }
+        Clients { has_booted: vec![false; hosts.len()], hosts, subnets, ..Clients::default() }
     }
 
     /// Returns whether `destination`, to which no client has a route, could be reached if it had
@@ -247,10 +256,11 @@ impl Clients {
         reach_from: &dyn Fn(Endpoint) -> Reach,
         world: &World,
     ) -> Reach {
-        for named in &self.partitioned {
-            if Reach::best(named.iter().map(|&host| reach_from(endpoint(host, world))))
-                == Reach::CutOff
-            {
+        let own_clusters =
+            self.partitioned_clusters.iter().filter(|hosts| hosts.contains(&destination.host));
+        for named in self.partitioned.iter().chain(own_clusters) {
+            let others = named.iter().filter(|&&host| host != destination.host);
+            if Reach::best(others.map(|&host| reach_from(endpoint(host, world)))) == Reach::CutOff {
                 return Reach::CutOff;
             }
         }

@@ -22,6 +22,10 @@ pub struct FailoverSet {
     pub services: Vec<&'static str>,
 }
 
+/// The nodes of a cluster together with the host of its witness.
+#[derive(Debug)]
+pub struct NodesAndWitness(pub Vec<HostId>);
+
 index_type!(
     /// An index into [`WorldPlan::virtual_servers`].
     VirtualServerRef

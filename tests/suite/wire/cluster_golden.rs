@@ -157,9 +157,12 @@ fn joins() -> Vec<Sample> {
         Snapshot {
             hive: vec![1, 2, 3], updates: vec![], failover: vec![9], quorum_owner: Some(NODE),
             forced_voters: NodeSet::only(NODE),
-            absent_nodes: vec![AbsentNode { node: NODE, last_epoch: 7 }],
+            absent_nodes: vec![AbsentNode { node: NODE, last_epoch: 7 }], exits: vec![],
         }
             => "03000000 010203 00000000 01000000 09 03 0400000000000000 01 03 0700000000000000",
+    };
+    let exit = samples! { NodeExit:
+        NodeExit { node: NODE, is_quarantined: true, remaining_ns: 8 } => "03 01 0800000000000000",
     };
     let order = samples! { UpdateOrder:
         UpdateOrder { locker: Some(NODE), sequence: 5, seen: vec![ORIGIN] }
@@ -172,7 +175,7 @@ fn joins() -> Vec<Sample> {
             => "0700000000000000 0200000000000000 0400000000000000 01000000
                 0500 00 06000000 01 01000000 0800000000000000",
     };
-    [messages, snapshot, order, table].concat()
+    [messages, snapshot, exit, order, table].concat()
 }
 
 fn updates() -> Vec<Sample> {
@@ -325,7 +328,7 @@ fn epochs() -> Vec<Sample> {
         EpochStep::Prepare { epoch: 2 } => "02 0200000000000000",
         EpochStep::Promised { epoch: 2 } => "03 0200000000000000",
         EpochStep::Refused { epoch: 2 } => "04 0200000000000000",
-        EpochStep::Accept { epoch: 2 } => "05 0200000000000000",
+        EpochStep::Accept { epoch: 2, has_witness: true } => "05 0200000000000000 01",
         EpochStep::Accepted => "06",
         EpochStep::Established => "07",
         EpochStep::TooFewVotes => "08",

@@ -9,14 +9,14 @@ use super::keys::KeyTracker;
 use super::membership::Membership;
 use super::node_events::NodeEvents;
 use super::vote_state::mark_lanes;
-use crate::model::ClusterProtocolEvent::{Down, Observed, Replica, ResourceError};
-use crate::model::current::{is_service_exit, name_of, resource};
+use crate::model::ClusterProtocolEvent::{Down, HangTimedOut, Observed, Replica, ResourceError};
+use crate::model::current::{is_service_exit, name_of, online_nodes, resource};
 use crate::model::explain::describe_votes;
 use crate::model::metrics;
 use crate::model::plan::ClusterPlan;
 use crate::model::resources::codes;
 use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
-use winstorm_base::keyword_of;
+use winstorm_base::{SimTime, keyword_of};
 use winstorm_scenario::metrics::Counts;
 use winstorm_scenario::observation::serving::{BootAborted, is_silent_change};
 use winstorm_scenario::{Detail, Recording};
@@ -30,6 +30,8 @@ pub(in crate::model) struct ObservedCluster {
     pub groups: Vec<GroupHistory>,
     pub membership: Membership,
     pub guesses: Guesses,
+    /// The first time at which a failover cluster had a group other than the Cluster Group online twice.
+    pub overlap: Option<Overlap>,
     pub keys: KeyTracker,
     /// The number of events of each kind that a metric counts.
     pub counts: Counts,
@@ -40,6 +42,12 @@ pub(in crate::model) struct ObservedCluster {
     changes_seen: u64,
 }
 
+#[derive(Copy, Clone, Debug)]
+pub(in crate::model) struct Overlap {
+    pub at: SimTime,
+    pub group: GroupId,
+}
+
 impl ObservedCluster {
     pub(super) fn new(plan: &ClusterPlan) -> ObservedCluster {
         let groups = (0..plan.config.groups.len() as u16).map(GroupId);
@@ -47,6 +55,7 @@ impl ObservedCluster {
             groups: groups.map(GroupHistory::new).collect(),
             membership: Membership::default(),
             guesses: Guesses::new(&plan.config),
+            overlap: None,
             keys: KeyTracker::new(&plan.config),
             counts: metrics::counts(),
             events: NodeEvents::default(),
@@ -115,6 +124,13 @@ impl ObservedCluster {
                 self.update_groups([group], event, node, now, run);
             }
             Some(&Observed(Resource { resource, .. })) => {
+                if now.plan.config.is_failover_cluster()
+                    && let Some(group) = group_of(resource)
+                        .filter(|group| (1..self.groups.len()).contains(&group.0.into()))
+                    && online_nodes(group, site, now.world).len() > 1
+                {
+                    self.overlap.get_or_insert(Overlap { at: now.at, group });
+                }
                 self.update_groups(group_of(resource), event, node, now, run);
             }
             Some(&Observed(ClusterObservation::GaveUp { resource, why })) => {
@@ -193,6 +209,7 @@ fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String
     let name = |id| name_of(id, now.site, now.world);
     Some(match (event, event.protocol_event()) {
         (_, Some(&Down(why))) => format!("cluster service halts: {}", describe_halt(why?)),
+        (_, Some(HangTimedOut)) => "ends its hung cluster service".into(),
         (_, Some(&Replica { resource, node, state })) => format!(
             "the replica of {} on {} is {}",
             name(resource),

@@ -5,7 +5,7 @@
 
 use super::inspector::{ClusterInspector, ClusterStateView};
 use crate::membership::HeartbeatTiming;
-use crate::model::ClusterProtocolEvent::{self, Down, Observed, ResourceError};
+use crate::model::ClusterProtocolEvent::{self, Down, HangTimedOut, Observed, ResourceError};
 use crate::model::plan::ClusterPlan;
 use crate::model::questions::{ClusterCheck, Subject};
 use crate::model::resources::codes::LEASE_EXPIRED;
@@ -45,6 +45,8 @@ enum Guess {
     SameSite,
     Lease,
     DeletedKey,
+    HangTimeout,
+    RetryPeriod,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -114,6 +116,12 @@ impl Guesses {
             }
             Observed(GaveUp { resource, .. }) if config.witness_resource() == Some(resource) => {
                 self.used.insert(Guess::WitnessRestart);
+            }
+            Observed(GaveUp { .. }) if config.profile.version >= ClusterVersion::W2019 => {
+                self.used.insert(Guess::RetryPeriod);
+            }
+            HangTimedOut if config.profile.version >= ClusterVersion::W2016 => {
+                self.used.insert(Guess::HangTimeout);
             }
             ResourceError { error: LEASE_EXPIRED, .. } => {
                 self.used.insert(Guess::Lease);
@@ -252,6 +260,16 @@ impl Guess {
                 ClusterProfile::DELETED_KEY_ENDS_SAVING,
                 "false",
                 "this version saves a re-created key",
+            ),
+            Guess::HangTimeout => set(
+                ClusterProfile::CLUS_SVC_HANG_TIMEOUT,
+                "60s",
+                "a hung service is ended after 1 min",
+            ),
+            Guess::RetryPeriod => set(
+                ClusterProfile::RETRY_PERIOD,
+                "10min",
+                "a failed resource is retried after 10 min",
             ),
             Guess::CloudArbitration => {
                 set(ClusterProfile::ARBITRATION_DELAY, "0s", "a cloud witness is claimed at once")

@@ -6,7 +6,7 @@ use crate::wire::Weights;
 use crate::{ClusterObservation, NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::observation::serving::BootAborted;
+use winstorm_scenario::observation::serving::{BootAborted, Hung};
 use winstorm_sim::HostEventKind;
 
 #[derive(Clone, Default, Debug)]
@@ -20,6 +20,8 @@ pub(in crate::model) struct Membership {
     /// The members as each running cluster service sees them.
     views: SortedMap<NodeId, NodeSet>,
     undetected: Option<Failure>,
+    /// The time since which each hung cluster service has hung.
+    hung_since: SortedMap<NodeId, SimTime>,
     /// The votes that a member of a failover cluster has reported last.
     weights: Weights,
     /// The nodes that are waiting after a failed attempt to form a failover cluster.
@@ -72,6 +74,11 @@ impl Membership {
     }
 
     pub(super) fn record(&mut self, event: HostEventKind, node: NodeId, at: SimTime) {
+        match event.protocol_event() {
+            Some(Hung(true)) => _ = self.hung_since.insert(node, at),
+            Some(Hung(false)) => _ = self.hung_since.remove(&node),
+            None => {}
+        }
         match (event, event.protocol_event()) {
             (_, Some(&Observed(observation))) => self.observed(observation, node, at),
             (_, Some(Down(_))) => {
@@ -80,7 +87,8 @@ impl Membership {
                 self.retrying.remove(node);
                 // This may have been the last node that could have detected an earlier failure.
                 self.undetected = self.undetected.filter(|failure| self.is_missed(failure.node));
-                self.failed(node, at);
+                let since = self.hung_since.remove(&node).unwrap_or(at);
+                self.failed(node, since);
             }
             (HostEventKind::Paused(true), _) => self.failed(node, at),
             (HostEventKind::Paused(false), _) => {

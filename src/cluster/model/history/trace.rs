@@ -63,6 +63,7 @@ impl ObservedCluster {
             }
             ClusterProtocolEvent::Down(_)
             | ClusterProtocolEvent::Answer { .. }
+            | ClusterProtocolEvent::HangTimedOut
             | ClusterProtocolEvent::Replica { .. } => None,
         }
     }

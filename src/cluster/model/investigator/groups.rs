@@ -278,6 +278,10 @@ impl Case<'_, '_> {
             return self.missing_members(&[]).or(reported);
         }
 
+        if self.hung_owner(outage).is_some() {
+            return Some(Reported);
+        }
+
         // A resource that cannot start, or that the cluster has given up on, outweighs any delay.
         let group_events = during.filter(|event| event.group == Some(outage.group));
         let last_failure = group_events.clone().rfind(|event| event.failed().is_some_and(matters));

@@ -2,10 +2,11 @@
 
 use super::case::{Case, Reported};
 use crate::membership::{HeartbeatTiming, RouteScope};
-use crate::model::ClusterProtocolEvent::Up;
+use crate::model::ClusterProtocolEvent::{HangTimedOut, Up};
+use crate::model::ClusteredHost;
 use crate::model::current::{member_service, service};
 use crate::model::grammar::ClusterKeys;
-use crate::model::history::{NodeEvent, NodeEventKind, describe_halt};
+use crate::model::history::{NodeEvent, NodeEventKind, Outage, describe_halt};
 use crate::{
     ClusterEvent, ClusterObservation, ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, PORT,
 };
@@ -192,5 +193,27 @@ impl Case<'_, '_> {
             until,
         };
         config.internal_networks().filter_map(address).map(question).collect()
+    }
+
+    /// Explains an outage that lasted because the cluster service of the group's owner hung.
+    pub(super) fn hung_owner(&mut self, outage: Outage) -> Option<Reported> {
+        let node = outage.node;
+        let is_hung =
+            outage.until.is_none() && self.world.host(self.plan.host(node)).cluster()?.hung;
+        let was_ended = self.history.on(node).any(|event| {
+            event.at > outage.from
+                && outage.contains(event.at)
+                && matches!(event.kind, NodeEventKind::Service(HangTimedOut))
+        });
+        if !self.plan.config.is_failover_cluster() || !is_hung && !was_ended {
+            return None;
+        }
+        let timeout = self.plan.config.profile.clus_svc_hang_timeout;
+        let summary = format!(
+            "The cluster service on {} hung, and keeps its groups until it is ended after {timeout}.",
+            self.name(node)
+        );
+        let suspect = self.timer(ClusterProfile::CLUS_SVC_HANG_TIMEOUT, timeout, "30s");
+        self.report(node, Timer, "cluster.hung-service", summary, [suspect])
     }
 }

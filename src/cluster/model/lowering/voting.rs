@@ -60,6 +60,15 @@ pub(super) fn read_witness(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>)
     if draft.keys.parameters.entry(ClusterProfile::QUORUM_ARBITRATION_TIME_MAX).is_none() {
         draft.plan.config.profile.quorum_arbitration_time_max = REMOTE_ARBITRATION_TIME;
     }
+    let profile = &draft.config().profile;
+    if profile.arbitration_delay >= profile.quorum_arbitration_time_max {
+        let warning = Diagnostic::new(
+            item.span,
+            "`arbitration_delay` is not below `quorum_arbitration_time_max`",
+        )
+        .note("a partition without the owner of the witness stops before it may claim the witness");
+        builder.out.warn(warning);
+    }
     if draft.plan.hosts.contains(&host) {
         let name = builder.plan.name_of(host);
         let warning = Diagnostic::new(item.span, format!("the witness is on the node `{name}`"))
@@ -110,11 +119,17 @@ pub(super) fn read_voting(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) 
 fn weighted_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> NodeSet {
     let mut weighted: NodeSet = draft.config().node_ids().collect();
     let Some(item) = draft.keys.voting.node_weight else { return weighted };
+    let mut listed = NodeSet::EMPTY;
     for entry in &item.keys().entries {
         let nodes = node_list(builder, &draft.plan, &text_node(&entry.key, entry.key_span));
-        if u32::from_item(&entry.node, &Kind::Number(0, 1)) == Some(0) {
-            weighted = weighted.without(nodes.into_iter().collect());
+        let nodes = NodeSet::from_iter(nodes);
+        let is_zero = u32::from_item(&entry.node, &Kind::Number(0, 1)) == Some(0);
+        if let Some(node) = listed.intersection(nodes).lowest() {
+            let name = builder.plan.name_of(draft.plan.host(node));
+            builder.report_error(entry.key_span, format!("`{name}` already has a weight"));
         }
+        listed = listed.union(nodes);
+        weighted = if is_zero { weighted.without(nodes) } else { weighted.union(nodes) };
     }
     if weighted.is_empty() {
         builder.out.refuse(

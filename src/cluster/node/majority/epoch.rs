@@ -106,7 +106,7 @@ impl Service {
             );
             cx.observe(ClusterObservation::Members(self.membership.members()));
         }
-        self.membership.count_exits(cx);
+        self.membership.quarantine.count_exits(cx);
         self.failover.quorum_achieved(self.arbiter(), cx);
         self.review_quorum(cx);
         if is_leader {
@@ -133,7 +133,10 @@ impl Service {
                     cx,
                 );
             }
-            EpochStep::Accept { epoch } => {
+            EpochStep::Accept { epoch, has_witness } => {
+                if has_witness {
+                    self.switches.force_quorum = None;
+                }
                 tag.last_update_epoch = epoch;
                 self.majority.leader = Some(from);
                 self.store_then(Deferred::Step { to: from, step: EpochStep::Accepted }, cx);
@@ -257,7 +260,8 @@ impl Service {
                 missing.remove(from);
                 if missing.is_empty() {
                     leading.stage = Stage::Accepting { missing: self.membership.members() };
-                    self.broadcast_step(EpochStep::Accept { epoch }, cx);
+                    let has_witness = leading.needs_witness;
+                    self.broadcast_step(EpochStep::Accept { epoch, has_witness }, cx);
                 }
             }
             (Stage::Accepting { missing }, EpochStep::Accepted) => {

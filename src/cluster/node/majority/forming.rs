@@ -66,6 +66,7 @@ impl Service {
         self.adopt(database);
         self.switches.force_quorum = Some(snapshot.forced_voters).filter(|nodes| !nodes.is_empty());
         self.majority.leader = snapshot.quorum_owner;
+        self.membership.quarantine.restore(&snapshot.exits, cx.now.time);
         self.enter_view(cx);
 
         if snapshot.quorum_owner.is_some() {

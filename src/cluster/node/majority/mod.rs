@@ -54,6 +54,10 @@ pub(super) struct Majority {
 }
 
 impl Majority {
+    pub(super) fn has_quorum(&self) -> bool {
+        self.standing == Standing::HasQuorum
+    }
+
     pub(super) fn leader(&self) -> Option<NodeId> {
         self.leader
     }
@@ -172,10 +176,19 @@ impl Service {
         if self.majority.standing != Standing::HasQuorum || self.phase == Phase::Stopped {
             return;
         }
-        // Forced quorum ends when a majority has joined.
-        if self.database.quorum.votes.decide(self.membership.members()) == Verdict::Continues {
-            self.switches.force_quorum = None;
-            self.witness.set_needed(self.majority.storing.awaits_witness, &mut self.disks, cx);
+        // Forced quorum ends when a majority has joined, of which the witness can be a part.
+        let has_witness = self.majority.voting.is_witness_failed == Some(false);
+        match self.database.quorum.votes.decide(self.membership.members()) {
+            Verdict::Continues => {
+                self.switches.force_quorum = None;
+                self.witness.set_needed(self.majority.storing.awaits_witness, &mut self.disks, cx);
+            }
+            Verdict::Arbitrates if has_witness && self.switches.force_quorum.is_some() => {
+                self.switches.force_quorum = None;
+                // The next view claims the witness, which then keeps nodes with an older tag from forming.
+                return self.membership.regroup_now(cx);
+            }
+            Verdict::Arbitrates | Verdict::Stops => {}
         }
         self.review_votes(cx);
     }

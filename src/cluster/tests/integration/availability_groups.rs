@@ -194,3 +194,14 @@ fn the_lease_is_compared_with_the_threshold_between_sites() {
         format!("{SCENARIO}sites = {{ a = 'n1', b = 'n{{2..3}}' }}\ncross_site_threshold = 5");
     assert!(lab::warnings_of(&text).contains("is removed after 5 s"));
 }
+
+#[test]
+fn a_long_hang_is_explained_by_its_timeout() {
+    let case = run(&[
+        "step=[{ at = '3min', hang_cluster_service = 'n1' }]",
+        "expect=[{ always = 'short', from = '2min', downtime = { group = 'g', at_most = '90s' } }]",
+    ]);
+    assert_eq!(case.cause().code, "cluster.hung-service");
+    assert!(case.result.alternatives.iter().any(|other| other.key == "clus_svc_hang_timeout"));
+    assert!(lab::figure(&case.result, "cluster.detection_time") >= 135.0);
+}

@@ -8,6 +8,7 @@ use winstorm_cluster::model::CLUSTER;
 use winstorm_explore::{
     Diagnosis, RunOptions, TrialRunner, run_keeping_world, state, weigh_parameters,
 };
+use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{ExplainSections, Plan};
 
 const SHARE: &str = "file_share_witness = 'fs'";
@@ -268,7 +269,7 @@ fn a_failed_witness_is_no_lasting_outage() {
         "fault = [{ at = '2min', power_cut = 'fs' }]",
         "group_online = 'cluster-group'",
     );
-    assert_eq!(lab::run_default(&plan).verdict(), winstorm_scenario::metrics::Verdict::Pass);
+    assert_eq!(lab::run_default(&plan).verdict(), Verdict::Pass);
 }
 
 #[test]
@@ -276,5 +277,45 @@ fn quorum_can_be_forced_on_a_node_that_is_waiting() {
     let step =
         "step = [{ at = '8min', start_cluster_service = { on = 'n1', switches = ['fixquorum'] } }]";
     let result = lab::run_default(&cluster(2, "", &format!("{N2_DIES}\n{step}"), ONLINE));
-    assert_eq!(result.verdict(), winstorm_scenario::metrics::Verdict::Pass);
+    assert_eq!(result.verdict(), Verdict::Pass);
+}
+
+#[test]
+fn an_owner_that_is_cut_off_from_everything_serves_nobody() {
+    let fault = "fault = [{ at = '3min', partition = ['n1', ['n2', 'fs']] }]";
+    let result = lab::run_default(&cluster(2, SHARE, fault, ONLINE));
+    // The other node needs 20 missed heartbeats and 6 s for the witness.
+    assert!((26.0..32.0).contains(&lab::figure(&result, "cluster.g.downtime")));
+    assert!(result.warnings.iter().any(|warning| warning.contains("online on two nodes")));
+}
+
+#[test]
+fn a_forced_cluster_keeps_a_stale_node_from_winning_the_witness() {
+    let entries = format!(
+        "{SPLIT}
+        step = [{{ at = '2min', stop_cluster_service = 'n*' }},
+            {{ at = '4min', start_cluster_service = {{ on = 'n2', switches = ['fixquorum'] }} }},
+            {{ at = '6min', start_cluster_service = 'n1' }}]"
+    );
+    for witness in [SHARE, "disk.q.letter = 'Q'\ndisk_witness = 'q'"] {
+        let plan = cluster(2, witness, &entries, "nodes_up = { nodes = 'n2', at_most = 1 }");
+        assert_eq!(lab::run_default(&plan).verdict(), Verdict::Pass, "{witness}");
+    }
+}
+
+#[test]
+fn a_quarantine_outlasts_a_rolling_restart() {
+    let entries = format!(
+        "{N2_FLAPS}
+        step = [{{ at = '5min', stop_cluster_service = 'n1' }},
+            {{ at = '6min', start_cluster_service = 'n1' }},
+            {{ at = '7min', stop_cluster_service = 'n3' }}]"
+    );
+    let plan = cluster(
+        3,
+        "quarantine_threshold = 1",
+        &entries,
+        "nodes_up = { nodes = 'n1', at_most = 1 }",
+    );
+    assert_eq!(lab::run_default(&plan).verdict(), Verdict::Pass);
 }
