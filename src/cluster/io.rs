@@ -665,6 +665,8 @@ pub enum ClusterObservation {
     },
     /// The node has given up an attempt to form a failover cluster, and keeps waiting.
     FormingFailed(HaltReason),
+    /// The node has left a view that did not become a cluster, and looks for other nodes again.
+    StartedOver,
     /// The given node may not join for the quarantine duration.
     Quarantined(NodeId),
     /// A global update was applied on this node.

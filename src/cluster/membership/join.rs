@@ -129,8 +129,11 @@ impl Sponsoring {
 
 impl PendingJoin {
     /// Returns `true` if this join keeps `node` from joining at `now`.
-    fn blocks(&self, node: NodeId, now: SimTime) -> bool {
-        self.joiner != node && self.until > now
+    fn blocks(&self, node: NodeId, incarnation: u64, now: SimTime) -> bool {
+        // A delayed request of an earlier attempt must not displace the one that is about to succeed.
+        let is_replaced = self.joiner == node && incarnation >= self.incarnation;
+
+        !is_replaced && self.until > now
     }
 }
 
@@ -612,8 +615,9 @@ impl Membership {
         cx: &mut Context<'_>,
     ) -> Result<(), ClusterError> {
         let now = cx.now.time;
-        let blocks_joiner =
-            |join: &PendingJoin| join.blocks(joiner, now) && self.members.contains(join.sponsor);
+        let blocks_joiner = |join: &PendingJoin| {
+            join.blocks(joiner, incarnation, now) && self.members.contains(join.sponsor)
+        };
         let busy = self.regroup.is_some()
             || self.members.contains(joiner)
             || self.sponsoring.is_some()
@@ -708,7 +712,7 @@ impl Membership {
             || self.quorum.standing == Standing::Undecided
             || self.members.contains(node)
             || self.sponsoring.as_ref().is_some_and(|join| !join.is_attempt(node, incarnation))
-            || self.pending.as_ref().is_some_and(|join| join.blocks(node, now))
+            || self.pending.as_ref().is_some_and(|join| join.blocks(node, incarnation, now))
     }
 
     pub(super) fn refuse(&self, header: &ClusterHeader, error: ClusterError, cx: &mut Context<'_>) {

@@ -259,7 +259,7 @@ pub(crate) fn online_nodes(group: GroupId, site: &ClusterSite, world: &World) ->
     site.claimants(group).iter().filter(|&node| site.host(node).is_some_and(is_online)).collect()
 }
 
-/// Returns `true` if `group`, which another node has taken, has an availability group and `node` lacks quorum.
+/// Returns `true` if `group`, which another node has taken, has a primary on `node`, which lacks quorum.
 /// That primary can commit nothing: it can neither reach its secondary nor record that it goes on without it.
 fn is_deposed_primary(group: GroupId, node: &ClusterHost) -> bool {
     let Some(service) = node.service() else { return false };

@@ -50,6 +50,20 @@ const ALL: &[Exemption] = &[
         reason: "the witness is newer than every node's database, and only forced quorum helps",
     },
     Exemption {
+        keywords: &["restore", "wipe"],
+        families: &[Family::Failover],
+        invariants: &[],
+        demands: Demands::Only(Demand::OneOwner),
+        reason: "a node that had forgotten its votes helped to form a second cluster",
+    },
+    Exemption {
+        keywords: &["restore", "wipe"],
+        families: &[Family::Failover],
+        invariants: &[],
+        demands: Demands::Cause("cluster.superseded"),
+        reason: "only an evicted node still has the newest database",
+    },
+    Exemption {
         keywords: &["change_password"],
         families: &[Family::Disk],
         invariants: &[],

@@ -242,7 +242,10 @@ proptest! {
         let forced_voters = quorum_owner.into_iter().collect();
         let last_epoch = hive.len() as u64;
         let absent_nodes = Vec::from_iter(quorum_owner.map(|node| AbsentNode { node, last_epoch }));
-        let snapshot = Snapshot { hive, updates, failover, quorum_owner, forced_voters, absent_nodes };
+        // The exits are optional, so a snapshot that is cut before them is valid.
+        let exits = Vec::new();
+        let snapshot =
+            Snapshot { hive, updates, failover, quorum_owner, forced_voters, absent_nodes, exits };
         let (bytes, (joiner, incarnation)) = (&snapshot.to_bytes(), members[0]);
         survive!(Snapshot: snapshot);
         prop_assert!((0..bytes.len()).all(|cut| Snapshot::decode(&bytes[..cut]).is_err()));

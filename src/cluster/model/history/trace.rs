@@ -248,6 +248,7 @@ impl ObservedCluster {
             ClusterObservation::VotesCounted { .. }
             | ClusterObservation::VotesAssigned { .. }
             | ClusterObservation::FormingFailed(_)
+            | ClusterObservation::StartedOver
             | ClusterObservation::Quarantined(_)
             | ClusterObservation::Formed
             | ClusterObservation::Joined

@@ -111,6 +111,7 @@ impl Service {
     }
 
     fn start_over(&mut self, cx: &mut Context<'_>) {
+        cx.observe(ClusterObservation::StartedOver);
         cx.notices.clear();
         self.membership.leave(cx);
         self.witness.set_needed(false, &mut self.disks, cx);

@@ -35,6 +35,7 @@ impl Invariants {
         let node = cx.node;
         match observation {
             ClusterObservation::Applied { .. } => _ = self.epochs.applied.remove(&node),
+            ClusterObservation::StartedOver => _ = self.last_applied.remove(&node),
             ClusterObservation::TagAdvanced { epoch, changes } => {
                 _ = self.epochs.applied.insert(node, Position { at: cx.at, node, epoch, changes })
             }
@@ -48,13 +49,13 @@ impl Invariants {
             ClusterObservation::Formed | ClusterObservation::Joined => {
                 _ = self.installed.insert(node, cx.at)
             }
-            ClusterObservation::ArbitrationEnded { won: true } => {
-                if cx.cluster.witness_lost_disks_at().is_some() {
-                    self.lose_store(
-                        cx.at,
-                        Excuse::NothingPromised("the witness had been wiped or restored".into()),
-                    );
-                }
+            ClusterObservation::ArbitrationEnded { won: true }
+                if cx.cluster.witness_lost_disks_at().is_some() =>
+            {
+                self.lose_store(
+                    cx.at,
+                    Excuse::NothingPromised("the witness had been wiped or restored".into()),
+                );
             }
             ClusterObservation::QuorumAchieved { epoch, changes } => {
                 self.excuse_unsafe_start(cx);
@@ -83,6 +84,10 @@ impl Invariants {
     }
 
     fn check_new_epoch(&mut self, cx: &mut CheckContext, start: Position) {
+        // Once there are two histories, any epoch may continue the other one.
+        if let Some(lost) = &self.lost_store {
+            self.checkpoints.excuse_files(lost.excuse.clone());
+        }
         // A leader that was paused can learn of its epoch when that is long over.
         if self.epochs.newest.is_some_and(|newest| newest.epoch > start.epoch) {
             return;
@@ -99,9 +104,6 @@ impl Invariants {
             violation.excuse = self.lost_store.as_ref().map(|lost| lost.excuse.clone());
             cx.report(violation.with_object(QUORUM).since(commit.at), None);
             self.epochs.commits.retain(|&change, _| change <= start.changes);
-            if let Some(lost) = &self.lost_store {
-                self.checkpoints.excuse_files(lost.excuse.clone());
-            }
         }
     }
 
