@@ -97,6 +97,8 @@ pub(super) enum Notice {
     /// This node is admitting `joiner` to the cluster and must send it a snapshot of the database
     /// and of each component's state.
     SnapshotWanted { joiner: NodeId },
+    /// Updates have overtaken the snapshot of the node that the update `sequence` is to admit.
+    SnapshotOutdated { sequence: u64 },
     /// The sponsor's snapshot has arrived. Load it, then call `Membership::on_snapshot_loaded`.
     SnapshotArrived { members: NodeSet, sequence: u64, bytes: Vec<u8> },
 

@@ -62,7 +62,7 @@ impl GlobalUpdates {
             _ if self.repairing => State::Repairing,
             Sending::Requested { .. } => State::Requested,
             Sending::Validating(_) | Sending::Logging(_) => State::Logging,
-            Sending::Spreading { .. } => State::Spreading,
+            Sending::Refreshing(_) | Sending::Spreading { .. } => State::Spreading,
             Sending::Idle if self.lock.holder.is_some() => State::Granted,
             Sending::Idle if self.forwarded_to.is_some() => State::Forwarded,
             Sending::Idle => State::Idle,

@@ -70,6 +70,8 @@ enum Sending {
     Requested { origin: UpdateOrigin, update: Update },
     /// The node holds the lock, and checks the change against the database.
     Validating(SequencedUpdate),
+    /// The node holds the lock for a `NodeUp`, and first sends the joiner a current snapshot.
+    Refreshing(SequencedUpdate),
     /// The change is being written to the quorum log.
     Logging(SequencedUpdate),
     /// The update is being delivered to the members one at a time. `waiting_for` is the node whose
@@ -319,7 +321,13 @@ impl GlobalUpdates {
         if let Update::NodeUp { after, .. } = update
             && after + 1 != sequence
         {
-            return self.finish_sending(origin, Err(errors::SEQUENCE_CHANGED), cx);
+            if !cx.config.is_failover_cluster() {
+                return self.finish_sending(origin, Err(errors::SEQUENCE_CHANGED), cx);
+            }
+            // Saves of checkpoints are updates too, so a node that had to start over might never find a pause.
+            cx.notice(Notice::SnapshotOutdated { sequence });
+            self.sending = Sending::Refreshing(SequencedUpdate { sequence, origin, update });
+            return;
         }
         let sequenced = SequencedUpdate { sequence, origin, update };
         match &sequenced.update {
@@ -333,6 +341,27 @@ impl GlobalUpdates {
                 self.sending = Sending::Validating(sequenced);
             }
             _ => self.spread(sequenced, cx),
+        }
+    }
+
+    /// Returns the node that needs a current snapshot before the update `sequence` can admit it.
+    pub(crate) fn outdated_joiner(&self, sequence: u64) -> Option<NodeId> {
+        let Sending::Refreshing(sequenced) = &self.sending else { return None };
+        let Update::NodeUp { node, .. } = sequenced.update else {
+            unreachable!("only a join has a snapshot")
+        };
+        (sequenced.sequence == sequence).then_some(node)
+    }
+
+    /// Admits the [outdated joiner](Self::outdated_joiner) if its snapshot `was_sent`, or else refuses it.
+    pub(crate) fn refreshed(&mut self, was_sent: bool, cx: &mut Context<'_>) {
+        let Sending::Refreshing(sequenced) = std::mem::take(&mut self.sending) else {
+            unreachable!("there is an outdated joiner")
+        };
+        if was_sent {
+            self.spread(sequenced, cx);
+        } else {
+            self.finish_sending(sequenced.origin, Err(errors::SEQUENCE_CHANGED), cx);
         }
     }
 
@@ -473,6 +502,7 @@ impl GlobalUpdates {
             Sending::Idle => false,
             Sending::Requested { origin: sending, .. } => *sending == origin,
             Sending::Validating(sequenced)
+            | Sending::Refreshing(sequenced)
             | Sending::Logging(sequenced)
             | Sending::Spreading { sequenced, .. } => sequenced.origin == origin,
         }

@@ -41,6 +41,9 @@ impl GlobalUpdates {
                 self.stale_logs += 1;
                 self.sending = Sending::Requested { origin, update };
             }
+            Sending::Refreshing(SequencedUpdate { origin, update, .. }) => {
+                self.sending = Sending::Requested { origin, update };
+            }
             Sending::Spreading { sequenced, .. } => known.push(sequenced),
             Sending::Idle | Sending::Requested { .. } => {}
         }

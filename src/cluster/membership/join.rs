@@ -471,9 +471,36 @@ impl Membership {
     ) {
         let awaits_snapshot =
             |join: &Sponsoring| join.joiner == joiner && join.phase == SponsorPhase::Snapshot;
-        if !self.sponsoring.as_ref().is_some_and(awaits_snapshot) {
-            return;
+        if self.sponsoring.as_ref().is_some_and(awaits_snapshot) {
+            self.transmit_snapshot(joiner, sequence, bytes, cx);
         }
+    }
+
+    /// Replaces the snapshot that `joiner` has loaded. Returns `false` if its join has ended.
+    pub(crate) fn resend_snapshot(
+        &mut self,
+        joiner: NodeId,
+        sequence: u64,
+        bytes: &[u8],
+        cx: &mut Context<'_>,
+    ) -> bool {
+        let is_waiting = self
+            .sponsoring
+            .as_ref()
+            .is_some_and(|join| join.joiner == joiner && join.phase == SponsorPhase::Proposed);
+        if is_waiting {
+            self.transmit_snapshot(joiner, sequence, bytes, cx);
+        }
+        is_waiting
+    }
+
+    fn transmit_snapshot(
+        &mut self,
+        joiner: NodeId,
+        sequence: u64,
+        bytes: &[u8],
+        cx: &mut Context<'_>,
+    ) {
         let incarnation = |node: NodeId| {
             if node == cx.me { self.incarnation } else { self.peers[index(node)].incarnation }
         };
@@ -551,7 +578,7 @@ impl Membership {
         match message {
             JoinMessage::Snapshot { epoch, sequence, members, bytes } => {
                 let Some(joining) = &mut self.joining else { return };
-                if joining.phase != (JoinPhase::Asked { sponsor: from }) {
+                if joining.sponsor() != Some(from) {
                     return;
                 }
                 let set = members.iter().map(|&(node, _)| node).collect();

@@ -713,6 +713,7 @@ impl Service {
                 cx.log(ClusterEvent::Fatal { error });
                 self.halt(HaltReason::CannotStart, cx);
             }
+            Notice::SnapshotOutdated { sequence } => self.refresh_snapshot(sequence, cx),
             Notice::SnapshotWanted { joiner } => self.snapshot_wanted(joiner, cx),
             Notice::SnapshotArrived { members, sequence, bytes } => {
                 self.load_snapshot(members, sequence, &bytes, cx);
@@ -796,6 +797,21 @@ impl Service {
             self.deferred_snapshot = Some(joiner);
             return;
         }
+        let snapshot = self.snapshot_for_joiner(cx);
+        self.membership.send_snapshot(joiner, self.updates.sequence(), &snapshot, cx);
+    }
+
+    /// Sends a second snapshot to a joiner, which gets it ahead of the update `sequence` that admits it.
+    fn refresh_snapshot(&mut self, sequence: u64, cx: &mut Context<'_>) {
+        // A regroup may have withdrawn the update.
+        let Some(joiner) = self.updates.outdated_joiner(sequence) else { return };
+        let snapshot = self.snapshot_for_joiner(cx);
+        let was_sent =
+            self.membership.resend_snapshot(joiner, self.updates.sequence(), &snapshot, cx);
+        self.updates.refreshed(was_sent, cx);
+    }
+
+    fn snapshot_for_joiner(&self, cx: &Context<'_>) -> Vec<u8> {
         let snapshot = Snapshot {
             forced_voters: self.switches.force_quorum.unwrap_or_default(),
             hive: self.database.save(),
@@ -805,8 +821,7 @@ impl Service {
             absent_nodes: self.quorum.absent_nodes(),
             exits: self.membership.quarantine.snapshot(cx.now.time),
         };
-        let sequence = self.updates.sequence();
-        self.membership.send_snapshot(joiner, sequence, &snapshot.to_bytes(), cx);
+        snapshot.to_bytes()
     }
 
     fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], cx: &mut Context<'_>) {

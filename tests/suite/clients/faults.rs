@@ -70,6 +70,10 @@ pub(crate) struct Fault {
 }
 
 impl Fault {
+    pub(crate) fn erases_disk(&self) -> bool {
+        self.action.starts_with("restore") || self.action.starts_with("wipe")
+    }
+
     /// Returns the name of the host that this fault stops or pauses, if it does.
     pub(crate) fn stopped_host(&self) -> Option<&str> {
         let (kind, value) = self.action.split_once(" = ")?;

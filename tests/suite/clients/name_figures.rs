@@ -49,6 +49,11 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
     let mut later = seen.acknowledgments.iter().filter(|packet| packet.at >= start.at);
     let acknowledged =
         later.find(|packet| packet.header.name == name).map_or(END, |packet| packet.at);
+    // A record that was stored while the probes got no answers leaves no trace if the server then loses it.
+    let erasures =
+        scenario.faults.iter().filter(|fault| fault.erases_disk()).map(|fault| fault.at as f64);
+    let erased =
+        erasures.filter(|&at| at > start.at && is_noisy(scenario, at, at)).fold(END, f64::min);
     for tick in queries.chunk_by(|a, b| a.at == b.at) {
         // An overloaded server may have had the record for as long as a query was in its queue.
         let mut answers = tick.iter().flat_map(|query| &query.answer);
@@ -65,7 +70,7 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
                     && !is_noisy(scenario, query.at, query.at)
             }
         });
-        if is_missing && tick[0].at < end {
+        if is_missing && tick[0].at < end.min(erased) {
             last_missing = tick[0].at;
         }
     }

@@ -35,6 +35,7 @@ const ALL: &[Exemption] = &[
             "nothing-left-behind",
             "nothing-comes-from-nothing",
             "one-holder",
+            "one-partition-commits",
             "newest-is-restored",
             "saved-is-restored",
             "restored-was-saved",

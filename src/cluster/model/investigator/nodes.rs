@@ -6,7 +6,7 @@
 //! search, so a new explanation must go before any more general one.
 
 use super::case::{Case, Reported};
-use crate::model::ClusterProtocolEvent::{Down, Up};
+use crate::model::ClusterProtocolEvent::{Down, HangTimedOut, Up};
 use crate::model::events::ENDED_WITH_ERROR;
 use crate::model::grammar::ClusterKeys;
 use crate::model::history::{NodeEvent, NodeEventKind, describe_halt};
@@ -218,6 +218,9 @@ impl Case<'_, '_> {
             NodeEventKind::Stopped(how) if other.at == at => Some(how),
             _ => None,
         });
+        let has_timed_out = self.history.on(node).any(|other| {
+            other.at == at && matches!(other.kind, NodeEventKind::Service(HangTimedOut))
+        });
         let predicate = match (event.kind, host_stop) {
             (NodeEventKind::Service(Down(Some(why))), _) => return self.halt(event, why),
             (NodeEventKind::Paused, _) => "is paused",
@@ -227,6 +230,7 @@ impl Case<'_, '_> {
             {
                 return Some(Reported);
             }
+            (_, None) if has_timed_out => "ends its hung cluster service",
             (_, None) if self.is_on(node) => {
                 let summary = format!("A step stopped the cluster service on {name} at {at}.");
                 return self.event(node, "cluster.service-stopped", summary);
