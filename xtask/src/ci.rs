@@ -60,6 +60,7 @@ const SLOW_TESTS: &[&str] = &[
     "generated_conformance_table_is_current",
     // The step `scenarios` compares the digests too, and `cargo test` runs the short scenarios.
     "generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold",
+    "sixty_four_nodes_survive_the_loss_of_half",
     "tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios",
 ];
 

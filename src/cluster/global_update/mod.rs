@@ -324,7 +324,7 @@ impl GlobalUpdates {
             if !cx.config.is_failover_cluster() {
                 return self.finish_sending(origin, Err(errors::SEQUENCE_CHANGED), cx);
             }
-            // Saves of checkpoints are updates too, so a node that had to start over might never find a pause.
+            // Saves of checkpoints are updates too, so a node that started over might never get in.
             cx.notice(Notice::SnapshotOutdated { sequence });
             self.sending = Sending::Refreshing(SequencedUpdate { sequence, origin, update });
             return;

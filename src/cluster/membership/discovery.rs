@@ -43,14 +43,14 @@ pub(crate) struct QuorumState {
 /// What a starting node has recently heard.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Discovery {
-    seekers: SortedMap<NodeId, Heard<Seeker>>,
-    views: SortedMap<NodeId, Heard<ViewStatus>>,
+    seekers: SortedMap<NodeId, Received<Seeker>>,
+    views: SortedMap<NodeId, Received<ViewStatus>>,
     /// The obstacle that was last logged.
     obstacle: Option<Obstacle>,
 }
 
 #[derive(Copy, Clone, Debug)]
-struct Heard<T> {
+struct Received<T> {
     at: SimTime,
     incarnation: u64,
     route: RouteId,
@@ -79,7 +79,7 @@ impl Membership {
         let QuorumState { record, switches, witness_retry, .. } = self.quorum;
         let is_forced = switches.force_quorum.is_some();
         let mut supporters = NodeSet::only(cx.me);
-        for (&node, Heard { message: other, .. }) in &self.discovery.seekers {
+        for (&node, Received { message: other, .. }) in &self.discovery.seekers {
             if other.hears.contains(cx.me) && (is_forced || !other.tag.is_newer_than(record.tag)) {
                 supporters.insert(node);
             }
@@ -97,7 +97,7 @@ impl Membership {
         };
 
         let is_outranked =
-            self.discovery.seekers.iter().any(|(&node, Heard { message: other, .. })| {
+            self.discovery.seekers.iter().any(|(&node, Received { message: other, .. })| {
                 other.is_candidate
                     && other.hears.contains(cx.me)
                     && rank(node, other) > rank(cx.me, &own)
@@ -129,7 +129,8 @@ impl Membership {
         let now = cx.now.time;
         if self.mode != Mode::Member {
             self.discovery.views.remove(&node);
-            let heard = Heard { at: now, incarnation: header.incarnation, route, message: seeker };
+            let heard =
+                Received { at: now, incarnation: header.incarnation, route, message: seeker };
             self.discovery.seekers.insert(node, heard);
             return;
         }
@@ -180,7 +181,7 @@ impl Membership {
         let views = &mut self.discovery.views;
         views.insert(
             node,
-            Heard { at: cx.now.time, incarnation: header.incarnation, route, message: view },
+            Received { at: cx.now.time, incarnation: header.incarnation, route, message: view },
         );
         let admits = |member| views.get(&member).is_some_and(|heard| heard.message.admits);
         // With one sponsor for all, nodes that start together cannot block each other's joins.
@@ -188,7 +189,7 @@ impl Membership {
             && view.members.iter().all(admits)
             && let Some(sponsor) = view.members.lowest()
         {
-            let Heard { incarnation, route, .. } = views[&sponsor];
+            let Received { incarnation, route, .. } = views[&sponsor];
             self.ask(sponsor, incarnation, route, cx);
         }
     }

@@ -30,7 +30,7 @@ const RETRY_DELAY: SimDuration = SimDuration::from_secs(2);
 /// The leader's progress.
 #[derive(Clone, Debug)]
 pub(super) struct Leading {
-    stage: Stage,
+    phase: LeaderPhase,
     /// The epoch that is being prepared or accepted. Before that, the highest that is known to be taken.
     epoch: u64,
     needs_witness: bool,
@@ -39,7 +39,7 @@ pub(super) struct Leading {
 }
 
 #[derive(Copy, Clone, PartialEq, Debug)]
-enum Stage {
+enum LeaderPhase {
     Waiting { until: SimTime },
     Claiming,
     Preparing { missing: NodeSet },
@@ -49,7 +49,7 @@ enum Stage {
 
 impl Leading {
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
-        let Stage::Waiting { until } = self.stage else { return None };
+        let LeaderPhase::Waiting { until } = self.phase else { return None };
         Some(until)
     }
 }
@@ -205,7 +205,7 @@ impl Service {
         }
         let epoch = self.database.quorum.tag.next_epoch;
         self.majority.leading =
-            Some(Leading { stage: Stage::Waiting { until }, epoch, needs_witness, failures });
+            Some(Leading { phase: LeaderPhase::Waiting { until }, epoch, needs_witness, failures });
         self.leading_deadline(cx);
     }
 
@@ -230,7 +230,7 @@ impl Service {
         if !leading.needs_witness {
             return self.prepare(taken + 1, cx);
         }
-        leading.stage = Stage::Claiming;
+        leading.phase = LeaderPhase::Claiming;
         let mut tag = PaxosTag { next_epoch: taken, ..self.database.quorum.tag };
         if cx.config.profile.injected_bugs.ignores_witness_tag {
             tag.last_update_epoch = u64::MAX;
@@ -241,33 +241,35 @@ impl Service {
 
     fn prepare(&mut self, epoch: u64, cx: &mut Context<'_>) {
         let leading = self.majority.leading.as_mut().expect("only the leader prepares an epoch");
-        leading.stage = Stage::Preparing { missing: self.membership.members() };
+        leading.phase = LeaderPhase::Preparing { missing: self.membership.members() };
         leading.epoch = epoch;
         self.broadcast_step(EpochStep::Prepare { epoch }, cx);
     }
 
     fn collect_reply(&mut self, from: NodeId, reply: EpochStep, cx: &mut Context<'_>) {
         let Some(leading) = &mut self.majority.leading else { return };
-        match (&mut leading.stage, reply) {
-            (Stage::Preparing { .. }, EpochStep::Refused { epoch }) if epoch >= leading.epoch => {
+        match (&mut leading.phase, reply) {
+            (LeaderPhase::Preparing { .. }, EpochStep::Refused { epoch })
+                if epoch >= leading.epoch =>
+            {
                 leading.epoch = epoch;
-                leading.stage = Stage::Waiting { until: cx.now.time };
+                leading.phase = LeaderPhase::Waiting { until: cx.now.time };
                 self.leading_deadline(cx);
             }
-            (Stage::Preparing { missing }, EpochStep::Promised { epoch })
+            (LeaderPhase::Preparing { missing }, EpochStep::Promised { epoch })
                 if epoch == leading.epoch =>
             {
                 missing.remove(from);
                 if missing.is_empty() {
-                    leading.stage = Stage::Accepting { missing: self.membership.members() };
+                    leading.phase = LeaderPhase::Accepting { missing: self.membership.members() };
                     let has_witness = leading.needs_witness;
                     self.broadcast_step(EpochStep::Accept { epoch, has_witness }, cx);
                 }
             }
-            (Stage::Accepting { missing }, EpochStep::Accepted) => {
+            (LeaderPhase::Accepting { missing }, EpochStep::Accepted) => {
                 missing.remove(from);
                 if missing.is_empty() && leading.needs_witness {
-                    leading.stage = Stage::WritingWitness;
+                    leading.phase = LeaderPhase::WritingWitness;
                     self.write_witness(cx);
                 } else if missing.is_empty() {
                     self.establish(cx);
@@ -279,22 +281,22 @@ impl Service {
     }
 
     pub(super) fn continue_arbitration(&mut self, response: WitnessResponse, cx: &mut Context<'_>) {
-        let Some(Leading { stage, failures, .. }) = self.majority.leading else { return };
-        match (stage, response) {
-            (Stage::Claiming, WitnessResponse::Granted(epoch)) => self.prepare(epoch, cx),
-            (Stage::Claiming, WitnessResponse::Outdated(record)) => {
+        let Some(Leading { phase, failures, .. }) = self.majority.leading else { return };
+        match (phase, response) {
+            (LeaderPhase::Claiming, WitnessResponse::Granted(epoch)) => self.prepare(epoch, cx),
+            (LeaderPhase::Claiming, WitnessResponse::Outdated(record)) => {
                 if self.phase == Phase::Forming && !record.hive.is_empty() {
                     return self.start_over_from(&record.hive, cx);
                 }
                 cx.observe(ClusterObservation::ArbitrationEnded { won: false });
                 self.broadcast_step(EpochStep::Outdated, cx);
             }
-            (Stage::WritingWitness, WitnessResponse::Stored) => {
+            (LeaderPhase::WritingWitness, WitnessResponse::Stored) => {
                 cx.observe(ClusterObservation::ArbitrationEnded { won: true });
                 self.establish(cx);
             }
             (
-                Stage::Claiming | Stage::WritingWitness,
+                LeaderPhase::Claiming | LeaderPhase::WritingWitness,
                 WitnessResponse::Failed | WitnessResponse::Superseded,
             ) => {
                 if failures == 0 && cx.config.witness_disk().is_none() {
