@@ -65,6 +65,13 @@ const ALL: &[Exemption] = &[
         reason: "only an evicted node still has the newest database",
     },
     Exemption {
+        keywords: &["create_resource"],
+        families: &[Family::Failover],
+        invariants: &[],
+        demands: Demands::Cause("cluster.no-adapter"),
+        reason: "a step made a group depend on the address of one subnet",
+    },
+    Exemption {
         keywords: &["change_password"],
         families: &[Family::Disk],
         invariants: &[],

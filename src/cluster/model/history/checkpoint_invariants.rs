@@ -452,7 +452,10 @@ impl CheckpointChecker {
         }
         file.completed = Some(digest);
         file.completed_began = began;
-        file.excuse = None;
+        // A failover cluster that has split has two copies of the file, and a save mends only one.
+        if !cx.plan.config.is_failover_cluster() {
+            file.excuse = None;
+        }
         let is_overtaken = |&other: &NodeId| {
             self.nodes.get(&other).is_some_and(|tracked| tracked.starting.contains_key(&resource))
                 && !cluster.is_up(other, cx.at)
