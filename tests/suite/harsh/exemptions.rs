@@ -65,11 +65,18 @@ const ALL: &[Exemption] = &[
         reason: "only an evicted node still has the newest database",
     },
     Exemption {
-        keywords: &["create_resource"],
+        keywords: &["create_resource", "create_shares"],
         families: &[Family::Failover],
         invariants: &[],
         demands: Demands::Cause("cluster.no-adapter"),
         reason: "a step made a group depend on the address of one subnet",
+    },
+    Exemption {
+        keywords: &["restore", "wipe"],
+        families: &[Family::Failover],
+        invariants: &[],
+        demands: Demands::Cause("cluster.waiting-for-voters"),
+        reason: "a node with an old database waits for voters that have been evicted",
     },
     Exemption {
         keywords: &["change_password"],

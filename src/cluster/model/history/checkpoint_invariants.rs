@@ -370,6 +370,8 @@ impl CheckpointChecker {
             ClusterObservation::Reloaded(None) if cluster.holds_quorum(node) => {
                 self.forget_removed_files(cx);
             }
+            // The node that held the quorum may have failed before it applied a removal.
+            ClusterObservation::QuorumAchieved { .. } => self.forget_removed_files(cx),
             ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let file = self.files.entry((resource, number)).or_default();
                 file.is_unwatched = !watched;
