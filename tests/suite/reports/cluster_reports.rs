@@ -2,9 +2,9 @@
 //! node gave up and why, what operators and checkpoints did, and when groups and resources differ
 //! from the scenario's setup.
 
-use crate::support::program::output_of;
 use crate::lab::{self, plan_of, run_default};
 use crate::support::assert_contains;
+use crate::support::program::output_of;
 use winstorm_cluster::model::plan::ClusterPlanExt;
 use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, RunResult, Verdict};
 
