@@ -80,7 +80,9 @@ fn a_refusal_names_the_included_file_that_needs_the_fault() {
 
 #[test]
 fn every_fault_of_the_shipped_scenarios_that_can_be_dragged_gets_its_new_start() {
-    let moved = on_two_threads(&quick_examples(), |name| {
+    // The sample of a debug build may have no such fault.
+    let examples = [quick_examples(), vec!["failover-cluster/failed-witness.toml".into()]].concat();
+    let moved = on_two_threads(&examples, |name| {
         let (page, mut moved) = (Page::new(None), 0);
         let source = page.example(name);
         let run = page.run(&source);

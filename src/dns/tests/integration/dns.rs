@@ -128,8 +128,8 @@ fn each_version_has_its_own_timeout_for_a_silent_dns_server() {
         ("15", "nt40"),
         ("17", "w2k"),
         ("10", "xp w2k3"),
-        ("10.2", "vista w7 w2008"),
-        ("0", "w8 w2012"),
+        ("10.2", "vista w7 w2008 w2008r2"),
+        ("0", "w8 w2012 w2012r2"),
         ("7", "w10 w11 w2016 w2019 w2022 w2025"),
     ];
     for (seconds, profiles) in times {
