@@ -31,7 +31,7 @@ pub struct AvailabilityGroup {
     pub record: ReplicaRecord,
 }
 
-/// What the cluster database knows about the replicas.
+/// The state of the replicas that the cluster database records.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct ReplicaRecord {
     /// The latest primary, or `None` until the group first starts.

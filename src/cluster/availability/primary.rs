@@ -11,7 +11,7 @@ use winstorm_base::{SimDuration, SimTime};
 /// The interval at which the lease is renewed and the sessions are examined. Chosen for this model.
 const TICK: SimDuration = SimDuration::from_secs(1);
 
-/// What the primary's cluster service knows about another member.
+/// The contact between the primary's cluster service and another member.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Contact {
     /// The time since which both nodes have been members.

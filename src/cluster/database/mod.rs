@@ -87,16 +87,9 @@ pub struct Database {
 
 impl Default for Database {
     fn default() -> Database {
-        let mut hive = Registry::new();
-        let writer = HiveWriter::default();
-        hive.create(&writer.root).expect("the path of the hive is valid");
-        Database {
-            sequence: 0,
-            quorum: QuorumRecord::default(),
-            hive,
-            writer,
-            index: OnceLock::new(),
-        }
+        let mut database = Database::with_hive(Registry::new());
+        database.hive.create(&database.writer.root).expect("the path of the hive is valid");
+        database
     }
 }
 
@@ -199,16 +192,17 @@ impl Database {
 
     /// Returns what [`Database::load`] returns for the bytes of a [`Database::snapshot`].
     pub(crate) fn from_snapshot(file: &HiveFile) -> Database {
-        let hive = file.to_registry();
-        let writer = HiveWriter::default();
+        Database::with_hive(file.to_registry()).with_saved_version()
+    }
+
+    fn with_hive(hive: Registry) -> Database {
         Database {
             sequence: 0,
             quorum: QuorumRecord::default(),
             hive,
-            writer,
+            writer: HiveWriter::default(),
             index: OnceLock::new(),
         }
-        .with_saved_version()
     }
 
     /// Moves the sequence number and the quorum record out of a hive that has just been loaded.

@@ -30,7 +30,7 @@ pub(crate) enum Standing {
     HasQuorum,
 }
 
-/// What the membership of a failover cluster needs to know from the rest of the service.
+/// The state that the membership of a failover cluster needs from the rest of the service.
 #[derive(Copy, Clone, Debug, Default)]
 pub(crate) struct QuorumState {
     pub record: QuorumRecord,
@@ -40,7 +40,7 @@ pub(crate) struct QuorumState {
     pub witness_retry: SimTime,
 }
 
-/// What a starting node has recently heard.
+/// The messages that a starting node has recently received.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Discovery {
     seekers: SortedMap<NodeId, Received<Seeker>>,
@@ -231,6 +231,6 @@ impl Membership {
 }
 
 /// Returns the order in which candidates form the cluster; the greatest goes first.
-fn rank(node: NodeId, seeker: &Seeker) -> (bool, u64, u64, Reverse<NodeId>) {
-    (seeker.is_forced, seeker.tag.last_update_epoch, seeker.tag.sequence, Reverse(node))
+fn rank(node: NodeId, seeker: &Seeker) -> impl Ord + use<> {
+    (seeker.is_forced, seeker.tag.recency(), Reverse(node))
 }

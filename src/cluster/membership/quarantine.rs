@@ -30,7 +30,7 @@ impl Quarantine {
         self.until.remove(&node);
     }
 
-    /// Encodes the exits for a joining node, whose clock is another.
+    /// Encodes the exits for a joining node. The times are relative, because its clock differs.
     pub(crate) fn snapshot(&self, now: SimTime) -> Vec<u8> {
         let mut exits = Vec::new();
         let mut add = |node, until: SimTime, is_quarantined| {

@@ -50,10 +50,7 @@ pub(super) fn votes(site: &ClusterSite, world: &World) -> Votes {
 pub(super) fn newest_stored_database(site: &ClusterSite, world: &World) -> Database {
     let spec = site.spec();
     let stored = spec.hosts.iter().filter_map(|&host| stored_database(host, world));
-    let newest = stored.max_by_key(|database| {
-        let tag = database.quorum.tag;
-        (tag.last_update_epoch, tag.sequence, database.sequence)
-    });
+    let newest = stored.max_by_key(|database| (database.quorum.tag.recency(), database.sequence));
     newest.unwrap_or_else(|| Database::initial(&spec.config))
 }
 

@@ -161,7 +161,12 @@ impl PaxosTag {
     /// Returns `true` if a copy with this tag supersedes one with `other`. A promise alone does not make
     /// a copy newer: its partition may have failed before it had the latest changes confirmed.
     pub fn is_newer_than(self, other: PaxosTag) -> bool {
-        (self.last_update_epoch, self.sequence) > (other.last_update_epoch, other.sequence)
+        self.recency() > other.recency()
+    }
+
+    /// Returns a key that orders copies of the database from oldest to newest.
+    pub(crate) fn recency(self) -> impl Ord {
+        (self.last_update_epoch, self.sequence)
     }
 }
 

@@ -302,10 +302,12 @@ fn host_record(
     let PropertyKeys { register_all_providers_ip: all, host_record_ttl: ttl, .. } = *properties;
     let version = draft.config().profile.version;
     let group = draft.resources[usize::from(id.0)].group;
-    let is_listener = draft.resources.iter().filter(|other| other.group == group).any(|other| {
-        ResourceKeys::read(other.table.unwrap_or_default()).r#type.value
-            == Some(ResourceType::AvailabilityGroup)
-    });
+    let mut in_group = draft.resources.iter().filter(|other| other.group == group);
+    let is_listener = draft.config().is_failover_cluster()
+        && in_group.any(|other| {
+            ResourceKeys::read(other.table.unwrap_or_default()).r#type.value
+                == Some(ResourceType::AvailabilityGroup)
+        });
     let mut record = HostRecord { registers_all: is_listener, ..HostRecord::DEFAULT };
     if let Some(registers_all) = all.value {
         require_version(builder, all.span(), all.name, ClusterVersion::W2008R2, version);
