@@ -53,8 +53,13 @@ pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
 /// Returns the title of a metric of the run `result`. Labels recorded by the run, which
 /// describe the events that it logged, take precedence over the catalogue.
 pub(super) fn metric_label_in(result: &RunResult, name: &str) -> String {
+    metric_title_in(result, name) + &caveat_mark(result, name)
+}
+
+/// Returns [`metric_label_in`] without the caveat.
+pub(super) fn metric_title_in(result: &RunResult, name: &str) -> String {
     let recorded = result.labels.get(name).map(|label| capitalize(label));
-    recorded.unwrap_or_else(|| metric_label(&result.catalogue, name)) + &caveat_mark(result, name)
+    recorded.unwrap_or_else(|| metric_label(&result.catalogue, name))
 }
 
 /// Returns the text that follows the title of the metric `name` if the metric depends on a guess.

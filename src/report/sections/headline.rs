@@ -1,7 +1,7 @@
 //! States the headline figures of a run.
 
 use super::summary::{brief, maximum};
-use crate::format::{caveat_mark, duration, metric_label_in, pluralize};
+use crate::format::{caveat_mark, duration, metric_title_in, pluralize};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_scenario::metrics::{Headline, Metric, RunResult, Subject};
@@ -64,8 +64,8 @@ fn median(metric: &Metric) -> String {
 fn figure(result: &RunResult, headline: &Headline) -> Figure {
     let metric = result.metric(&headline.metric).expect("a headline names a recorded metric");
     let title = match headline.subject {
-        Subject::Storm => format!("{STORM_TITLE}{}", caveat_mark(result, &metric.name)),
-        _ => metric_label_in(result, &metric.name),
+        Subject::Storm => STORM_TITLE.to_string(),
+        _ => metric_title_in(result, &metric.name),
     };
     let longest = maximum(metric);
     let spread =
@@ -80,5 +80,8 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         Subject::Availability if metric.n > 2 => (longest, Some(spread("outage"))),
         Subject::Failover | Subject::Availability => (brief(metric), None),
     };
+    // The answer comes first, and its caveat last.
+    let remark = remark.unwrap_or_default() + &caveat_mark(result, &metric.name);
+    let remark = (!remark.is_empty()).then(|| remark.trim_start().to_string());
     Figure { title, value, remark }
 }
