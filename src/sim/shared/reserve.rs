@@ -1,8 +1,8 @@
-//! SCSI reservations: reserve, release and reset (KB 309186).
+//! SCSI reservations: reserve, release, reset and preempt (KB 309186).
 //!
 //! A reservation is stored in the disk, not in the node, so it survives a crash of its holder. It
-//! ends when the holder releases it, when any node sends a reset, or when the disk loses power.
-//! Commands take effect in call order.
+//! ends when the holder releases it, when any node sends a reset or preempts it, or when the disk loses
+//! power. Commands take effect in call order.
 
 use super::{
     BusAnswer, BusEventKind, BusNodeState, Initiator, ResetScope, ScsiError, SharedBus, Signature,
@@ -65,6 +65,14 @@ impl SharedBus {
         }
         self.record_reset(node, disk, dropped, now);
         BusAnswer { at: until, result: Ok(()) }
+    }
+
+    /// Takes the reservation of `disk` away from its holder, as the preemption of a SCSI-3 persistent
+    /// reservation does. Unlike a reset, it delays no other command.
+    pub fn preempt(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
+        self.on_deadline(now);
+        let result = self.reach(node, disk).map(|i| self.disks[i].reserved_by = None);
+        self.answer(result, now)
     }
 
     /// Records a reset and emits its event.
