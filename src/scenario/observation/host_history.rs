@@ -15,8 +15,8 @@ pub struct HostHistory {
     hosts: Vec<HostRecord>,
     /// The periods in which servers were unreachable, in order.
     unreachable: SortedMap<HostId, Vec<(SimTime, Option<SimTime>)>>,
-    /// The latest time at which each host's disks were wiped or restored from an image.
-    disk_losses: SortedMap<HostId, SimTime>,
+    /// The latest time at which each host's disks were restored from an image.
+    restores: SortedMap<HostId, SimTime>,
     /// The latest time at which each host's disks were wiped.
     wipes: SortedMap<HostId, SimTime>,
     /// The latest stop of each host before its latest pause.
@@ -83,7 +83,7 @@ impl HostHistory {
             has_had_fault: false,
             hosts: vec![record; count],
             unreachable: SortedMap::new(),
-            disk_losses: SortedMap::new(),
+            restores: SortedMap::new(),
             wipes: SortedMap::new(),
             overloads: SortedMap::new(),
             program_stops: SortedMap::new(),
@@ -117,9 +117,10 @@ impl HostHistory {
                 if let Some(&Reachable(is_reachable)) = kind.protocol_event() {
                     self.set_reachable(host, at, is_reachable);
                 } else if kind.disk_lost_since().is_some() {
-                    self.disk_losses.insert(host, at);
                     if kind.protocol_event::<DiskWiped>().is_some() {
                         self.wipes.insert(host, at);
+                    } else {
+                        self.restores.insert(host, at);
                     }
                 }
             }
@@ -162,9 +163,14 @@ impl HostHistory {
         self.wipes.get(&host).copied()
     }
 
+    /// Returns the latest time at which the local disks of `host` were restored from an image.
+    pub fn latest_restore(&self, host: HostId) -> Option<SimTime> {
+        self.restores.get(&host).copied()
+    }
+
     /// Returns the latest time at which the local disks of `host` were wiped or restored from an image.
     pub fn latest_disk_loss(&self, host: HostId) -> Option<SimTime> {
-        self.disk_losses.get(&host).copied()
+        self.latest_wipe(host).max(self.latest_restore(host))
     }
 
     /// Returns the last time at which `host` dropped a request because its queue was full.
