@@ -381,6 +381,17 @@ impl ResourceConfig {
         self.or_group_of(id).unwrap_or_default().iter().any(|&other| other != id && test(other))
     }
 
+    /// Returns `true` if `id` has `dependents`, and each of them has an alternative that passes `test`.
+    pub(crate) fn is_replaceable<'a>(
+        id: ResourceId,
+        dependents: impl Iterator<Item = &'a ResourceConfig>,
+        test: impl Fn(ResourceId) -> bool,
+    ) -> bool {
+        let mut dependents = dependents.peekable();
+        dependents.peek().is_some()
+            && dependents.all(|dependent| dependent.has_alternative(id, &test))
+    }
+
     /// Returns the nodes that `possible_owners` allows.
     pub(crate) fn listed_owners(&self) -> NodeSet {
         match &self.possible_owners[..] {

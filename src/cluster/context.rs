@@ -204,6 +204,8 @@ pub(super) enum Proposer {
     Control(u32),
     /// The adjustment of the votes.
     Votes,
+    /// The confirmation that this node is a member, before it gives an empty witness a new record.
+    WitnessRepair,
     /// A read or save of a registry checkpoint in the database, with the ticket of its `QuorumFile` notice.
     CheckpointAccess(Ticket),
 }

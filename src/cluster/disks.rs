@@ -343,7 +343,10 @@ impl DiskDriver {
                     return self.break_reservation(disk, sent, cx);
                 }
             }
-            (ScsiCommand::Reset | ScsiCommand::ResetDisk, ScsiResult::Done) => {
+            (
+                ScsiCommand::Reset | ScsiCommand::ResetDisk | ScsiCommand::Preempt,
+                ScsiResult::Done,
+            ) => {
                 self.waits.insert(disk, now + cx.config.profile.data_disk_wait);
             }
             (ScsiCommand::Mount { .. }, ScsiResult::Done) => state.mounted = state.held,
@@ -405,7 +408,7 @@ impl DiskDriver {
         }
         // Failover clusters preempt a persistent reservation, which leaves the other disks alone.
         if cx.config.is_failover_cluster() {
-            return self.start(disk, ScsiCommand::ResetDisk, cx);
+            return self.start(disk, ScsiCommand::Preempt, cx);
         }
         if !profile.reset_for_each_disk
             && let Some(reset) = reset_since

@@ -91,6 +91,7 @@ events! {
     1230 ResourceDeadlocked { resource: ResourceId }
         "a resource did not respond, so its host process is ended"
     1254 FailoverThresholdExceeded { group: GroupId } "a group has exceeded its failover threshold"
+    1554 NoNetwork "the cluster service stops because the node has lost all networks"
     1561 DatabaseOutdated "the node's database is older than the tag on the witness"
     1562 WitnessUnhealthy "the witness failed its health check"
     1564 WitnessArbitrationFailed "the witness could not be used for an arbitration"

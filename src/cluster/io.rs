@@ -244,6 +244,8 @@ pub enum ScsiCommand {
     Reset,
     /// Break the reservation of this disk only (a bus device reset, SCSI-2 6.6.3).
     ResetDisk,
+    /// Break the persistent reservation of this disk without a reset (PREEMPT, SCSI-3).
+    Preempt,
     /// Check whether this node may use the disk, without reserving it (TEST UNIT READY).
     Test,
     /// Mount the volume. The fields control whether chkdsk runs first and whether its result can
@@ -545,6 +547,18 @@ pub enum HaltReason {
     NewerCluster,
     /// The node could not write its copy of the database.
     DatabaseNotWritten,
+    /// A write to the node's copy of the database has taken longer than `request_reply_timeout`.
+    DatabaseStalled,
+    /// All of the node's adapters are down, and it would need the disk witness to continue.
+    NoNetwork,
+}
+
+impl HaltReason {
+    /// Returns `true` if the reason lies in the node itself, so that another view would not help.
+    pub(crate) fn is_local(self) -> bool {
+        use HaltReason::{DatabaseNotWritten, DatabaseStalled, Evicted, NoNetwork};
+        matches!(self, Evicted | DatabaseNotWritten | DatabaseStalled | NoNetwork)
+    }
 }
 
 /// The reason that a failed resource is not restarted (SDK: RestartAction, RestartThreshold,
@@ -669,6 +683,10 @@ pub enum ClusterObservation {
     StartedOver,
     /// The given node may not join for the quarantine duration.
     Quarantined(NodeId),
+    /// The node has begun to form a failover cluster under forced quorum.
+    QuorumForced,
+    /// The group stays on this drained node, because no other node can take it.
+    NotDrained(GroupId),
     /// A global update was applied on this node.
     Applied {
         /// The update's sequence number.

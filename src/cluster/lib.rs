@@ -79,7 +79,7 @@ pub use io::{
 pub use node::{ClusterNode, PORT};
 pub use profile::ClusterProfile;
 pub(crate) use profile::{
-    BadLogPolicy, ClusterInjectedBugs, ClusterVersion, OddVoteLoser, PruningRule, SurvivalRule,
+    BadLogPolicy, ClusterInjectedBugs, ClusterVersion, IdOrder, PruningRule, SurvivalRule,
 };
 pub(crate) use resource_type::ResourceType;
 pub use votes::VoteRule;

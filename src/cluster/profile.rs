@@ -6,6 +6,7 @@
 //! choice made.
 
 use crate::wire::errors;
+use crate::{NodeId, NodeSet};
 use winstorm_base::{SimDuration, profile};
 use winstorm_language::Profile;
 use winstorm_registry::STORAGE_LOST_MAX;
@@ -28,11 +29,20 @@ pub(crate) enum ClusterVersion {
     W2025,
 }
 
-/// The node that loses its vote when the number of votes is even and no setting decides.
+/// The node that is chosen among several if nothing but their IDs can decide.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum OddVoteLoser {
+pub(crate) enum IdOrder {
     LowestId,
     HighestId,
+}
+
+impl IdOrder {
+    pub(crate) fn choose(self, among: NodeSet) -> Option<NodeId> {
+        match self {
+            IdOrder::LowestId => among.lowest(),
+            IdOrder::HighestId => among.iter().last(),
+        }
+    }
 }
 
 /// The measure by which a failover cluster chooses among fully connected sets of nodes.
@@ -361,7 +371,8 @@ profile! {
     trusts_announced_shutdown: bool = version == W2k3;
 
     /// Whether a quorum owner without a working client network lets another node take the quorum
-    /// disk (KB 286342).
+    /// disk (KB 286342). From Server 2008 R2, a node without any network halts instead of using a disk witness
+    /// (event 1554).
     ///
     /// The details are not published. In this model, the owner releases its reservation for the
     /// maximum arbitration time, and reserves the disk again if no node has taken it.
@@ -511,9 +522,9 @@ profile! {
     /// Otherwise only subnets that the two nodes do not share are joined, which is a guess.
     plumb_all_cross_subnet_routes: bool = false;
     /// Which nodes stay if not all can reach each other; the real order is unknown.
-    ///
-    /// Lower node IDs break a tie.
     pruning_keeps: PruningRule = PruningRule::MostVotes;
+    /// The node that stays if `pruning_keeps` leaves a choice; the real rule is recalled.
+    pruning_prefers: IdOrder = IdOrder::LowestId;
     /// The shortest time from the start of the service to its join; 1.4 to 4 s were seen.
     join_delay: SimDuration = SimDuration::from_millis(1400);
     /// The delay after which Windows restarts a cluster service that has halted or crashed.
@@ -522,6 +533,10 @@ profile! {
     /// The time after which a hung cluster service is ended; the value from Server 2016 on is recalled.
     #[key(kind = Interval)]
     clus_svc_hang_timeout: SimDuration = SimDuration::from_secs(if version >= W2016 { 135 } else { 60 });
+    /// The time for which a member whose disk has stalled may hold up an update before it leaves the cluster.
+    /// The value is documented, but its effect is inferred.
+    #[key(kind = Interval)]
+    request_reply_timeout: SimDuration = SimDuration::from_secs(60);
     /// The number of unannounced exits within an hour after which a node may not join; 0 means never.
     #[key(range = 0..=1000)]
     quarantine_threshold: u32 = if version >= W2016 { 3 } else { 0 };
@@ -543,7 +558,7 @@ profile! {
     ///
     /// Of two nodes, the lower ID was seen to lose it, but Microsoft calls it an even chance. For more
     /// nodes, the choice is unknown.
-    odd_vote_loser: OddVoteLoser = OddVoteLoser::LowestId;
+    odd_vote_loser: IdOrder = IdOrder::LowestId;
     /// The delay from a change of the members to the change of the votes; the real value is unknown.
     ///
     /// A second failure within this time is judged by the old votes.

@@ -16,8 +16,8 @@ use crate::{
 };
 use winstorm_base::{SimDuration, SimTime};
 
-/// The name of the file with the [`WitnessRecord`].
-pub(crate) const FILE: &str = "Witness.log";
+/// The path of the file with the [`WitnessRecord`] on a disk witness.
+pub(crate) const DISK_FILE: &str = r"Cluster\Witness.log";
 
 /// The time after which a request has failed. The real value is not published.
 const REQUEST_TIMEOUT: SimDuration = SimDuration::from_secs(20);
@@ -30,11 +30,26 @@ pub(crate) struct Served {
     pub contents: Option<Vec<u8>>,
 }
 
+/// Returns the path of the file with the [`WitnessRecord`] of `cluster` on a file share or cloud witness.
+pub(crate) fn share_file(cluster: &str) -> String {
+    format!(r"{cluster}\Witness.log")
+}
+
 /// Carries out `request` on a witness whose file has the contents `stored`.
 pub(crate) fn serve(request: WitnessRequest, stored: &[u8]) -> Served {
-    // A new witness has no file.
-    let mut record = WitnessRecord::decode(stored).unwrap_or_default();
     let unchanged = |response| Served { response, contents: None };
+    let store = |record: WitnessRecord| Served {
+        response: WitnessResponse::Stored,
+        contents: Some(record.to_bytes()),
+    };
+    let Ok(mut record) = WitnessRecord::decode(stored) else {
+        return match request {
+            WitnessRequest::Check => unchanged(WitnessResponse::Empty),
+            // The lost record may have been newer than the claimant's.
+            WitnessRequest::Claim(_) => unchanged(WitnessResponse::Failed),
+            WitnessRequest::Store(new) => store(new),
+        };
+    };
     match request {
         WitnessRequest::Check => unchanged(WitnessResponse::Healthy),
         WitnessRequest::Claim(tag) if record.tag.is_newer_than(tag) => {
@@ -50,9 +65,7 @@ pub(crate) fn serve(request: WitnessRequest, stored: &[u8]) -> Served {
         WitnessRequest::Store(new) if new.tag.last_update_epoch != record.tag.next_epoch => {
             unchanged(WitnessResponse::Superseded)
         }
-        WitnessRequest::Store(new) => {
-            Served { response: WitnessResponse::Stored, contents: Some(new.to_bytes()) }
-        }
+        WitnessRequest::Store(new) => store(new),
     }
 }
 
@@ -207,7 +220,7 @@ impl WitnessAccess {
     /// an `Offline` call once the next owner can have the witness.
     pub(crate) fn release_if_unused(&mut self, disks: &mut DiskDriver, cx: &mut Context<'_>) {
         let disk = cx.config.witness_disk();
-        if !self.is_needed && !self.is_resource_running() {
+        if !self.is_in_use() {
             self.exchange = None;
             self.deadline = None;
             if let Some(disk) = disk
@@ -234,6 +247,11 @@ impl WitnessAccess {
         self.deadline
     }
 
+    /// Returns `true` if the resource or the quorum needs the witness on this node.
+    pub(crate) fn is_in_use(&self) -> bool {
+        self.is_needed || self.is_resource_running()
+    }
+
     fn is_resource_running(&self) -> bool {
         matches!(self.resource, ResourceState::OnlinePending | ResourceState::Online)
     }
@@ -242,6 +260,6 @@ impl WitnessAccess {
         let disk = cx.config.witness_disk().expect("only a disk witness is mounted");
         self.operation = self.operation.wrapping_add(1);
         let ticket = Ticket { part: Part::Witness, number: self.operation };
-        cx.file(ticket, FileLocation::Disk(disk), format!("Cluster\\{FILE}"), operation);
+        cx.file(ticket, FileLocation::Disk(disk), DISK_FILE.into(), operation);
     }
 }

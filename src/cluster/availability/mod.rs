@@ -36,7 +36,8 @@ pub struct AvailabilityGroup {
 pub struct ReplicaRecord {
     /// The latest primary, or `None` until the group first starts.
     pub primary: Option<NodeId>,
-    /// The replicas that have every committed transaction, including the primary.
+    /// The replicas that have every committed transaction, including the primary. Empty after forced quorum,
+    /// until an administrator has forced a failover.
     pub synchronized: NodeSet,
     /// The destination of a manual or forced failover that is in progress.
     pub failover_target: Option<NodeId>,
@@ -66,7 +67,7 @@ impl AvailabilityGroup {
     /// Returns those of the `replicas` on which the cluster may bring the group online.
     pub(crate) fn eligible(&self, replicas: NodeSet) -> NodeSet {
         let Some(primary) = self.record.primary else { return replicas };
-        let mut eligible = NodeSet::only(primary);
+        let mut eligible = NodeSet::only(primary).intersection(self.record.synchronized);
         // Automatic failover needs that mode on both replicas.
         if self.automatic.contains(primary) {
             eligible = eligible.union(self.automatic.intersection(self.record.synchronized));

@@ -4,7 +4,8 @@
 use super::layout::{KeyWriter, nodes};
 use super::read::{list, millis, node};
 use crate::{
-    AvailabilityGroup, Database, DbChange, DbData, NodeId, NodeSet, ReplicaRecord, ResourceId,
+    AvailabilityGroup, ClusterConfig, Database, DbChange, DbData, NodeId, NodeSet, ReplicaRecord,
+    ResourceId,
 };
 use winstorm_registry::RegKey;
 
@@ -22,6 +23,19 @@ impl Database {
             self.set_parameter(id, "SynchronizedReplicas", node_list(record.synchronized.iter())),
             self.set_parameter(id, FAILOVER_TARGET, node_list(record.failover_target)),
         ]
+    }
+
+    /// Records that no replica of any availability group is known to be synchronized, because quorum has been
+    /// forced on `node`, whose database may have missed failovers.
+    pub(crate) fn distrust_replica_records(&mut self, node: NodeId, config: &ClusterConfig) {
+        for (id, resource) in self.resources(config) {
+            if let Some(group) = resource.availability_group() {
+                let primary = group.record.primary.or(Some(node));
+                let changes =
+                    self.set_replica_record(id, ReplicaRecord { primary, ..Default::default() });
+                self.apply(&changes).expect("the resource has a key for its parameters");
+            }
+        }
     }
 }
 

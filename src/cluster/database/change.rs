@@ -3,7 +3,7 @@
 
 use super::layout::{self, checkpoint_name, set_value};
 use super::read::{list, number};
-use super::{CHECKPOINTS, guid};
+use super::{CHECKPOINTS, PAUSED, guid};
 use crate::wire::{DbRequest, errors};
 use crate::{
     ClusterConfig, ClusterError, Database, DbChange, DbData, GroupId, NodeId, ResourceConfig,
@@ -41,6 +41,13 @@ impl Database {
             DbRequest::EvictNode(node) => self.evict(*node),
             DbRequest::SaveCheckpoint { file, bytes } => self.save_checkpoint(file, bytes.clone()),
         }
+    }
+
+    /// Returns the change that records whether `node` is paused, or `None` if it has been evicted.
+    pub(crate) fn set_paused(&self, node: NodeId, is_paused: bool) -> Option<DbChange> {
+        let key = format!("Nodes\\{}", node.0);
+        let data = DbData::Number(is_paused.into());
+        self.nodes().contains(node).then(|| set_value(&key, PAUSED, data))
     }
 
     /// Checks changes that their requester may have derived from an earlier state of the database, and

@@ -53,6 +53,9 @@ const SEQUENCE: &str = "Sequence";
 /// The name of the value that stores the [`QuorumRecord`] in a saved hive.
 const PAXOS_TAG: &str = "PaxosTag";
 
+/// The name of the value, in the key of a node, that is 1 while the node of a failover cluster is paused.
+const PAUSED: &str = "Paused";
+
 /// The key under which a failover cluster stores the contents of its registry checkpoints.
 const CHECKPOINTS: &str = "Checkpoints";
 

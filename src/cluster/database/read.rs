@@ -3,9 +3,9 @@
 //! A value of the wrong type is treated as missing. An object whose key name is not a GUID of this
 //! cluster is ignored.
 
-use super::CHECKPOINTS;
 use super::guid::{self, GuidKind};
 use super::layout::NONE;
+use super::{CHECKPOINTS, PAUSED};
 use crate::config::FAILOVER_PERIOD;
 use crate::votes::Votes;
 use crate::{
@@ -37,6 +37,12 @@ impl Database {
     /// Returns the nodes of the cluster that have not been evicted.
     pub fn nodes(&self) -> NodeSet {
         self.subkeys("Nodes").filter_map(|(name, _)| node(name)).collect()
+    }
+
+    /// Returns the paused nodes of a failover cluster. Older clusters do not store a pause.
+    pub(crate) fn paused_nodes(&self) -> NodeSet {
+        let paused = self.subkeys("Nodes").filter(|(_, key)| number(key, PAUSED) == Some(1));
+        paused.filter_map(|(name, _)| node(name)).collect()
     }
 
     /// Returns the votes of a service that was started with `switches`.

@@ -4,15 +4,15 @@
 use super::Failover;
 use super::resource::Phase;
 use crate::context::Context;
-use crate::{GroupId, ResourceId};
+use crate::{GroupId, ResourceConfig, ResourceId};
 
 impl Failover {
     /// Returns `true` if `id` has dependents, and each of them has an alternative that passes `test`.
     pub(crate) fn is_replaceable(&self, id: ResourceId, test: impl Fn(ResourceId) -> bool) -> bool {
         let Some(resource) = self.resources.get(&id) else { return false };
-        let has_alternative =
-            |dependent| self.resources[dependent].config.has_alternative(id, &test);
-        !resource.needed_by.is_empty() && resource.needed_by.iter().all(has_alternative)
+        let dependents =
+            resource.needed_by.iter().map(|dependent| &self.resources[dependent].config);
+        ResourceConfig::is_replaceable(id, dependents, test)
     }
 
     /// Determines which addresses of a group stay offline on this node.

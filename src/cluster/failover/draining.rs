@@ -5,14 +5,15 @@
 use super::Failover;
 use super::group::Activity;
 use crate::context::Context;
-use crate::{GroupId, NodeId, OwnerChange};
+use crate::{ClusterObservation, GroupId, NodeId, OwnerChange};
 
 impl Failover {
     /// Moves the groups of this node to other nodes.
-    pub(super) fn drain(&mut self, cx: &Context<'_>) {
+    pub(super) fn drain(&mut self, cx: &mut Context<'_>) {
         for id in self.steady_groups(cx.me) {
-            if let Some(to) = self.successor(&self.groups[&id], cx.me, cx.config) {
-                self.leave(id, to, OwnerChange::Drained);
+            match self.successor(&self.groups[&id], cx.me, cx.config) {
+                Some(to) => self.leave(id, to, OwnerChange::Drained),
+                None => cx.observe(ClusterObservation::NotDrained(id)),
             }
         }
     }

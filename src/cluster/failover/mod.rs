@@ -148,6 +148,9 @@ impl Failover {
         self.load_groups(database);
         self.resolve_dependencies(quorum);
         self.nodes = database.nodes();
+        if cx.config.is_failover_cluster() {
+            self.paused = database.paused_nodes();
+        }
         if !self.members.is_empty() {
             self.settle_vacancies(cx);
         }

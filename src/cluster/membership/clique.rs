@@ -3,7 +3,7 @@
 //!
 //! Ties are broken by node order, so every node finds the same set from the same matrix.
 
-use crate::{NodeId, NodeSet};
+use crate::{IdOrder, NodeId, NodeSet};
 
 /// The maximum number of branches explored in the search for the largest set of fully connected
 /// nodes. At the limit, the best set found so far is used. Realistic clusters need only a few
@@ -12,11 +12,21 @@ const BRANCHES_MAX: u32 = 100_000;
 
 /// Returns the largest subset of `nodes` in which all nodes can communicate with each other and
 /// which contains all of `needed`. `rows` holds the nodes that each node can communicate with, and
-/// must be [`symmetric`].
+/// must be [`symmetric`]. Of equally large subsets, the one with the lowest IDs is returned.
 pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
+    largest_preferring(IdOrder::LowestId, rows, nodes, needed)
+}
+
+/// Returns the same as [`largest`], but chooses among equally large subsets by `order`.
+pub(super) fn largest_preferring(
+    order: IdOrder,
+    rows: &[NodeSet],
+    nodes: NodeSet,
+    needed: NodeSet,
+) -> NodeSet {
     let within =
         needed.iter().fold(nodes, |left, node| left.intersection(row(rows, node)).union(needed));
-    let mut search = Search { rows, best: NodeSet::EMPTY, branches: 0 };
+    let mut search = Search { rows, order, best: NodeSet::EMPTY, branches: 0 };
     search.expand(needed, within.without(needed));
     search.best
 }
@@ -50,6 +60,7 @@ fn row(rows: &[NodeSet], node: NodeId) -> NodeSet {
 
 struct Search<'a> {
     rows: &'a [NodeSet],
+    order: IdOrder,
     best: NodeSet,
     branches: u32,
 }
@@ -70,7 +81,7 @@ impl Search<'_> {
         if chosen.len() > self.best.len() {
             self.best = chosen;
         }
-        let Some(first) = open.lowest() else { return };
+        let Some(first) = self.order.choose(open) else { return };
         if chosen.len() + open.len() <= self.best.len() || self.branches > BRANCHES_MAX {
             return;
         }

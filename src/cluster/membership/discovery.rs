@@ -5,6 +5,8 @@
 //! have enough of the *last* votes in that database. Otherwise the service keeps running and waits.
 //!
 //! Safety does not depend on this choice. Two nodes may both begin to form, and only one gets quorum.
+//! It does depend on keeping a node that has lost its database out of every view without quorum: that node
+//! may be the only one here to have voted for another cluster.
 
 use super::join::JoinPhase;
 use super::routes::RouteId;
@@ -14,7 +16,7 @@ use crate::votes::Verdict;
 use crate::wire::{ClusterBody, ClusterHeader, Packet, QuorumRecord, Seeker, ViewStatus, errors};
 use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, NodeSet, StartSwitches};
 use std::cmp::Reverse;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// The number of probe intervals for which the last message of a node counts.
 const MEMORY: u64 = 4;
@@ -38,6 +40,8 @@ pub(crate) struct QuorumState {
     pub switches: StartSwitches,
     /// The time before which the node does not try again to form a cluster with the witness.
     pub witness_retry: SimTime,
+    /// See [`Seeker::lacks_database`].
+    pub lacks_database: bool,
 }
 
 /// The messages that a starting node has recently received.
@@ -76,11 +80,12 @@ impl Membership {
         self.discovery.seekers.retain(|_, heard| now.since(heard.at) < memory);
         self.discovery.views.retain(|_, heard| now.since(heard.at) < memory);
 
-        let QuorumState { record, switches, witness_retry, .. } = self.quorum;
+        let QuorumState { record, switches, witness_retry, lacks_database, .. } = self.quorum;
         let is_forced = switches.force_quorum.is_some();
         let mut supporters = NodeSet::only(cx.me);
         for (&node, Received { message: other, .. }) in &self.discovery.seekers {
-            if other.hears.contains(cx.me) && (is_forced || !other.tag.is_newer_than(record.tag)) {
+            let accepts_database = is_forced || !other.tag.is_newer_than(record.tag);
+            if other.hears.contains(cx.me) && accepts_database {
                 supporters.insert(node);
             }
         }
@@ -88,12 +93,18 @@ impl Membership {
         let could_have_quorum =
             verdict == Verdict::Continues || verdict == Verdict::Arbitrates && now >= witness_retry;
         let hears_cluster = !self.discovery.views.is_empty();
+        let is_quarantined = self.quarantine.contains(cx.me, now);
+        let has_vote = !lacks_database && !is_quarantined;
+        let may_form = !switches.prevent_quorum && (is_forced || has_vote);
+        // The others count on the vote of a node that hears them.
+        let heard = self.discovery.seekers.keys().copied().filter(|_| has_vote || is_forced);
         let own = Seeker {
             tag: record.tag,
-            hears: self.discovery.seekers.keys().copied().collect(),
-            is_candidate: could_have_quorum && !hears_cluster && !switches.prevent_quorum,
+            hears: heard.collect(),
+            is_candidate: could_have_quorum && !hears_cluster && may_form,
             is_forced,
             clears_quarantine: switches.clear_quarantine,
+            lacks_database,
         };
 
         let is_outranked =
@@ -108,7 +119,7 @@ impl Membership {
                 return cx.notice(Notice::Gather { expected: supporters });
             } else if self.misses_members(cx.me) {
                 self.report(Obstacle::UnreachableMembers, cx);
-            } else if !hears_cluster && verdict == Verdict::Stops {
+            } else if !hears_cluster && has_vote && verdict == Verdict::Stops {
                 self.report(Obstacle::TooFewVotes(supporters), cx);
             }
         }
@@ -146,10 +157,13 @@ impl Membership {
         if seeker.clears_quarantine {
             self.quarantine.clear(node);
         }
+        let quarantine_ns = self.quarantine.remaining(node, now).nanos();
         let admits = !self.is_busy(node, header.incarnation, cx)
-            && !self.quarantine.contains(node, now)
-            && !seeker.tag.is_newer_than(tag);
-        let body = ClusterBody::View(ViewStatus { tag, members: self.members, admits });
+            && quarantine_ns == 0
+            && !seeker.tag.is_newer_than(tag)
+            && (self.is_settled() || !seeker.lacks_database);
+        let body =
+            ClusterBody::View(ViewStatus { tag, members: self.members, admits, quarantine_ns });
         self.send_packet(route, &Packet { header: self.reply_header(header), body }, cx);
     }
 
@@ -177,6 +191,10 @@ impl Membership {
             return;
         }
 
+        if view.quarantine_ns > 0 {
+            self.quarantine
+                .insert(cx.me, cx.now.time + SimDuration::from_nanos(view.quarantine_ns));
+        }
         self.discovery.seekers.remove(&node);
         let views = &mut self.discovery.views;
         views.insert(
@@ -186,6 +204,7 @@ impl Membership {
         let admits = |member| views.get(&member).is_some_and(|heard| heard.message.admits);
         // With one sponsor for all, nodes that start together cannot block each other's joins.
         if cx.now.time >= cx.started + cx.config.profile.join_delay
+            && !self.quarantine.contains(cx.me, cx.now.time)
             && view.members.iter().all(admits)
             && let Some(sponsor) = view.members.lowest()
         {
@@ -196,8 +215,12 @@ impl Membership {
 
     /// Tells the `absent` nodes about this cluster, in case they are running one of their own.
     pub(crate) fn announce_view(&self, absent: NodeSet, cx: &mut Context<'_>) {
-        let status =
-            ViewStatus { tag: self.quorum.record.tag, members: self.members, admits: false };
+        let status = ViewStatus {
+            tag: self.quorum.record.tag,
+            members: self.members,
+            admits: false,
+            quarantine_ns: 0,
+        };
         for node in absent.iter().filter(|&node| !self.is_peer(node)) {
             self.send_everywhere(node, ClusterBody::View(status), cx);
         }

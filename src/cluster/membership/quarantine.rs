@@ -1,7 +1,8 @@
 //! Quarantine, which keeps a node that drops out repeatedly from joining (Server 2016 and later).
 //!
 //! Each member counts the exits, beginning with those of its sponsor.
-//! A node joins only if every member admits it.
+//! A node joins only if every member admits it. One that has learned of its quarantine stays out by itself,
+//! even if the members fail.
 
 use crate::context::Context;
 use crate::wire::{NodeExit, Wire};
@@ -23,7 +24,16 @@ pub(crate) struct Quarantine {
 
 impl Quarantine {
     pub(crate) fn contains(&self, node: NodeId, now: SimTime) -> bool {
-        self.until.get(&node).is_some_and(|&until| now < until)
+        !self.remaining(node, now).is_zero()
+    }
+
+    /// Returns the time for which `node` remains in quarantine, which is zero if it is not in quarantine.
+    pub(super) fn remaining(&self, node: NodeId, now: SimTime) -> SimDuration {
+        self.until.get(&node).map_or(SimDuration::ZERO, |&until| until.max(now).since(now))
+    }
+
+    pub(super) fn insert(&mut self, node: NodeId, until: SimTime) {
+        self.until.insert(node, until);
     }
 
     pub(super) fn clear(&mut self, node: NodeId) {

@@ -392,11 +392,9 @@ impl Membership {
                 PruningRule::MostVotes => candidates.intersection(self.votes.voters),
                 PruningRule::MostNodes => candidates,
             };
-            let set = clique::largest(
-                &two_way,
-                candidates,
-                clique::largest(&two_way, first, NodeSet::EMPTY),
-            );
+            let order = cx.config.profile.pruning_prefers;
+            let core = clique::largest_preferring(order, &two_way, first, NodeSet::EMPTY);
+            let set = clique::largest_preferring(order, &two_way, candidates, core);
             return is_tie_breaker.then_some(Proposal {
                 by,
                 set: set.bits(),

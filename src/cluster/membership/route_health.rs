@@ -101,8 +101,14 @@ impl Membership {
         }
     }
 
+    /// Returns `true` if all adapters over which this node could reach another are down.
+    pub(crate) fn has_no_network(&self, cx: &Context<'_>) -> bool {
+        !self.down.is_empty() && cx.config.node_ids().all(|node| self.best_route(node).is_none())
+    }
+
     /// Takes the routes on `network` down at once, because this node's own address there has gone.
     pub(super) fn drop_routes(&mut self, network: NetworkId, cx: &mut Context<'_>) {
+        cx.log(ClusterEvent::InterfaceFailed { network });
         for node in self.members.iter() {
             for id in self.routes.to(node) {
                 let route = &mut self.routes[id];

@@ -54,7 +54,7 @@ pub(super) fn newest_stored_database(site: &ClusterSite, world: &World) -> Datab
     newest.unwrap_or_else(|| Database::initial(&spec.config))
 }
 
-/// Returns `true` if a member keeps `node` in quarantine at the time `now`.
+/// Returns `true` if a member, or the node itself, keeps `node` in quarantine at the time `now`.
 pub(super) fn is_quarantined(
     node: NodeId,
     now: SimTime,
@@ -62,7 +62,7 @@ pub(super) fn is_quarantined(
     world: &World,
 ) -> bool {
     let mut services = site.spec().hosts.iter().filter_map(|&host| service(host, world));
-    services.any(|service| service.is_member() && service.quarantines(node, now))
+    services.any(|service| service.quarantines(node, now))
 }
 
 /// Returns the copy of the database on the disk of `host`, unless it is missing or damaged.
@@ -155,7 +155,12 @@ pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
 }
 
 /// Returns `true` if the resources of a group, except for `ignored`, are online on `host`.
-fn is_online_on(group: GroupId, host: HostId, ignored: Option<ResourceId>, world: &World) -> bool {
+pub(super) fn is_online_on(
+    group: GroupId,
+    host: HostId,
+    ignored: Option<ResourceId>,
+    world: &World,
+) -> bool {
     let host = world.host(host);
     if host.state() == HostState::Off {
         return false;

@@ -192,7 +192,13 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
             nodes
         }
         None => {
-            let hosts = builder.plan.cluster(cluster).hosts.clone();
+            let plan = builder.plan.cluster(cluster);
+            let mut hosts = Vec::new();
+            for (&host, node) in plan.hosts.iter().zip(&plan.config.nodes) {
+                if node.addresses[usize::from(network.0)].is_some() {
+                    hosts.push(host);
+                }
+            }
             HostTarget { hosts, selection: Selection::All }
         }
     };

@@ -134,8 +134,8 @@ keyword_enum! { StartSwitch {
     "fixquorum" => FixQuorum,
     "noquorumlogging" => NoQuorumLogging,
     "resetquorumlog" => ResetQuorumLog,
-        "preventquorum" => PreventQuorum,
-        "clearquarantine" => ClearQuarantine,
+    "preventquorum" => PreventQuorum,
+    "clearquarantine" => ClearQuarantine,
 } }
 
 #[derive(Keys)]

@@ -1,7 +1,7 @@
 //! The scenario keywords and profile parameters of the cluster service.
 
 use crate::{
-    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, NetworkRole, OddVoteLoser, PruningRule,
+    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, IdOrder, NetworkRole, PruningRule,
     ResourceState, RestartAction, SurvivalRule,
 };
 use winstorm_language::defaults::ToScenarioValue;
@@ -19,7 +19,7 @@ keyword_enum! { ResourceState {
     "online-pending" => OnlinePending,
     "offline-pending" => OfflinePending,
 } }
-keyword_enum! { OddVoteLoser { "lowest-id" => LowestId, "highest-id" => HighestId } }
+keyword_enum! { IdOrder { "lowest-id" => LowestId, "highest-id" => HighestId } }
 keyword_enum! { PruningRule { "most-votes" => MostVotes, "most-nodes" => MostNodes } }
 keyword_enum! { BadLogPolicy { "rebuild" => Rebuild, "refuse" => Refuse } }
 keyword_enum! { SurvivalRule {

@@ -278,6 +278,9 @@ impl Measurement<'_> {
         let mut lane =
             TimeLane::new(lane_name(self.view.plan, self.plan, self.group_name(group)), None);
         let home = group.first_start().served_after;
+        // Without an address or a witness, the Cluster Group has nothing that could be online.
+        let is_empty = group.first_served.is_none()
+            && self.plan.config.resources.iter().all(|resource| resource.group != group.id);
         for change in &group.changes {
             let Some(node) = change.state.owner() else {
                 lane.set(change.at, LaneTone::Off, "no owner");
@@ -288,6 +291,8 @@ impl Measurement<'_> {
                 let tone =
                     if home == Some(node) { LaneTone::Serving } else { LaneTone::FailedOver };
                 lane.set(change.at, tone, &format!("on {owner}"));
+            } else if is_empty && change.state == GroupState::NotOnline(node) {
+                lane.set(change.at, LaneTone::On, &format!("empty, on {owner}"));
             } else {
                 let state = change.state.impediment().unwrap_or("not online");
                 lane.set(change.at, LaneTone::Troubled, &format!("{state}, on {owner}"));
@@ -366,7 +371,7 @@ impl Measurement<'_> {
         }
         if let Some(overlap) = self.observed.overlap {
             let group = group_key(self.group_name(self.observed.group(overlap.group)));
-            clauses.push(format!("group \"{group}\" was online on two nodes at {}, because its former owner had not yet stopped", overlap.at));
+            clauses.push(format!("group \"{group}\" was online on two nodes at {}", overlap.at));
         }
         if clauses.is_empty() {
             return;

@@ -142,6 +142,15 @@ impl ClusterPlan {
         })
     }
 
+    /// Returns the IP Address resource that has `address` at the start of the run.
+    pub(crate) fn resource_with_address(&self, address: Ipv4Addr) -> Option<ResourceId> {
+        let has_address = |resource: &ResourceConfig| match resource.kind {
+            ResourceKind::IpAddress { address: own, .. } => own == address,
+            _ => false,
+        };
+        self.config.resources.iter().position(has_address).map(|index| ResourceId(index as u16))
+    }
+
     /// Returns the addresses that `resource` depends on through "or" dependencies.
     pub(crate) fn alternative_addresses(&self, resource: ResourceId) -> Vec<Ipv4Addr> {
         let mut addresses = Vec::new();

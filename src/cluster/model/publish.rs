@@ -35,14 +35,11 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
     for (name, resource, address) in cluster.network_names() {
         let id = index << 16 | u32::from(resource.0);
         let alternatives = cluster.alternative_addresses(resource);
-        let lacks_netbios = cluster.config.resources.iter().any(|other| {
-matches!(other.kind, ResourceKind::IpAddress { address: own, netbios: false, .. } if own == address)
-});
-        let needs_dns_on = if lacks_netbios && cluster.config.is_failover_cluster() {
-            cluster.hosts.clone()
-        } else {
-            Vec::new()
-        };
+        let lacks_netbios = cluster.config.is_failover_cluster()
+            && cluster.resource_with_address(address).is_some_and(|id| {
+                matches!(cluster.kind(id), ResourceKind::IpAddress { netbios: false, .. })
+            });
+        let needs_dns_on = if lacks_netbios { cluster.hosts.clone() } else { Vec::new() };
         plan.parts.of_mut().push(VirtualServer {
             name,
             address,

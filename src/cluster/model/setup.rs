@@ -7,9 +7,12 @@ use super::shares::ShareServer;
 use super::site::{ClusterSite, ClusterSpec, Clusters, GroupChanges};
 use super::storage::own_path;
 use crate::config::QuorumStore;
-use crate::{CLUSDB, Database, NodeId, NodeSet, RegistryCheckpoint};
+use crate::wire::{Wire, WitnessRecord};
+use crate::{CLUSDB, Database, NodeId, NodeSet, RegistryCheckpoint, witness};
+use std::io;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedSet};
+use winstorm_sim::disk::Disk;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::TcpConfig;
 use winstorm_sim::{BusSpec, HostId, World};
@@ -43,8 +46,15 @@ pub(super) fn set_up(
             database.apply(&changes).expect("the changes have been checked");
         }
     }
-    if let Some(witness) = spec.witness {
-        add_share_server(world, witness.host);
+    let witness_record = WitnessRecord::default().to_bytes();
+    if let Some(server) = spec.witness {
+        add_share_server(world, server.host);
+        let path = own_path(&witness::share_file(&spec.config.name));
+        install_file(world, server.host, |disk| disk.replace_file(&path, &witness_record));
+    } else if let Some(disk) = spec.config.witness_disk() {
+        let signature = spec.disks[usize::from(disk.0)].signature;
+        let write = |_| Some(witness_record);
+        world.with_bus(bus, |bus, _| bus.tamper(signature, witness::DISK_FILE, write), sched);
     }
     let clusdb = Arc::new(database.snapshot());
     let cards: Arc<[_]> = (0..spec.hosts.len()).map(|place| cards(world, &spec, place)).collect();
@@ -61,11 +71,7 @@ pub(super) fn set_up(
         world
             .with(host, sched, |_: &mut ClusterHost, cx| cx.take_over_hive(CLUSTER_KEY))
             .expect("a node has the cluster service");
-        let system = world.host(host).system().expect("a cluster node has a system");
-        let written = system.disk().replace_content(&own_path(CLUSDB), clusdb.clone());
-        debug_assert!(written.is_ok(), "a new disk is neither full nor failed");
-        system.disk().submit(SimTime::ZERO);
-        system.disk().make_durable();
+        install_file(world, host, |disk| disk.replace_content(&own_path(CLUSDB), clusdb.clone()));
     }
     world.shared_mut::<Clusters>().0.push(ClusterSite {
         bus,
@@ -85,6 +91,14 @@ pub(super) fn set_up(
             .expect("a node has the cluster service");
     }
     site
+}
+
+/// Lets `write` put a file on the disk of `host`, where it is durable before the run begins.
+fn install_file(world: &World, host: HostId, write: impl FnOnce(&Disk) -> io::Result<()>) {
+    let disk = world.host(host).disk().expect("nodes and the servers of witnesses have a disk");
+    write(disk).expect("a new disk is neither full nor failed");
+    disk.submit(SimTime::ZERO);
+    disk.make_durable();
 }
 
 /// Makes `host` serve quorum shares and witnesses. Several clusters may use the same host.

@@ -73,6 +73,7 @@ fn command_disk(
         ScsiCommand::Reset => bus.reset(me, ResetScope::Bus, now),
         ScsiCommand::Test => bus.test(me, disk, now),
         ScsiCommand::ResetDisk => bus.reset(me, ResetScope::Target(disk), now),
+        ScsiCommand::Preempt => bus.preempt(me, disk, now),
         ScsiCommand::Mount { skip_chkdsk, conditional_mount } => {
             let rule = MountRule { skip_chkdsk, conditional_mount };
             let answer = bus.mount(me, disk, rule, now);

@@ -78,6 +78,7 @@ impl Service {
             Proposer::Checkpoints(number) => self.checkpoints.proposed(number, result, cx),
             Proposer::Control(request) => cx.answer(request, result),
             Proposer::Votes => self.votes_proposed(cx),
+            Proposer::WitnessRepair => self.repair_witness(result, cx),
             Proposer::CheckpointAccess(ticket) => self.checkpoint_accessed(ticket, result, cx),
             Proposer::SponsorOf(joiner) => {
                 if let Err(error) = result {

@@ -40,6 +40,17 @@ impl Service {
             }
             Update::Votes(change) => self.apply_votes(*change, cx),
             Update::NodeUp { node, .. } => self.node_up(node, cx),
+            Update::NodePaused { node, .. }
+            | Update::NodeDrained(node)
+            | Update::NodeFailedBack(node)
+                if cx.config.is_failover_cluster() =>
+            {
+                self.failover.apply(&update, cx);
+                if let Some(change) = self.database.set_paused(node, self.failover.is_paused(node))
+                {
+                    self.apply(sequence, Update::Database([change].into()), cx);
+                }
+            }
             other => self.failover.apply(&other, cx),
         }
     }
@@ -76,7 +87,7 @@ impl Service {
     pub(super) fn write_database(&mut self, cx: &mut Context<'_>) {
         self.flush = None;
         if cx.config.is_failover_cluster() {
-            self.database_write_began();
+            self.database_write_began(cx);
         }
         let put = if cx.config.profile.database_atomic {
             FileOperation::ReplaceHive(self.database.snapshot().into())

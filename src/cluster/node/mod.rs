@@ -265,6 +265,27 @@ impl ClusterNode {
     pub(crate) fn verdict(&self) -> Verdict {
         self.service.verdict()
     }
+
+    /// Returns the service, and the context in which it handles one event.
+    #[inline]
+    fn split<'a>(
+        &'a mut self,
+        now: Now,
+        out: &'a mut Outbox<ClusterOutput>,
+    ) -> (&'a mut Service, Context<'a>) {
+        let cx = Context {
+            now,
+            config: &self.config,
+            me: self.me,
+            started: self.started,
+            timer_phase: self.timer_phase,
+            is_forming: self.service.is_forming(&self.config),
+            out,
+            notices: &mut self.notices,
+            buffers: &mut self.buffers,
+        };
+        (&mut self.service, cx)
+    }
 }
 
 impl Machine for ClusterNode {
@@ -276,26 +297,13 @@ impl Machine for ClusterNode {
         if matches!(input, ClusterInput::Start { .. }) && !self.is_running() {
             self.started = now.time;
         }
-        let ClusterNode { config, me, hung, started, timer_phase, notices, buffers, service } =
-            self;
-        let (me, started, timer_phase) = (*me, *started, *timer_phase);
-        let is_forming = service.is_forming(config);
-        let cx = &mut Context {
-            now,
-            config,
-            me,
-            started,
-            timer_phase,
-            is_forming,
-            out,
-            notices,
-            buffers,
-        };
+        let hung = self.hung;
+        let (service, cx) = &mut self.split(now, out);
         match input {
             // The order of the arms matters: a hung service does not even refuse a request.
             ClusterInput::Start { hive, switches } => service.start(hive, switches, cx),
             ClusterInput::Killed => return service.membership.reset_connections(cx),
-            _ if *hung => return service.driver_input(input, cx),
+            _ if hung => return service.driver_input(input, cx),
             ClusterInput::Control { request, .. } if service.phase == Phase::Stopped => {
                 cx.answer(request, Err(errors::SERVICE_NOT_ACTIVE));
             }
@@ -314,21 +322,8 @@ impl Machine for ClusterNode {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
-        let ClusterNode { config, me, hung, started, timer_phase, notices, buffers, service } =
-            self;
-        let (me, started, timer_phase) = (*me, *started, *timer_phase);
-        let is_forming = service.is_forming(config);
-        let cx = &mut Context {
-            now,
-            config,
-            me,
-            started,
-            timer_phase,
-            is_forming,
-            out,
-            notices,
-            buffers,
-        };
+        let hung = self.hung;
+        let (service, cx) = &mut self.split(now, out);
         match (service.phase, hung) {
             (Phase::Stopped, _) => {}
             (_, true) => service.driver_deadline(cx),
@@ -465,10 +460,7 @@ impl Service {
         self.membership.set_account(switches.account);
         self.membership.set_votes(self.database.votes(cx.config, switches));
         if cx.config.is_failover_cluster() {
-            // Quorum is forced on each node separately.
-            let forced = switches.force_quorum.filter(|nodes| nodes.contains(cx.me));
-            self.switches.force_quorum = forced.map(|_| NodeSet::only(cx.me));
-            self.publish_quorum_state();
+            self.prepare_to_seek(hive.is_some(), cx);
         }
         self.membership.join(cx);
     }
@@ -556,8 +548,7 @@ impl Service {
 
     /// Ends the service immediately.
     fn halt(&mut self, reason: HaltReason, cx: &mut Context<'_>) {
-        let is_fatal = matches!(reason, HaltReason::Evicted | HaltReason::DatabaseNotWritten);
-        if self.phase == Phase::Forming && cx.config.is_failover_cluster() && !is_fatal {
+        if self.phase == Phase::Forming && cx.config.is_failover_cluster() && !reason.is_local() {
             return self.forming_failed(reason, cx);
         }
         self.membership.reset_connections(cx);

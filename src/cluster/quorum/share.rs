@@ -29,7 +29,7 @@ fn try_serve(request: ShareRequest, disk: FileAccess<'_>) -> Option<ShareRespons
     let superseded = Some(ShareResponse::Superseded { epoch: promised });
     let stamp = match request {
         ShareRequest::Witness { cluster, request } => {
-            let path = format!("{cluster}\\{}", witness::FILE);
+            let path = witness::share_file(&cluster);
             let Served { response, contents } = witness::serve(request, &read(&path, disk)?);
             if let Some(bytes) = contents {
                 apply(FileChange::Replace(ShareFile { path, bytes }), disk)?;

@@ -63,7 +63,7 @@ impl Storage {
                 return ScsiResult::Disturbed;
             }
             Reserve | ReserveUndisturbed => _ = self.reserved.insert(disk, node),
-            ResetDisk => _ = self.reserved.remove(&disk),
+            ResetDisk | Preempt => _ = self.reserved.remove(&disk),
             Mount { .. } => _ = self.mounted.insert(disk, node),
             Test => {}
             Reset => {

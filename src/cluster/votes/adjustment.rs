@@ -15,7 +15,7 @@
 
 use super::Verdict;
 use crate::wire::{DynamicVotes, Weights};
-use crate::{ClusterConfig, ClusterVersion, NodeId, NodeSet, OddVoteLoser, Voting};
+use crate::{ClusterConfig, ClusterVersion, NodeId, NodeSet, Voting};
 
 /// The reason why the votes are as they are.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -113,10 +113,7 @@ fn break_tie(nodes: NodeSet, voting: Voting, config: &ClusterConfig) -> Assignme
         weights: Weights { nodes: nodes.except(loser), witness: false },
         rule: rule(loser),
     };
-    let pick = |among: NodeSet| match config.profile.odd_vote_loser {
-        OddVoteLoser::LowestId => among.lowest(),
-        OddVoteLoser::HighestId => among.iter().last(),
-    };
+    let pick = |among| config.profile.odd_vote_loser.choose(among);
 
     let lower_priority = NodeId(config.profile.lower_quorum_priority_node_id);
     let outside = nodes.without(voting.preferred);

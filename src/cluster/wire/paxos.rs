@@ -66,7 +66,7 @@ pub struct VoteChange {
 pub struct Seeker {
     /// The version of the node's database.
     pub tag: PaxosTag,
-    /// The other starting nodes that the node hears.
+    /// The other starting nodes that the node hears, and would form a cluster with.
     pub hears: NodeSet,
     /// Whether the node could form a cluster with them.
     pub is_candidate: bool,
@@ -74,6 +74,8 @@ pub struct Seeker {
     pub is_forced: bool,
     /// Whether the node was started with `-ClearQuarantine`.
     pub clears_quarantine: bool,
+    /// Whether the node has lost its copy of the database, and with it the record of its promises.
+    pub lacks_database: bool,
 }
 
 /// What a member tells a node that is not a member.
@@ -85,6 +87,8 @@ pub struct ViewStatus {
     pub members: NodeSet,
     /// Whether the receiver may join now.
     pub admits: bool,
+    /// The time in nanoseconds for which the receiver remains in quarantine, or 0.
+    pub quarantine_ns: u64,
 }
 
 /// A step by which the members of a view decide whether they have quorum, and begin a new epoch.
@@ -136,7 +140,7 @@ pub enum WitnessRequest {
     Check,
     /// Asks for the witness's vote for a partition with this tag, in an epoch after its `next_epoch`.
     Claim(PaxosTag),
-    /// Replaces the contents, if the latest promise is for the record's epoch.
+    /// Replaces the contents, if the latest promise is for the record's epoch or has been lost.
     Store(WitnessRecord),
 }
 
@@ -155,6 +159,8 @@ pub enum WitnessResponse {
     Superseded,
     /// The witness cannot be reached, read or written.
     Failed,
+    /// The check has found that the witness works, but has lost its record.
+    Empty,
 }
 
 impl PaxosTag {
@@ -181,8 +187,8 @@ layout!(struct Weights { nodes, witness });
 layout!(struct DynamicVotes { current, target, is_witness_failed });
 layout!(struct QuorumRecord { tag, votes });
 layout!(struct VoteChange { epoch, from, to });
-layout!(struct Seeker { tag, hears, is_candidate, is_forced, clears_quarantine });
-layout!(struct ViewStatus { tag, members, admits });
+layout!(struct Seeker { tag, hears, is_candidate, is_forced, clears_quarantine, lacks_database });
+layout!(struct ViewStatus { tag, members, admits, quarantine_ns });
 layout!(struct EpochMessage { view, step });
 layout!(struct WitnessRecord { tag, hive as Counted });
 
@@ -211,4 +217,5 @@ layout!(enum WitnessResponse {
     4 => Stored,
     5 => Superseded,
     6 => Failed,
+    7 => Empty,
 });

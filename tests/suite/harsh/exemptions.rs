@@ -24,18 +24,24 @@ pub(crate) enum Demands {
     About(&'static str),
 }
 
-const CLUSTERS: &[Family] = &[Family::Disk, Family::Majority, Family::Failover];
+const DESTRUCTIVE_STEPS: &[&str] = &["delete_file", "damage_file", "replace_disk", "set_signature"];
 
 const ALL: &[Exemption] = &[
     Exemption {
-        keywords: &["delete_file", "damage_file", "replace_disk", "set_signature"],
-        families: CLUSTERS,
+        keywords: DESTRUCTIVE_STEPS,
+        families: &[Family::Failover],
+        invariants: &[],
+        demands: Demands::All,
+        reason: "a step destroyed a file or disk that only a backup brings back",
+    },
+    Exemption {
+        keywords: DESTRUCTIVE_STEPS,
+        families: &[Family::Disk, Family::Majority],
         invariants: &[
             "nothing-committed-lost",
             "nothing-left-behind",
             "nothing-comes-from-nothing",
             "one-holder",
-            "one-partition-commits",
             "newest-is-restored",
             "saved-is-restored",
             "restored-was-saved",
@@ -51,11 +57,11 @@ const ALL: &[Exemption] = &[
         reason: "the witness is newer than every node's database, and only forced quorum helps",
     },
     Exemption {
-        keywords: &["restore", "wipe"],
+        keywords: &["restore"],
         families: &[Family::Failover],
         invariants: &[],
         demands: Demands::Only(Demand::OneOwner),
-        reason: "a node that had forgotten its votes helped to form a second cluster",
+        reason: "a restored node had forgotten its votes, and helped to form a second cluster",
     },
     Exemption {
         keywords: &["restore", "wipe"],
@@ -63,6 +69,13 @@ const ALL: &[Exemption] = &[
         invariants: &[],
         demands: Demands::Cause("cluster.superseded"),
         reason: "only an evicted node still has the newest database",
+    },
+    Exemption {
+        keywords: &["wipe"],
+        families: &[Family::Failover],
+        invariants: &[],
+        demands: Demands::Cause("cluster.no-database"),
+        reason: "too many voters have lost their databases, and only forced quorum helps",
     },
     Exemption {
         keywords: &["create_resource", "create_shares"],

@@ -96,6 +96,9 @@ impl ObservedCluster {
         }
         self.record_groups(event, node, now, run);
         self.keys.on_event(node, event.kind, now);
+        if !self.keys.losses.is_empty() && now.plan.config.is_failover_cluster() {
+            self.guesses.change_lost();
+        }
         for (key, text) in self.keys.notes.drain(..) {
             run.note_about(event.host, text, &[&key]);
         }
@@ -240,6 +243,13 @@ fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String
             ClusterObservation::FormingFailed(why) => {
                 format!("cannot form the cluster: {}", describe_halt(why))
             }
+            ClusterObservation::QuorumForced => {
+                "forces quorum: its epoch becomes a time stamp, so that its database replaces all others".into()
+            }
+            ClusterObservation::NotDrained(group) => format!(
+                "keeps {} although it is drained: no other node can take the group",
+                now.plan.config.groups[usize::from(group.0)].name
+            ),
             ClusterObservation::Quarantined(node) => format!(
                 "quarantines {} for {}",
                 now.node(node),

@@ -44,6 +44,10 @@ pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
         HaltReason::NewerDatabase => "a starting node has a newer database",
         HaltReason::NewerCluster => "other nodes are running the cluster with a newer database",
         HaltReason::DatabaseNotWritten => "the node cannot write its copy of the cluster database",
+        HaltReason::NoNetwork => "all of the node's adapters are down",
+        HaltReason::DatabaseStalled => {
+            "the node's disk has held up an update for longer than `request_reply_timeout`"
+        }
     }
 }
 

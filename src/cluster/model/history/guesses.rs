@@ -12,14 +12,17 @@ use crate::model::resources::codes::LEASE_EXPIRED;
 use crate::votes::Electorate;
 use crate::wire::Weights;
 use crate::{
-    ClusterConfig, ClusterObservation, ClusterProfile, ClusterVersion, HaltReason, NodeId, NodeSet,
-    OddVoteLoser, PruningRule, VoteRule, WitnessKind,
+    ClusterConfig, ClusterObservation, ClusterProfile, ClusterVersion, HaltReason, IdOrder, NodeId,
+    NodeSet, PruningRule, ResourceId, ResourceState, VoteRule, WitnessKind,
 };
-use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::{ParameterAlternative, Plan};
 
 /// The longest `vote_adjustment_delay` that is taken to be plausible.
 const SLOW_ADJUSTMENT: SimDuration = SimDuration::from_secs(10);
+
+/// The `restart_period` of Server 2025. It is not known which version introduced it.
+const SHORT_RESTART_PERIOD: SimDuration = SimDuration::from_mins(10);
 
 /// The guesses that a run has used so far.
 #[derive(Clone, Default, Debug)]
@@ -29,6 +32,8 @@ pub(in crate::model) struct Guesses {
     tie: Option<Tie>,
     /// The latest change of the members, from which `vote_adjustment_delay` counts.
     last_change: Option<MemberChange>,
+    /// The time at which each resource last failed.
+    failed_at: SortedMap<ResourceId, SimTime>,
 }
 
 /// A way in which a real cluster may differ from the model. Of several that change a result, the first is
@@ -38,6 +43,8 @@ enum Guess {
     OddVoteLoser(NodeId),
     AdjustmentDelay(SimDuration),
     Pruning,
+    PruningOrder,
+    IsolatedOwner,
     LastNodeNeedsWitness,
     TriesFailedWitness,
     WitnessRestart,
@@ -46,7 +53,11 @@ enum Guess {
     Lease,
     DeletedKey,
     HangTimeout,
+    StalledMember,
     RetryPeriod,
+    RestartPeriod,
+    ServiceRestart,
+    SaveDelay,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -96,11 +107,26 @@ impl Guesses {
         now: &ClusterStateView,
     ) {
         use ClusterObservation::{
-            ArbitrationBegan, CheckpointSkipped, GaveUp, Joined, QuorumAchieved, VotesAssigned,
-            VotesCounted,
+            ArbitrationBegan, CheckpointSkipped, GaveUp, Joined, QuorumAchieved, Resource,
+            VotesAssigned, VotesCounted,
         };
         let config = &now.plan.config;
+        // The delay was seen on these two versions.
+        let is_restart_known =
+            matches!(config.profile.version, ClusterVersion::W2019 | ClusterVersion::W2025);
+        if matches!(event, Down(_))
+            && !is_restart_known
+            && now.world.host(now.plan.host(node)).is_running()
+        {
+            self.used.insert(Guess::ServiceRestart);
+        }
         match event {
+            Observed(Resource { resource, state: ResourceState::Failed }) => {
+                self.resource_failed(resource, now)
+            }
+            Down(Some(HaltReason::NoNetwork)) => {
+                self.used.insert(Guess::IsolatedOwner);
+            }
             Observed(VotesAssigned { weights, rule: Some(rule) }) => {
                 self.tie = Tie::of(weights, rule, config);
                 if expects_votes(now.scenario) {
@@ -131,12 +157,30 @@ impl Guesses {
             {
                 self.used.insert(Guess::DeletedKey);
             }
+            Down(Some(HaltReason::DatabaseStalled)) => {
+                self.used.insert(Guess::StalledMember);
+            }
             Down(Some(HaltReason::Pruned)) => {
-                self.used.insert(Guess::Pruning);
+                self.used.extend([Guess::Pruning, Guess::PruningOrder]);
                 // Pruning prefers the nodes with a vote.
                 self.try_other_loser(config.node_ids().collect::<NodeSet>().except(node));
             }
             _ => {}
+        }
+    }
+
+    /// Records that a change to a checkpointed key has been lost.
+    pub(super) fn change_lost(&mut self) {
+        self.used.insert(Guess::SaveDelay);
+    }
+
+    fn resource_failed(&mut self, resource: ResourceId, now: &ClusterStateView) {
+        let profile = &now.plan.config.profile;
+        let Some(previous) = self.failed_at.insert(resource, now.at) else { return };
+        if matches!(profile.version, ClusterVersion::W2019 | ClusterVersion::W2022)
+            && (SHORT_RESTART_PERIOD..=profile.restart_period).contains(&now.at.since(previous))
+        {
+            self.used.insert(Guess::RestartPeriod);
         }
     }
 
@@ -219,7 +263,7 @@ impl Guess {
             }
             Guess::OddVoteLoser(_) => set(
                 ClusterProfile::ODD_VOTE_LOSER,
-                keyword_of(OddVoteLoser::HighestId),
+                keyword_of(IdOrder::HighestId),
                 "the highest node ID loses the odd vote",
             ),
             Guess::AdjustmentDelay(delay) => set(
@@ -232,6 +276,29 @@ impl Guess {
                 keyword_of(PruningRule::MostNodes),
                 "pruning ignores the votes",
             ),
+            Guess::PruningOrder => set(
+                ClusterProfile::PRUNING_PREFERS,
+                keyword_of(IdOrder::HighestId),
+                "pruning keeps the higher node IDs",
+            ),
+            Guess::IsolatedOwner => set(
+                ClusterProfile::ISOLATED_OWNER_YIELDS,
+                "false",
+                "a node without a network keeps the disk witness",
+            ),
+            Guess::RestartPeriod => set(
+                ClusterProfile::RESTART_PERIOD,
+                &SHORT_RESTART_PERIOD.to_exact_string(),
+                &format!("restarts are counted over {SHORT_RESTART_PERIOD}"),
+            ),
+            Guess::ServiceRestart => set(
+                ClusterProfile::SERVICE_RESTART_DELAY,
+                "15s",
+                "the cluster service is restarted after 15 s",
+            ),
+            Guess::SaveDelay => {
+                set(ClusterProfile::CHECKPOINT_SAVE_DELAY, "0s", "a changed key is saved at once")
+            }
             Guess::TriesFailedWitness => {
                 set(ClusterProfile::TRIES_FAILED_WITNESS, "false", "a failed witness is not tried")
             }
@@ -265,6 +332,11 @@ impl Guess {
                 ClusterProfile::CLUS_SVC_HANG_TIMEOUT,
                 "60s",
                 "a hung service is ended after 1 min",
+            ),
+            Guess::StalledMember => set(
+                ClusterProfile::REQUEST_REPLY_TIMEOUT,
+                &plan.duration.to_exact_string(),
+                "a node with a stalled disk stays a member",
             ),
             Guess::RetryPeriod => set(
                 ClusterProfile::RETRY_PERIOD,

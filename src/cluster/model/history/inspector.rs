@@ -72,8 +72,8 @@ pub(super) trait ClusterInspector {
     fn files(&self, node: NodeId) -> Vec<String>;
     /// Returns the time at which a node's local disks were last wiped or restored from an image.
     fn lost_disks_at(&self, node: NodeId) -> Option<SimTime>;
-    /// Returns the same for the server of a file share or cloud witness.
-    fn witness_lost_disks_at(&self) -> Option<SimTime>;
+    /// Returns `true` if the server of a file share or cloud witness has been restored from an image.
+    fn was_witness_restored(&self) -> bool;
     /// Returns `true` if a node is a member of a cluster whose members are no majority of the voters, or
     /// if it is the quorum owner and `holds_disk` is not set. The switch `fixquorum` exempts the node.
     fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool;
@@ -312,8 +312,8 @@ impl ClusterInspector for ClusterStateView<'_> {
         self.hosts.latest_disk_loss(self.site.host(node)?)
     }
 
-    fn witness_lost_disks_at(&self) -> Option<SimTime> {
-        self.hosts.latest_disk_loss(self.plan.witness?)
+    fn was_witness_restored(&self) -> bool {
+        self.plan.witness.is_some_and(|host| self.hosts.latest_restore(host).is_some())
     }
 
     fn switches(&self, node: NodeId) -> crate::StartSwitches {

@@ -188,6 +188,11 @@ impl NodeEvent {
         self.kind == NodeEventKind::Logged(entry.id())
     }
 
+    /// Returns `true` if the cluster service has ended by its own decision.
+    pub(in crate::model) fn is_halt(self) -> bool {
+        matches!(self.kind, NodeEventKind::Service(ClusterProtocolEvent::Down(Some(_))))
+    }
+
     pub(in crate::model) fn ends_service(self) -> bool {
         matches!(self.kind, NodeEventKind::Service(ClusterProtocolEvent::Down(_)))
     }

@@ -4,10 +4,10 @@
 use super::key_history::{decode, file_bytes, file_holder};
 use super::key_parts::differences;
 use super::vote_state;
-use crate::model::current::{at_owner, group_online, member_service, name_of, service};
+use crate::model::current::{is_online_on, member_service, name_of, service};
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::plan::ClusterPlanExt;
-use crate::model::{ClusterSite, ClusterWorld, replica_condition};
+use crate::model::{ClusterSite, ClusterWorld, ClusteredHost, replica_condition};
 use crate::{ClusterObservation, Database, NodeId, RegistryCheckpoint, ResourceId};
 use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
@@ -58,16 +58,17 @@ fn member_state(view: &HostView<'_>, out: &mut StateTables) {
     let world = view.world;
     let Some(site) = site_of(view) else { return };
     let Some(node) = service(view.me, world).filter(|node| node.is_member()) else { return };
+    let host = view.host().cluster().expect("a member has the cluster service");
     let database = node.database();
     for (id, group) in database.groups() {
-        if site.owner(id) != Some(node.id()) {
+        // After a split, two nodes may both have the group.
+        if !site.claimants(id).contains(node.id()) {
             continue;
         }
-        let Some(owner) = at_owner(id, site, world) else { continue };
-        let state = if group_online(id, site, world) { "online" } else { "not online" };
+        let state = if is_online_on(id, view.me, None, world) { "online" } else { "not online" };
         out.row(GROUPS, &[&group.name, &state]);
         for resource in node.resources_of(id) {
-            let state = keyword_of(owner.state(resource));
+            let state = keyword_of(host.state(resource));
             out.row(RESOURCES, &[&group.name, &name_of(resource, site, world), &state]);
             replica_rows(resource, site, view, out);
         }

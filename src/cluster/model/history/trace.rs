@@ -250,6 +250,8 @@ impl ObservedCluster {
             | ClusterObservation::FormingFailed(_)
             | ClusterObservation::StartedOver
             | ClusterObservation::Quarantined(_)
+            | ClusterObservation::QuorumForced
+            | ClusterObservation::NotDrained(_)
             | ClusterObservation::Formed
             | ClusterObservation::Joined
             | ClusterObservation::ArbitrationEnded { .. }

@@ -5,7 +5,7 @@ use crate::config::Witness;
 use crate::model::ClusterProtocolEvent::{self, Down, Observed, Up};
 use crate::model::ClusterSite;
 use crate::model::current::{
-    is_quarantined, owner_host_of, service, state_of, stored_database, votes,
+    is_quarantined, member_service, owner_host_of, service, state_of, stored_database, votes,
 };
 use crate::model::explain::witness_noun;
 use crate::{ClusterNode, ClusterObservation, NodeId, NodeSet, ResourceState};
@@ -33,9 +33,16 @@ pub(super) fn node_row(view: &HostView<'_>, site: &ClusterSite, out: &mut StateT
         Some(service) if service.is_member() => {
             let hosts = service.members().iter().filter_map(|member| site.host(member));
             members = Vec::from_iter(hosts.map(|host| view.plan.name_of(host))).join(" ");
-            "member"
+            if service.switches().force_quorum.is_some() {
+                "member under forced quorum"
+            } else if service.is_paused(node) {
+                "paused member"
+            } else {
+                "member"
+            }
         }
         _ if is_quarantined(node, view.at, site, view.world) => "quarantined",
+        Some(_) if member_service(site, view.world).is_none() => "waiting for quorum",
         Some(_) => "not a member",
         None => "stopped",
     };
@@ -85,8 +92,8 @@ pub(super) fn mark_lanes(
     run: &mut Recording<'_>,
 ) {
     use ClusterObservation::{
-        ArbitrationBegan, FormingFailed, Quarantined, QuorumAchieved, RegroupBegan, VotesAssigned,
-        VotesCounted,
+        ArbitrationBegan, FormingFailed, Quarantined, QuorumAchieved, RegroupBegan, Reloaded,
+        VotesAssigned, VotesCounted,
     };
     mark_witness(event, node, now, run);
     let mut mark = |nodes: NodeSet, tone, label: &str| {
@@ -112,14 +119,28 @@ pub(super) fn mark_lanes(
         Observed(FormingFailed(_) | VotesCounted { .. }) if now.members(node).is_empty() => {
             mark(me, LaneTone::Troubled, "waiting for quorum")
         }
-        Observed(change @ (QuorumAchieved { .. } | VotesAssigned { .. })) if is_member() => {
-            let nodes =
-                if matches!(change, QuorumAchieved { .. }) { now.members(node) } else { me };
-            let voters = now.votes(node).voters;
-            mark(nodes.intersection(voters), LaneTone::Serving, "member with a vote");
-            mark(nodes.without(voters), LaneTone::Serving, "member without a vote");
+        Observed(QuorumAchieved { .. }) if is_member() => {
+            mark_members(now.members(node), node, now, run)
+        }
+        // A pause changes the database.
+        Observed(VotesAssigned { .. } | Reloaded(None)) if is_member() => {
+            mark_members(me, node, now, run)
         }
         _ => {}
+    }
+}
+
+/// Shows in the lanes of `members` whether they have a vote and are paused, as far as `node` knows.
+fn mark_members(members: NodeSet, node: NodeId, now: &ClusterStateView, run: &mut Recording<'_>) {
+    let Some(service) = now.service(node) else { return };
+    for member in members.iter() {
+        let vote = if service.votes().voters.contains(member) { "with" } else { "without" };
+        let state = if service.is_paused(member) {
+            (LaneTone::On, format!("paused member {vote} a vote"))
+        } else {
+            (LaneTone::Serving, format!("member {vote} a vote"))
+        };
+        run.set_lane_state(now.plan.host(member), "cluster", Some(state));
     }
 }
 

@@ -10,6 +10,7 @@
 //! Every explanation that returns [`Reported`] has added a cause to the inquiry, so the order of
 //! the calls decides which causes the user sees.
 
+use super::REQUEST_TIME;
 use super::case::{Case, Reported};
 use crate::membership::HeartbeatTiming;
 use crate::model::ClusterProtocolEvent::Up;
@@ -149,6 +150,8 @@ struct Spent {
     time: SimDuration,
     /// The number of times that the outage entered the phase.
     count: u64,
+    /// The number of those occurrences that took any time.
+    waits: u64,
     /// The time at which the phase last began.
     since: SimTime,
     /// The node on which the phase last took place.
@@ -172,9 +175,15 @@ struct Phases(SortedMap<Phase, Spent>);
 impl Phases {
     /// Adds an occurrence of `phase` on `node`, which has lasted from `since` to `until`.
     fn add(&mut self, phase: Phase, node: NodeId, since: SimTime, until: SimTime) -> &mut Spent {
-        let latest = Spent { time: SimDuration::ZERO, count: 0, since, node, is_ongoing: false };
+        let latest =
+            Spent { time: SimDuration::ZERO, count: 0, waits: 0, since, node, is_ongoing: false };
         let spent = self.0.entry(phase).or_insert(latest);
-        *spent = Spent { time: spent.time + until.since(since), count: spent.count + 1, ..latest };
+        *spent = Spent {
+            time: spent.time + until.since(since),
+            count: spent.count + 1,
+            waits: spent.waits + u64::from(until > since),
+            ..latest
+        };
         spent
     }
 }
@@ -303,8 +312,15 @@ impl Case<'_, '_> {
             }
         }
 
+        // A restart in place is quick, so the reason for the failure says more than its phases.
+        let is_failure = matches!(outage.cause, OutageCause::ResourceFailed(_));
+        let reported = if is_failure && self.plan.config.is_failover_cluster() {
+            self.trigger(outage)
+        } else {
+            None
+        };
         let phases = self.phases(outage, &matters);
-        self.longest_phase(outage, phases)
+        self.longest_phase(outage, phases).or(reported)
     }
 
     /// Explains why a node gave up on the resource `id`, which failed while it was starting.
@@ -428,8 +444,14 @@ impl Case<'_, '_> {
             history.on(node).filter(|event| outage.until.is_none_or(|end| event.at <= end));
         let booted = before_end.clone().rfind(|event| event.kind == NodeEventKind::Booted)?;
         let during = history.events().filter(|event| outage.contains(event.at));
-        if let Some(departure) =
-            during.clone().rfind(|event| event.is_departure() && !event.has_member)
+        // A waiting service is restarted when a step gives it a switch, which delays nothing.
+        let is_restart = |event: &NodeEvent| {
+            let mut same_instant = history.on(event.node).filter(|other| other.at == event.at);
+            same_instant.any(|other| other.kind == NodeEventKind::Service(Up))
+        };
+        if let Some(departure) = during
+            .clone()
+            .rfind(|event| event.is_departure() && !event.has_member && !is_restart(event))
         {
             let reported = self.departure(departure);
             return during.rev().find_map(|event| self.not_formed(event)).or(reported);
@@ -461,8 +483,11 @@ impl Case<'_, '_> {
     fn beginning(&self, outage: Outage) -> String {
         let resource = |id| self.resource_name(id);
         let cause = describe_outage_cause(&outage, self.name(outage.node), &resource);
-        // A resource does not go offline by itself, so the step of that instant is the real change.
-        let mut steps = self.inquiry.view.plan.steps.iter().filter(|step| step.at == outage.from);
+        // A resource does not go offline by itself, so a step just before is the real change.
+        let mut steps =
+            self.inquiry.view.plan.steps.iter().filter(|step| {
+                step.at <= outage.from && outage.from.since(step.at) <= REQUEST_TIME
+            });
         match (outage.cause, steps.next(), steps.next()) {
             (OutageCause::ResourceOffline(_), Some(step), None) => {
                 format!("At {}, {}, and {cause}.", outage.from, step.action.description)
@@ -553,7 +578,8 @@ impl Case<'_, '_> {
             if self.state(id) != ResourceState::Online
                 && phases.get(&phase).is_none_or(|spent| spent.time < time)
             {
-                let spent = Spent { time, count: 1, since: self.now, node, is_ongoing: false };
+                let spent =
+                    Spent { time, count: 1, waits: 1, since: self.now, node, is_ongoing: false };
                 phases.insert(phase, spent);
             }
         }
@@ -605,11 +631,18 @@ impl Case<'_, '_> {
     }
 
     /// Returns a sentence without a period that says how long a phase took.
-    fn describe_phase(&self, phase: Phase, Spent { time, node, is_ongoing, .. }: Spent) -> String {
+    fn describe_phase(
+        &self,
+        phase: Phase,
+        Spent { time, node, is_ongoing, waits, .. }: Spent,
+    ) -> String {
         let name = self.name(node);
         let time = if is_ongoing { format!("at least {time}") } else { time.to_string() };
         match phase {
             Phase::NoCluster => format!("The cluster has no member for {time}"),
+            Phase::Detection if waits > 1 => format!(
+                "{waits} failures in turn, the last of {name}, go undetected for {time} in all"
+            ),
             Phase::Detection => format!("The failure of {name} goes undetected for {time}"),
             Phase::Regroup => format!(
                 "The nodes agree on who is left (the regroup) and hand the group over in {time}"

@@ -39,10 +39,7 @@ impl Case<'_, '_> {
             _ => ("cluster.service-halted", describe_halt(why)),
         };
         self.event(end.node, code, format!("{halted}: {reason}."));
-        if !matches!(
-            why,
-            HaltReason::Evicted | HaltReason::DatabaseNotWritten | HaltReason::CannotStart
-        ) {
+        if why == HaltReason::NoNetwork || !why.is_local() && why != HaltReason::CannotStart {
             self.lost_routes(end.node, self.plan.config.node_ids().collect(), end.at);
         }
         Some(Reported)
@@ -62,8 +59,8 @@ impl Case<'_, '_> {
             let suspect = self.plan.switches.prevent_quorum.then_some(suspect);
             return self.report(node, Setting, "cluster.quorum-prevented", summary, suspect);
         }
-        let mut since_start =
-            history.on(node).rev().take_while(|event| event.kind != NodeEventKind::Service(Up));
+        let start = history.on(node).rfind(|event| event.kind == NodeEventKind::Service(Up))?;
+        let mut since_start = history.on(node).rev().take_while(|event| event.index >= start.index);
         since_start.find_map(|event| self.obstacle(event))
     }
 
@@ -93,8 +90,10 @@ impl Case<'_, '_> {
         until: SimTime,
     ) -> Option<Reported> {
         for peer in peers.except(node).iter() {
-            let is_running =
-                self.last_start_or_stop(peer, until).is_some_and(|event| !event.is_departure());
+            // A peer that has halted may have done so because of the same fault.
+            let is_running = self
+                .last_start_or_stop(peer, until)
+                .is_some_and(|event| !event.is_departure() || event.is_halt());
             let questions = self.heartbeats_to(node, peer, until);
             // One working route is enough for heartbeats.
             if is_running && questions.iter().all(|question| self.inquiry.has_cause(question)) {

@@ -28,6 +28,7 @@ use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use case::{Case, Reported};
 use std::any::Any;
 use winstorm_base::SimDuration;
+use winstorm_netbios::nbt::model::questions::AddressWithoutNetbios;
 use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
@@ -63,6 +64,8 @@ impl Case<'_, '_> {
             self.resource_offline(id)
         } else if let Some(cached) = question.downcast_ref() {
             self.cached_address(cached)
+        } else if let Some(&AddressWithoutNetbios(address)) = question.downcast_ref() {
+            self.netbios_disabled(address)
         } else if let Some(value) = question.downcast_ref::<UnreplicatedValue>() {
             self.unreplicated(value)
         } else if let Some(UnstartedService { host, service }) = question.downcast_ref() {
@@ -83,6 +86,9 @@ impl Case<'_, '_> {
             if is_own && *name == invariant::NEWEST_IS_RESTORED.name && config.is_failover_cluster()
             {
                 return self.lost_change(None);
+            }
+            if is_own && self.quorum_forced().is_some() {
+                return Some(Reported);
             }
             if is_own && is_split { self.split_brain() } else { None }
         } else {
@@ -122,7 +128,7 @@ impl Case<'_, '_> {
             }
             (Subject::Votes, _) => self.current_votes(),
             (&Subject::Replica(id, node), _) => self.lagging_replica(id, node),
-            (Subject::OneOwner, true) => self.split_brain(),
+            (Subject::OneOwner, true) => self.quorum_forced().or_else(|| self.split_brain()),
             (&Subject::Checkpoint(id), true) => self.stale_checkpoint(id),
             (&Subject::LostChanges(id, range), is_wanted) => {
                 if range.at_most.is_some() == is_wanted { self.lost_change(id) } else { None }

@@ -51,8 +51,15 @@ impl Case<'_, '_> {
         // whose service has halted says more than one that is still starting.
         let mut running = missing.iter().copied().filter(|&node| self.is_on(node));
         let halted = running.clone().find(|&node| self.has_halted(node));
+        // The others may be waiting for the vote of a node that has lost its database.
+        let without_database = running.clone().find(|&node| {
+            let start = self.last_start_or_stop(node, self.now);
+            start.is_some_and(|event| self.starts_without_database(event))
+        });
         if let Some(node) = halted.or(running.next()) {
-            return self.unavailable(node);
+            let reported = self.unavailable(node);
+            let other = without_database.filter(|&other| other != node);
+            return other.and_then(|other| self.unavailable(other)).or(reported);
         }
 
         // None of the missing nodes runs, so each gets a cause of its own.
@@ -67,7 +74,7 @@ impl Case<'_, '_> {
     fn has_halted(&self, node: NodeId) -> bool {
         let events = self.history.on(node).rev();
         let mut since_boot = events.take_while(|event| event.kind != NodeEventKind::Booted);
-        since_boot.any(|event| matches!(event.kind, NodeEventKind::Service(Down(Some(_)))))
+        since_boot.any(NodeEvent::is_halt)
     }
 
     /// Explains why a node is not working for the cluster now.
@@ -164,9 +171,8 @@ impl Case<'_, '_> {
 
     /// Reports that Windows leaves a service stopped after the halt `end`, if that is so.
     fn not_restarted(&mut self, end: NodeEvent) -> Option<Reported> {
-        let is_halt = matches!(end.kind, NodeEventKind::Service(Down(Some(_))));
         let runs = current::service(self.plan.host(end.node), self.world).is_some();
-        if !is_halt || runs || self.site.spec().restarts_after.is_some() {
+        if !end.is_halt() || runs || self.site.spec().restarts_after.is_some() {
             return None;
         }
         let summary = format!(

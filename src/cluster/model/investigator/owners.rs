@@ -184,6 +184,16 @@ impl<'a> Case<'a, '_> {
         self.event(node, "cluster.node-paused", summary)
     }
 
+    /// Reports a member that could run `group` if it were not paused.
+    fn paused_owner(&mut self, group: GroupId) -> Option<Reported> {
+        let is_excluded = |node| {
+            self.resources().any(|(_, config)| config.group == group && excludes(config, node))
+        };
+        let mut nodes = self.plan.config.node_ids();
+        let node = nodes.find(|&node| self.is_member(node) && !is_excluded(node))?;
+        self.cannot_take(group, node)
+    }
+
     /// Reports that `node` is not a possible owner of the resource `id`.
     fn not_possible_owner(&mut self, id: ResourceId, node: NodeId) -> Option<Reported> {
         if self.ineligible_replica(id, node).is_some() {
@@ -227,7 +237,10 @@ impl<'a> Case<'a, '_> {
         let failback =
             |value: &str| [self.group_key(group, GroupKeys::FAILBACK, value, "immediate")];
         match (why, self.group(group).failback) {
-            (Inaction::NotPossibleOwner(id), _) => self.not_possible_owner(id, node),
+            (Inaction::NotPossibleOwner(id), _) => {
+                let reported = self.not_possible_owner(id, node);
+                self.paused_owner(group).or(reported)
+            }
             (Inaction::SetOffline(_), _) if !self.was_wanted(group) => {
                 let summary = format!(
                     "{name} does not bring {group_name} online: `online_at_start` is false."

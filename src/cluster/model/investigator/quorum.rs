@@ -4,10 +4,10 @@
 use super::WHOLE_CLUSTER;
 use super::case::{Case, Reported};
 use crate::ClusterObservation::{
-    ArbitrationBegan, ArbitrationEnded, FormingFailed, QuorumAchieved, RegroupBegan, VotesAssigned,
-    VotesCounted,
+    ArbitrationBegan, ArbitrationEnded, FormingFailed, QuorumAchieved, QuorumForced, RegroupBegan,
+    VotesAssigned, VotesCounted,
 };
-use crate::model::ClusterProtocolEvent::Down;
+use crate::model::ClusterProtocolEvent::{Down, Up};
 use crate::model::current::member_service;
 use crate::model::explain::{describe_vote_rule, describe_votes};
 use crate::model::grammar::VotingKeys;
@@ -67,6 +67,14 @@ impl Case<'_, '_> {
     /// Explains why a starting node did not form the cluster, if `event` reports that.
     pub(super) fn not_formed(&mut self, event: NodeEvent) -> Option<Reported> {
         let node = event.node;
+        if self.starts_without_database(event) {
+            let summary = format!(
+                "{} has lost its copy of the cluster database (event 1057). It can join a running \
+                 cluster, but has no vote until then.",
+                self.name(node)
+            );
+            return self.event(node, "cluster.no-database", summary);
+        }
         let failure = match event.kind.observed() {
             Some(FormingFailed(
                 why @ (HaltReason::WitnessOutdated | HaltReason::WitnessUnavailable),
@@ -104,6 +112,25 @@ impl Case<'_, '_> {
         };
         self.lost_routes(node, count.absent(), count.event.at);
         Some(Reported)
+    }
+
+    /// Returns `true` if `event` is the start of a failover cluster's service that has found no database.
+    pub(super) fn starts_without_database(&self, event: NodeEvent) -> bool {
+        self.plan.config.is_failover_cluster()
+            && event.kind == NodeEventKind::Service(Up)
+            && self.history.logged_with(event, &[ClusterEvent::DatabaseNotOpened.id()])
+    }
+
+    /// Blames the latest forcing of quorum, if there has been one.
+    pub(super) fn quorum_forced(&mut self) -> Option<Reported> {
+        let event = self.history.events().rfind(|event| event.is(QuorumForced))?;
+        let summary = format!(
+            "Quorum was forced on {} at {}. Nodes that it cannot reach may run a second cluster, unless \
+             they are started with `preventquorum`, and their changes are lost (KB 947713).",
+            self.name(event.node),
+            event.at
+        );
+        self.event(event.node, "cluster.quorum-bypassed", summary)
     }
 
     /// Explains why the votes are as they are now.
@@ -231,7 +258,7 @@ impl Case<'_, '_> {
             }
             _ => {
                 if count.absent().len() > 1 {
-                    summary += " The cluster could not adjust its votes between these losses.";
+                    summary += " They were lost before dynamic quorum could adjust the votes.";
                 }
                 self.report(node, Event, "cluster.too-few-votes", summary, [])
             }
@@ -271,13 +298,18 @@ impl Case<'_, '_> {
 
     /// Returns the count by which the view of a node was judged at the time of `event`.
     fn count_before(&self, event: NodeEvent) -> Option<Count> {
+        let mut has_regrouped = false;
+        let mut had_quorum = NodeSet::EMPTY;
         for earlier in self.history.events().rev().skip_while(|other| other.index > event.index) {
             if let Some(count) = Count::of(earlier).filter(|count| count.nodes.contains(event.node))
             {
-                return Some(count);
+                // The members of a view that never gets quorum halt one by one, and the last ones regroup.
+                let is_pending = count.nodes.intersection(had_quorum).is_empty();
+                return (!has_regrouped || is_pending).then_some(count);
             }
-            if earlier.node == event.node && earlier.is(RegroupBegan) {
-                break;
+            has_regrouped |= earlier.node == event.node && earlier.is(RegroupBegan);
+            if let Some(QuorumAchieved { .. }) = earlier.kind.observed() {
+                had_quorum.insert(earlier.node);
             }
         }
         None
@@ -348,9 +380,11 @@ impl Case<'_, '_> {
                     format!("{name} {} at {}", how.description(), event.at)
                 }
                 NodeEventKind::Paused => format!("{name} is paused at {}", event.at),
+                _ if event.is_halt() => format!("{name} halts at {}", event.at),
                 _ if event.ends_service() => {
                     format!("{name} stops its cluster service at {}", event.at)
                 }
+                _ if self.starts_without_database(event) => format!("{name} has lost its database"),
                 _ => format!("{name} is running but not in contact"),
             }
         };

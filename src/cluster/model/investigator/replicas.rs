@@ -9,6 +9,8 @@ use winstorm_base::keyword_of;
 use winstorm_scenario::metrics::CauseKind::Setting;
 
 const BY_HAND: &str = "An administrator can force it (`move_group` with `allow_data_loss`).";
+const WITHOUT_LOSS: &str =
+    "An administrator can move it there without losing data (`move_group` with `to`).";
 
 impl Case<'_, '_> {
     /// Explains the latest outage of `group`, if the end of a lease began it.
@@ -24,6 +26,14 @@ impl Case<'_, '_> {
         let group =
             config.availability_group().filter(|_| config.listed_owners().contains(node))?;
         let refusal = format!("{} does not fail over to {}", config.name, self.name(node));
+        if group.record.synchronized.is_empty() {
+            let summary = format!(
+                "{} does not come online: after forced quorum, no replica is known to be up to date. {BY_HAND}",
+                config.name
+            );
+            return self.event(node, "cluster.replica-not-synchronized", summary);
+        }
+        let remedy = if group.record.synchronized.contains(node) { WITHOUT_LOSS } else { BY_HAND };
         for replica in [node, group.record.primary.unwrap_or(node)] {
             if !group.automatic.contains(replica) {
                 let mode = if group.synchronous.contains(replica) {
@@ -32,7 +42,7 @@ impl Case<'_, '_> {
                     "asynchronous commit"
                 };
                 let summary = format!(
-                    "{refusal}: the replica on {} has {mode}. {BY_HAND}",
+                    "{refusal}: the replica on {} has {mode}. {remedy}",
                     self.name(replica)
                 );
                 return self.report(node, Setting, "cluster.manual-failover", summary, []);

@@ -343,7 +343,7 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
                 return builder.out.warn(warning);
             }
             let hint = if config.is_failover_cluster() {
-                "add an address in its subnet and depend on \"A or B\", or set `possible_owners`"
+                "have an address in each subnet, with depends_on = [\"A or B\"], or set `possible_owners`"
             } else {
                 "remove the node from `possible_owners`, or add an adapter with `also_on`"
             };
@@ -361,8 +361,8 @@ fn is_replaceable(draft: &Draft<'_>, id: ResourceId, test: impl Fn(ResourceId) -
         return true;
     }
     let resources = draft.config().resources.iter();
-    let mut dependents = resources.filter(|resource| resource.depends_on.contains(&id)).peekable();
-    dependents.peek().is_some() && dependents.all(|dependent| dependent.has_alternative(id, &test))
+    let dependents = resources.filter(|resource| resource.depends_on.contains(&id));
+    ResourceConfig::is_replaceable(id, dependents, test)
 }
 
 /// Checks that a generic service is installed on every node that can run it.

@@ -21,12 +21,14 @@ const INTRODUCED: &[(ClusterVersion, &[&str])] = &[
             P::CROSS_SUBNET_THRESHOLD,
             P::PLUMB_ALL_CROSS_SUBNET_ROUTES,
             P::PRUNING_KEEPS,
+            P::PRUNING_PREFERS,
             P::JOIN_DELAY,
             P::DELETED_KEY_ENDS_SAVING,
             P::DEADLOCK_TIMEOUT,
             P::LEASE_LASTS_HALF,
             P::SERVICE_RESTART_DELAY,
             P::CLUS_SVC_HANG_TIMEOUT,
+            P::REQUEST_REPLY_TIMEOUT,
             P::VOTE_HANDOVER_DELAY,
             P::QUORUM_ARBITRATION_TIME_MAX,
             P::ARBITRATION_DELAY,
@@ -78,7 +80,6 @@ const REMOVED: &[(&str, &[&str])] = &[
             P::RESET_FOR_EACH_DISK,
             P::LOSER_BREAKS_RESERVATION,
             P::TRUSTS_ANNOUNCED_SHUTDOWN,
-            P::ISOLATED_OWNER_YIELDS,
         ],
     ),
     (
@@ -130,7 +131,9 @@ pub(crate) fn require_version(
 ) {
     if version < first {
         let message = format!("a cluster of {} has no `{word}`", version_name(version));
-        builder.out.refuse(span, message, format!("this needs {} or later", version_name(first)));
+        let hint =
+            format!("this needs nodes with the `profile` of {} or later", version_name(first));
+        builder.out.refuse(span, message, hint);
     }
 }
 

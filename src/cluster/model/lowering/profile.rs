@@ -9,31 +9,40 @@ use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::values;
 use winstorm_scenario::{HostProfile, PlanBuilder};
 
+/// The first version that can have nodes of its successor.
+const FIRST_ROLLING_UPGRADE: ClusterVersion = ClusterVersion::W2012R2;
+
 pub(super) fn cluster_profile(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let text = draft.keys.profile.value.and_then(named);
     let profile = text.or_else(|| profile_of_nodes(builder, draft));
     draft.is_version_known = profile.is_some();
     draft.plan.config.profile = profile.unwrap_or_else(|| ClusterProfile::nt40(6));
-    warn_of_later_nodes(builder, draft);
+    warn_of_other_versions(builder, draft);
     cluster_parameters(builder, draft);
     check_limits(builder, draft);
 }
 
-/// Warns if the cluster's `profile` applies the rules of an old version to nodes of a newer one.
-fn warn_of_later_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+/// Warns if the cluster's `profile` applies its rules to a node that could not be in such a cluster.
+fn warn_of_other_versions(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let Some(chosen) = draft.keys.profile.item() else { return };
-    if draft.config().is_failover_cluster() {
-        return;
-    }
-    let mut hosts = draft.plan.hosts.iter().copied();
-    let is_later = |host: &_| matches!(builder.plan.group_of(*host).profile, HostProfile::Later(_));
-    let Some(host) = hosts.find(is_later) else { return };
+    let config = draft.config();
+    let is_other = |host: &_| {
+        let profile = builder.plan.group_of(*host).profile;
+        if config.is_failover_cluster() {
+            !of_host(profile).is_ok_and(|own| can_join(own.version, config.profile.version))
+        } else {
+            matches!(profile, HostProfile::Later(_))
+        }
+    };
+    let Some(host) = draft.plan.hosts.iter().copied().find(is_other) else { return };
+    let own = of_host(builder.plan.group_of(host).profile);
+    let own = own.map_or("another system", |profile| version_name(profile.version));
     let message = format!(
-        "`{}` runs Server 2008 or later, but its cluster follows the rules of {}",
+        "`{}` runs {own}, but its cluster follows the rules of {}",
         builder.plan.name_of(host),
         version_name(draft.plan.config.profile.version)
     );
-    let note = "the quorum, timers and checkpoints of later clusters differ";
+    let note = "quorum, timers and checkpoints differ between versions";
     builder.out.warn(Diagnostic::new(chosen.span, message).note(note));
 }
 
@@ -50,12 +59,10 @@ fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<
     }
 
     let (oldest_name, oldest) = nodes.iter().min_by_key(|(_, profile)| profile.version)?;
-    // During a rolling upgrade, the cluster keeps the functional level of the older version.
-    let can_upgrade = oldest.version >= ClusterVersion::W2012R2;
     for (name, profile) in &nodes {
-        if profile.version as u8 > oldest.version as u8 + u8::from(can_upgrade) {
+        if !can_join(profile.version, oldest.version) {
             let [newer, older] = [profile.version, oldest.version].map(version_name);
-            let hint = if can_upgrade {
+            let hint = if oldest.version >= FIRST_ROLLING_UPGRADE {
                 "nodes can be at most one version apart, during a rolling upgrade"
             } else {
                 "set the cluster's `profile` to choose a version"
@@ -68,6 +75,12 @@ fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<
         }
     }
     Some(oldest.clone())
+}
+
+/// Returns `true` if a `node` of that version can be in a `cluster` of the other. During a rolling upgrade,
+/// the cluster keeps the functional level of the older version.
+fn can_join(node: ClusterVersion, cluster: ClusterVersion) -> bool {
+    node == cluster || cluster >= FIRST_ROLLING_UPGRADE && node as u8 == cluster as u8 + 1
 }
 
 /// Checks the limits that Windows puts on the properties of a failover cluster.

@@ -3,6 +3,7 @@
 use super::draft::Draft;
 use super::groups::WITNESS;
 use super::node_list;
+use crate::membership::{HeartbeatTiming, RouteScope};
 use crate::{ClusterProfile, GroupId, NodeSet, QuorumKind, Voting, WitnessKind};
 use winstorm_base::SimDuration;
 use winstorm_language::Value;
@@ -114,6 +115,26 @@ pub(super) fn read_voting(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) 
         preferred: preferred_nodes(builder, draft),
         witness: draft.witness.and(draft.resource_in(GroupId(0), WITNESS)),
     });
+    warn_of_timing_between_sites(builder, draft);
+}
+
+/// Warns if a key for the routes between subnets is set, but routes between sites keep their default.
+fn warn_of_timing_between_sites(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    let parameters = &draft.keys.parameters;
+    for (subnet_key, site_key) in [
+        (ClusterProfile::CROSS_SUBNET_DELAY, ClusterProfile::CROSS_SITE_DELAY),
+        (ClusterProfile::CROSS_SUBNET_THRESHOLD, ClusterProfile::CROSS_SITE_THRESHOLD),
+    ] {
+        if let Some(entry) = parameters.entry(subnet_key)
+            && parameters.entry(site_key).is_none()
+            && HeartbeatTiming::of_all_routes(draft.config())
+                .any(|timing| timing.scope == RouteScope::CrossSite)
+        {
+            let message = format!("`{subnet_key}` does not apply to the routes between sites");
+            let hint = format!("set `{site_key}` too");
+            builder.out.warn(Diagnostic::new(entry.key_span, message).hint(hint));
+        }
+    }
 }
 
 fn weighted_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> NodeSet {

@@ -230,6 +230,13 @@ impl Service {
         if !leading.needs_witness {
             return self.prepare(taken + 1, cx);
         }
+        // The node can reach a disk witness, but with it would keep the cluster from those that have a network.
+        if cx.config.witness_disk().is_some()
+            && cx.config.profile.isolated_owner_yields
+            && self.membership.has_no_network(cx)
+        {
+            return self.halt(HaltReason::NoNetwork, cx);
+        }
         leading.phase = LeaderPhase::Claiming;
         let mut tag = PaxosTag { next_epoch: taken, ..self.database.quorum.tag };
         if cx.config.profile.injected_bugs.ignores_witness_tag {

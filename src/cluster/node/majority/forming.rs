@@ -24,6 +24,18 @@ pub(super) struct Gathering {
 }
 
 impl Service {
+    /// Prepares a service that has just started for the search for a cluster.
+    pub(in crate::node) fn prepare_to_seek(&mut self, has_database: bool, cx: &mut Context<'_>) {
+        // Quorum is forced on each node separately.
+        let forced = self.switches.force_quorum.filter(|nodes| nodes.contains(cx.me));
+        self.switches.force_quorum = forced.map(|_| NodeSet::only(cx.me));
+        if !has_database {
+            self.majority.lacks_database = true;
+            cx.log(ClusterEvent::DatabaseNotOpened);
+        }
+        self.publish_quorum_state();
+    }
+
     /// Opens a view for the nodes `expected`.
     pub(super) fn gather(&mut self, expected: NodeSet, cx: &mut Context<'_>) {
         self.phase = Phase::Forming;
@@ -33,6 +45,8 @@ impl Service {
             let tag = &mut self.database.quorum.tag;
             tag.next_epoch = cx.now.wall.secs().max(tag.next_epoch + 1);
             tag.last_update_epoch = tag.next_epoch;
+            self.database.distrust_replica_records(cx.me, cx.config);
+            cx.observe(ClusterObservation::QuorumForced);
         }
         self.membership.formed(0, cx);
         self.updates.formed(self.database.sequence, cx);
@@ -132,6 +146,7 @@ impl Service {
     }
 
     fn enter_view(&mut self, cx: &mut Context<'_>) {
+        self.majority.lacks_database = false;
         // Without a quorum log, each member sends its own changes.
         self.updates.set_quorum_owner(Some(cx.me), cx);
         self.publish_quorum_state();

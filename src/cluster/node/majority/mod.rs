@@ -15,8 +15,10 @@
 //!   share a node or the witness, which has the newer tag and has promised the higher epoch.
 //! - While the votes change, a view needs majorities of both the old and the new ones.
 //! - A node takes the cluster's database only when it has become a member, and never an older one.
+//! - A node or a witness that has lost its file does not vote until a cluster with quorum has replaced it.
 //!
-//! Forced quorum and lost disks void the second reason.
+//! Forced quorum voids the second reason. So does a disk that is restored from an image, because its node
+//! cannot tell that it has forgotten anything.
 
 mod epoch;
 mod forming;
@@ -24,11 +26,13 @@ mod storing;
 mod voting;
 
 use super::{Phase, Service};
-use crate::context::{Context, Notice};
+use crate::context::{Context, Notice, Proposer};
 use crate::membership::{QuorumState, Standing};
 use crate::votes::Verdict;
 use crate::wire::{WitnessResponse, errors};
-use crate::{ClusterEvent, ClusterVersion, GroupId, HaltReason, NodeId, NodeSet, ResourceEvent};
+use crate::{
+    ClusterEvent, ClusterVersion, GroupId, HaltReason, NodeId, NodeSet, ResourceEvent, Update,
+};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The interval at which a cluster announces itself to absent nodes. The real value is not published.
@@ -48,6 +52,8 @@ pub(super) struct Majority {
     gathering: Option<forming::Gathering>,
     /// See [`QuorumState::witness_retry`].
     witness_retry: SimTime,
+    /// Whether the service has started without a stored database, and has not been in a view since.
+    lacks_database: bool,
     next_announcement: Option<SimTime>,
     storing: storing::Storing,
     voting: voting::VoteKeeper,
@@ -68,6 +74,7 @@ impl Majority {
             self.leading.as_ref().and_then(epoch::Leading::next_deadline),
             self.gathering.map(|gathering| gathering.until),
             self.next_announcement,
+            self.storing.write_deadline,
             self.voting.next_deadline(),
         ])
     }
@@ -137,6 +144,9 @@ impl Service {
                 if has_too_few { HaltReason::LostMajority } else { HaltReason::WitnessUnavailable };
             return self.halt(reason, cx);
         }
+        if self.majority.storing.write_deadline.is_some_and(|deadline| deadline <= now) {
+            return self.halt(HaltReason::DatabaseStalled, cx);
+        }
         if self.majority.gathering.take_if(|gathering| gathering.until <= now).is_some() {
             self.membership.regroup_now(cx);
         }
@@ -160,7 +170,7 @@ impl Service {
 
     /// Passes the current tag, votes and standing to the membership.
     pub(super) fn publish_quorum_state(&mut self) {
-        let Majority { standing, witness_retry, .. } = self.majority;
+        let Majority { standing, witness_retry, lacks_database, .. } = self.majority;
         let record = self.database.quorum;
         self.membership.set_votes(record.votes.current.into());
         self.membership.set_quorum_state(QuorumState {
@@ -168,6 +178,7 @@ impl Service {
             standing,
             switches: self.switches,
             witness_retry,
+            lacks_database,
         });
     }
 
@@ -238,6 +249,10 @@ impl Service {
         let relies_on_it = self.majority.storing.awaits_witness || self.arbiter() == Some(cx.me);
         match response {
             WitnessResponse::Stored => self.stored_on_witness(cx),
+            // This node may have been removed without knowing it, and must not write an outdated tag.
+            WitnessResponse::Empty if self.majority.has_quorum() => {
+                self.updates.propose(Proposer::WitnessRepair, Update::Barrier, cx)
+            }
             // The members compete for the witness again, and stop if none of them gets it.
             WitnessResponse::Failed | WitnessResponse::Superseded if relies_on_it => {
                 self.membership.regroup_now(cx)
@@ -259,6 +274,10 @@ pub(super) fn halt_event(reason: HaltReason) -> ClusterEvent {
         HaltReason::DatabaseNotWritten => {
             ClusterEvent::HaltedToStayConsistent { error: errors::DISK_FULL }
         }
+        HaltReason::DatabaseStalled => {
+            ClusterEvent::HaltedToStayConsistent { error: errors::CALL_FAILED }
+        }
+        HaltReason::NoNetwork => ClusterEvent::NoNetwork,
         _ => ClusterEvent::HadToStop,
     }
 }

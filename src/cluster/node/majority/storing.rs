@@ -11,12 +11,15 @@ use crate::wire::{
     errors,
 };
 use crate::{ClusterError, ClusterObservation, FileResult, HaltReason, NodeId, Ticket, Update};
-use winstorm_base::SortedMap;
+use winstorm_base::{SimTime, SortedMap};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Storing {
     /// The number of writes to this node's copy that have not completed.
     writes: u32,
+    /// The time at which this node halts unless one of them has completed. Every update waits for every
+    /// member, so a stalled disk would otherwise keep the whole cluster from failing over.
+    pub write_deadline: Option<SimTime>,
     /// Whether a change is on its way to the disk witness.
     pub awaits_witness: bool,
     deferred: Vec<Deferred>,
@@ -80,15 +83,20 @@ impl Service {
     }
 
     /// Records that a write of this node's copy has begun.
-    pub(in crate::node) fn database_write_began(&mut self) {
-        self.majority.storing.writes += 1;
+    pub(in crate::node) fn database_write_began(&mut self, cx: &Context<'_>) {
+        let storing = &mut self.majority.storing;
+        storing.writes += 1;
+        storing.write_deadline.get_or_insert(cx.now.time + cx.config.profile.request_reply_timeout);
     }
 
     pub(in crate::node) fn database_written(&mut self, result: &FileResult, cx: &mut Context<'_>) {
         if *result != FileResult::Done {
             return self.halt(HaltReason::DatabaseNotWritten, cx);
         }
-        self.majority.storing.writes -= 1;
+        let storing = &mut self.majority.storing;
+        storing.writes -= 1;
+        storing.write_deadline =
+            (storing.writes > 0).then(|| cx.now.time + cx.config.profile.request_reply_timeout);
         self.send_deferred(cx);
     }
 
@@ -98,6 +106,18 @@ impl Service {
             if cx.config.witness_disk().is_some() { self.database.save() } else { Vec::new() };
         let record = WitnessRecord { tag: self.database.quorum.tag, hive };
         self.witness.request(WitnessRequest::Store(record), &mut self.disks, cx);
+    }
+
+    /// Gives an empty witness a new record, if `barrier` shows that this node's tag is still the cluster's.
+    pub(in crate::node) fn repair_witness(
+        &mut self,
+        barrier: Result<(), ClusterError>,
+        cx: &mut Context<'_>,
+    ) {
+        // Otherwise the next check of the witness starts another attempt.
+        if barrier.is_ok() && self.majority.has_quorum() && self.witness.is_in_use() {
+            self.write_witness(cx);
+        }
     }
 
     pub(super) fn stored_on_witness(&mut self, cx: &mut Context<'_>) {

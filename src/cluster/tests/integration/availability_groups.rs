@@ -205,3 +205,29 @@ fn a_long_hang_is_explained_by_its_timeout() {
     assert!(case.result.alternatives.iter().any(|other| other.key == "clus_svc_hang_timeout"));
     assert!(lab::figure(&case.result, "cluster.detection_time") >= 135.0);
 }
+
+#[test]
+fn after_forced_quorum_no_replica_takes_over_by_itself() {
+    // The database of n3 still says that all replicas are synchronized.
+    let faults = "fault=[{ at = '2min', power_cut = 'n3', lasts = '90s' },
+        { at = '3min', power_cut = 'n{1..2}' }]";
+    let force = "{ at = '5min', start_cluster_service = { on = 'n3', switches = ['fixquorum'] } }";
+    let expect = "expect=[{ always = 'up', from = '6min', group_online = 'g' },
+        { reach = 'changes are lost', violation_seen = 'Q947713' }]";
+    let waiting = run(&[faults, &format!("step=[{force}]"), expect]);
+    assert_eq!(primaries(&waiting), ["n1"]);
+    assert_eq!(waiting.cause().code, "cluster.replica-not-synchronized");
+
+    let failover =
+        "{ at = '330s', move_group = { group = 'g', to = 'n3', allow_data_loss = true } }";
+    assert_eq!(primaries(&run(&[faults, &format!("step=[{force}, {failover}]")])), ["n1", "n3"]);
+}
+
+#[test]
+fn a_drain_says_what_it_leaves_behind_and_why_names_the_pause() {
+    let drain = "step=[{ at = '2min', pause_node = { node = 'n1', drain = true } }]";
+    let reboot = "fault=[{ at = '3min', power_cut = 'n1', lasts = '1min' }]";
+    let case = run(&[MANUAL, drain, reboot, RECOVERS]);
+    assert_eq!(seconds_of(&case, "keeps g although it is drained"), [120]);
+    assert_eq!(case.cause().code, "cluster.node-paused");
+}

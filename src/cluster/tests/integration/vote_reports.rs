@@ -8,11 +8,15 @@ use winstorm_cluster::model::CLUSTER;
 use winstorm_explore::{
     Diagnosis, RunOptions, TrialRunner, run_keeping_world, state, weigh_parameters,
 };
-use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::{LaneTone, Verdict};
 use winstorm_scenario::{ExplainSections, Plan};
 
 const SHARE: &str = "file_share_witness = 'fs'";
 const DISK: &str = "disk_witness = 'q'\ndisk.q.letter = 'Q'";
+const CLUSTERED_WINS: &str = r"disk.w.letter = 'W'
+    group.names.resource.w.type = 'physical-disk'
+    group.names.resource.ip = { type = 'ip-address', address = '10.1.0.50' }
+    group.names.resource.wins = { type = 'wins', database_path = 'W:\wins\', depends_on = ['w', 'ip'] }";
 const ONLINE: &str = "group_online = 'g'";
 const N2_UP: &str = "nodes_up = { nodes = 'n2' }";
 const QUICK: &str = "metric = { name = 'cluster.g.downtime', at_most = '2s' }";
@@ -21,7 +25,12 @@ const N1_DIES: &str = "fault = [{ at = '3min', power_cut = 'n1' }]";
 const N2_DIES: &str = "fault = [{ at = '3min', power_cut = 'n2' }]";
 const SPLIT: &str = "fault = [{ at = '3min', partition = ['n1', 'n2'] }]";
 const UNEVEN: &str = "fault = [{ at = '3min', partition = ['n2', ['n4', 'n5']] }]";
+const N1_IS_UNPLUGGED: &str =
+    "fault = [{ at = '3min', cut_network = { network = 'lan', nodes = 'n1' } }]";
 const N2_FLAPS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '1min' }]";
+const N2_IS_WIPED: &str = "fault = [{ at = '3min', wipe = 'n2', lasts = '1min' }]";
+const FORCED_MINORITY: &str = "fault = [{ at = '3min', partition = ['n{1..2}', 'n3'] }]
+    step = [{ at = '4min', start_cluster_service = { on = 'n3', switches = ['fixquorum'] } }]";
 const WRONG_NODE_RETURNS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '2min' },
     { at = '4min', power_cut = 'n1' }]";
 const WITNESS_WAS_DOWN: &str = "fault = [{ at = '2min', power_cut = 'fs', lasts = '4min' },
@@ -80,6 +89,7 @@ fn why_gives_the_count_and_its_reason() {
     let with = |witness: &str, key: &str| format!("{witness}\n{key}");
     let disk_fails =
         "fault = [{ at = '3min', disk_failed = 'q' }, { at = '4min', power_cut = 'n2' }]";
+    let wins_client = "host.pc = { on = 'lan', boot = '5min', nbt.servers = ['10.1.0.50'] }";
     let cases = [
         ("odd-vote", cluster(2, "", N2_DIES, ONLINE)),
         ("too-few-votes", cluster(3, SHARE, &in_turn("n2", "n3", 5), ONLINE)),
@@ -97,10 +107,13 @@ fn why_gives_the_count_and_its_reason() {
             "waiting-for-voters",
             cluster(2, "odd_vote_loser = 'highest-id'", WRONG_NODE_RETURNS, ONLINE),
         ),
+        ("no-database", cluster(2, "", N2_IS_WIPED, ONLINE)),
         ("behind-witness", cluster(2, SHARE, WRONG_NODE_RETURNS, ONLINE)),
         ("quorum-prevented", cluster(2, "switches = ['preventquorum']", "", ONLINE)),
         ("quarantined", cluster(3, "quarantine_threshold = 1", N2_FLAPS, N2_UP)),
         ("pruned", cluster(5, "", UNEVEN, N2_UP)),
+        ("witness-unreachable", cluster(4, SHARE, &in_turn("fs", "n{1..2}", 10), ONLINE)),
+        ("quorum-bypassed", cluster(3, "", FORCED_MINORITY, "no_violation = true")),
         ("votes-assigned", cluster(3, "", N1_DIES, "votes.nodes = ['n2', 'n3']")),
         ("slow-detection", cluster(2, SHARE, N1_DIES, QUICK)),
         ("slow-arbitration", cluster(2, &with(SHARE, "same_subnet_threshold = 3"), N1_DIES, QUICK)),
@@ -112,6 +125,7 @@ fn why_gives_the_count_and_its_reason() {
             ),
         ),
         ("interface-failed", stretched("link_down = 'wan'", "from = '5min', group_online = 'g'")),
+        ("netbios-disabled", cluster(2, CLUSTERED_WINS, wins_client, "registered.hosts = 'pc'")),
     ];
     let mut text = String::new();
     for (code, plan) in cases {
@@ -162,6 +176,11 @@ fn a_result_names_the_guess_that_would_change_it() {
         ("just too close", cluster(3, SHARE, &in_turn("n2", "n3", 23), ONLINE)),
         ("just far enough apart", cluster(3, SHARE, &in_turn("n2", "n3", 27), ONLINE)),
         ("pruning", cluster(5, "node_weight = { n4 = 0, n5 = 0 }", UNEVEN, N2_UP)),
+        (
+            "the higher ID is pruned",
+            cluster(3, "", "fault = [{ at = '3min', partition = ['n1', 'n2'] }]", N2_UP),
+        ),
+        ("the owner of the disk is isolated", cluster(2, DISK, N1_IS_UNPLUGGED, ONLINE)),
         ("a failed witness is needed", cluster(2, SHARE, WITNESS_WAS_DOWN, QUICK)),
         ("a clean stop without the witness", cluster(2, SHARE, clean_stop, ONLINE)),
         ("the witness returns", Arc::new(witness_returns.with_overrides(&later).unwrap())),
@@ -207,6 +226,8 @@ fn tables_lanes_and_the_map_show_the_votes() {
         cluster(2, DISK, N1_DIES, ONLINE),
         cluster(2, "", N2_DIES, ONLINE),
         cluster(4, SHARE, WITNESS_WAS_DOWN, ONLINE),
+        cluster(3, "", "step = [{ at = '3min', pause_node = 'n2' }]", ONLINE),
+        cluster(3, "", FORCED_MINORITY, ONLINE),
     ] {
         let options = RunOptions { lanes: true, ..RunOptions::default() };
         let (result, world) = run_keeping_world("votes", &plan, options).unwrap();
@@ -233,6 +254,15 @@ fn tables_lanes_and_the_map_show_the_votes() {
 }
 
 #[test]
+fn a_group_without_resources_is_not_drawn_as_troubled() {
+    let options = RunOptions { lanes: true, ..RunOptions::default() };
+    let (result, _) = run_keeping_world("votes", &cluster(2, "", "", ONLINE), options).unwrap();
+    let lane = result.lanes.iter().find(|lane| lane.name.contains("cluster-group")).unwrap();
+    let (_, tone, label) = lane.spans.last().unwrap();
+    assert_eq!((*tone, label.as_str()), (LaneTone::On, "empty, on n1"));
+}
+
+#[test]
 fn the_description_lists_sites_and_weights() {
     let keys =
         "node_weight.n3 = 0\nsites = { east = 'n1', west = ['n2', 'n3'] }\npreferred_site = 'east'";
@@ -243,20 +273,34 @@ fn the_description_lists_sites_and_weights() {
 }
 
 #[test]
-fn the_lease_the_site_and_a_deleted_key_are_varied() {
+fn a_guess_that_had_a_say_is_varied() {
     let freeze = "fault = [{ at = '3min', pause = 'n1', lasts = '15s' }]";
+    let fails_twice = |second: &str| {
+        format!(
+            "step = [{{ at = '1min', fail_resource = 'app' }}, {{ at = '{second}', fail_resource = 'app' }}]"
+        )
+    };
     let recreated = crate::topology::shipped("../failover-cluster/recreated-key-is-not-saved");
-    for (plan, key) in [
+    let killed = cluster(3, "", "step = [{ at = '3min', kill_cluster_service = 'n3' }]", ONLINE);
+    for (plan, keys) in [
         (
             cluster(3, "group.g.resource.ag.type = 'availability-group'", freeze, ONLINE),
-            "lease_lasts_half",
+            &["lease_lasts_half"][..],
         ),
-        (cluster(3, "sites.east = ['n1', 'n3']", N1_DIES, ONLINE), "prefers_same_site"),
-        (lab::plan(&recreated.replace("w2025", "w2019")), "deleted_key_ends_saving"),
+        (cluster(3, "sites.east = ['n1', 'n3']", N1_DIES, ONLINE), &["prefers_same_site"]),
+        (
+            lab::plan(&recreated.replace("w2025", "w2019")),
+            &["deleted_key_ends_saving", "checkpoint_save_delay"],
+        ),
+        (
+            cluster(3, "group.g.failover_threshold = 0", &fails_twice("2min"), ONLINE),
+            &["retry_period"],
+        ),
+        (cluster(3, "", &fails_twice("11min 30s"), ONLINE), &["restart_period"]),
+        (lab::plan(&killed.text.replace("w2019", "w2022")), &["service_restart_delay"]),
     ] {
-        let keys =
-            Vec::from_iter(lab::run_default(&plan).alternatives.iter().map(|other| other.key));
-        assert_eq!(keys, [key]);
+        let alternatives = lab::run_default(&plan).alternatives;
+        assert_eq!(Vec::from_iter(alternatives.iter().map(|other| other.key)), keys);
     }
 }
 
@@ -290,6 +334,18 @@ fn an_owner_that_is_cut_off_from_everything_serves_nobody() {
 }
 
 #[test]
+fn a_member_with_a_stalled_disk_holds_up_a_failover_for_one_timeout() {
+    let stall = "fault = [{ at = '3min', slow_disk = { on = 'n3', factor = 100000 } },
+        { at = '4min', power_cut = 'n1' }]";
+    let plan = cluster(4, SHARE, stall, ONLINE);
+    let result = lab::run_default(&plan);
+    // 20 missed heartbeats, then 60 s for the first write of the new epoch, two regroups, and 6 s for the witness.
+    let downtime = lab::figure(&result, "cluster.g.downtime");
+    assert!((88.0..95.0).contains(&downtime), "{downtime}");
+    assert!(result.alternatives.iter().any(|other| other.key == "request_reply_timeout"));
+}
+
+#[test]
 fn a_forced_cluster_keeps_a_stale_node_from_winning_the_witness() {
     let entries = format!(
         "{SPLIT}
@@ -318,4 +374,15 @@ fn a_quarantine_outlasts_a_rolling_restart() {
         "nodes_up = { nodes = 'n1', at_most = 1 }",
     );
     assert_eq!(lab::run_default(&plan).verdict(), Verdict::Pass);
+}
+
+#[test]
+fn a_quarantined_node_stays_out_although_the_members_fail() {
+    let faults = "fault = [{ at = '3min', power_cut = 'n2', lasts = '1min' },
+        { at = '6min', power_cut = 'n1' }]";
+    for (duration, condition) in [("2h", "nodes_up.at_most = 0"), ("5min", N2_UP)] {
+        let keys = format!("{DISK}\nquarantine_threshold = 1\nquarantine_duration = '{duration}'");
+        let plan = cluster(2, &keys, faults, condition);
+        assert_eq!(lab::run_default(&plan).verdict(), Verdict::Pass, "{duration}");
+    }
 }

@@ -245,6 +245,68 @@ fn a_cold_start_needs_the_last_voter_unless_quorum_is_forced() {
 }
 
 #[test]
+fn a_node_without_its_database_joins_a_cluster_but_helps_to_form_none() {
+    // Only n2 and n3 know that the cluster has continued without n1, and then n2 forgets it.
+    for (fault, step) in [
+        ("wipe = 'n2'", ""),
+        ("power_cut = 'n2'", "{ at = '71s', delete_file = { file = 'clusdb', on = 'n2' } }"),
+    ] {
+        let events = |apart: &str| {
+            format!(
+                "fault = [{{ at = '30s', lasts = '50s', power_cut = 'n1' }},
+                    {{ at = '70s', lasts = '10s', {fault} }},
+                    {{ at = '75s', lasts = '{apart}', partition = [['n1', 'n2'], 'n3'] }}]
+                step = [{step}]"
+            )
+        };
+        let cluster = Cluster::new(3, "");
+        let only_n3 = "nodes_up = { nodes = 'n3', at_most = 1 }";
+        assert!(cluster.holds(&events("76s"), 150, only_n3), "{fault}");
+        assert!(cluster.holds(&events("1min"), 200, "votes.nodes = 'n*'"), "{fault}");
+    }
+}
+
+#[test]
+fn a_witness_without_its_file_has_no_vote_until_the_cluster_restores_it() {
+    // n2 runs alone with the witness and is lost, and then the outdated n1 finds the witness empty.
+    let outdated_node_starts = "fault = [{ at = '30s', lasts = '70s', power_cut = 'n1' },
+        { at = '70s', power_cut = 'n2' }, { at = '75s', lasts = '5s', wipe = 'files' }]";
+    let witness_is_needed_later = "fault = [{ at = '30s', lasts = '1s', wipe = 'files' },
+        { at = '150s', power_cut = 'n2' }]";
+    for witness in [SHARE, CLOUD] {
+        let cluster = Cluster::new(2, witness);
+        assert!(cluster.holds(outdated_node_starts, 200, "nodes_up.at_most = 0"), "{witness}");
+        assert!(cluster.holds(witness_is_needed_later, 280, "nodes_up.nodes = 'n1'"), "{witness}");
+    }
+}
+
+#[test]
+fn a_disk_witness_changes_hands_without_a_bus_reset() {
+    let events = "duration = '2min'\nfault = [{ at = '60s', power_cut = 'n1' }]";
+    let keys = format!("{DISK}\ngroup.cluster-group.preferred = 'n1'");
+    let result = lab::run(&Cluster::new(2, &keys).text(events));
+    let won = delay_of(&result, "n2", "wins the quorum arbitration");
+    assert!((5.0..8.0).contains(&(won - delay_of(&result, "n2", "event 1135"))), "{won}");
+    assert_eq!(lab::figure(&result, "cluster.bus_resets"), 0.0);
+}
+
+#[test]
+fn a_pause_outlasts_a_cold_start() {
+    let cluster = Cluster::new(
+        2,
+        "group.g = { preferred = 'n1', resource.ip = { type = 'ip-address', address = '10.1.0.50' } }",
+    );
+    for (second_step, owner) in [("pause_node = 'n1'", "n2"), ("resume_node = 'n1'", "n1")] {
+        let events = format!(
+            "step = [{{ at = '30s', pause_node = 'n1' }}, {{ at = '35s', {second_step} }}]
+            fault = [{{ at = '40s', lasts = '10s', power_cut = 'n*' }}]"
+        );
+        let condition = format!("group_online = {{ group = 'g', on = '{owner}' }}");
+        assert!(cluster.holds(&events, 100, &condition), "{second_step}");
+    }
+}
+
+#[test]
 fn a_quarantine_counts_only_unannounced_exits_and_can_be_cleared() {
     let exits = |how: &str, last: &str| {
         let mut steps = String::new();
@@ -326,6 +388,7 @@ fn bad_settings_have_pointed_diagnostics() {
         ("w2022", "", &*format!("{SHARE}\n{DISK}")),
         ("w2022", "", "node_weight = { n1 = 0, n2 = 0 }"),
         ("w2022", "", "node_weight = { n1 = 2, files = 0 }"),
+        ("w2022", "", "node_weight = { 'n*' = 1, n2 = 0 }"),
         ("w2012r2", "", CLOUD),
         ("w2008r2", "", "dynamic_quorum = true"),
         ("w2k3", "", SHARE),
@@ -346,8 +409,18 @@ fn bad_settings_have_pointed_diagnostics() {
         );
         all += "\n\n";
     }
-    for keys in ["file_share_witness = 'n1'", "disk.q.letter = 'Q'\nquorum = 'q'"] {
-        all += &lab::warnings_of(&Cluster::new(2, keys).text("duration = '1min'"));
+    let two_subnets =
+        "subnet.far = '10.2.0.0/24'\nrouter.r.on = ['lan', 'far']\nhost.n2.on = 'far'";
+    for (top, keys) in [
+        ("", "file_share_witness = 'n1'"),
+        ("", "disk.q.letter = 'Q'\nquorum = 'q'"),
+        ("", &format!("{SHARE}\nquorum_arbitration_time_max = '5s'")),
+        (two_subnets, "networks.far = 'all'\naddress = '10.1.0.40'"),
+        (two_subnets, "networks.far = 'all'\nsites.east = 'n1'\ncross_subnet_threshold = 5"),
+        ("", "profile = 'w2022'"),
+    ] {
+        all += &lab::warnings_of(&Cluster::new(2, keys).text(&format!("duration = '1min'\n{top}")));
+        all += "\n";
     }
     insta::assert_snapshot!("diagnostics", all);
     // A rolling upgrade mixes two neighboring versions.

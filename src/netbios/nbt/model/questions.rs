@@ -108,6 +108,9 @@ pub struct WrongAddress {
     pub address: Ipv4Addr,
 }
 
+/// Asks why NetBIOS is not bound to this address of a cluster.
+pub struct AddressWithoutNetbios(pub Ipv4Addr);
+
 /// Asks why a client may keep the address that a clustered name had in another subnet.
 pub struct CachedVirtualAddress {
     /// The name, with any suffix.

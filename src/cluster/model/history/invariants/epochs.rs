@@ -46,15 +46,12 @@ impl Invariants {
                     self.check_commit(cx, position);
                 }
             }
-            ClusterObservation::Formed | ClusterObservation::Joined => {
-                _ = self.installed.insert(node, cx.at)
-            }
             ClusterObservation::ArbitrationEnded { won: true }
-                if cx.cluster.witness_lost_disks_at().is_some() =>
+                if cx.cluster.was_witness_restored() =>
             {
                 self.lose_store(
                     cx.at,
-                    Excuse::NothingPromised("the witness had been wiped or restored".into()),
+                    Excuse::NothingPromised("the witness had been restored from an image".into()),
                 );
             }
             ClusterObservation::QuorumAchieved { epoch, changes } => {
@@ -67,16 +64,14 @@ impl Invariants {
 
     /// Records it if the node's quorum was forced, or rests on a node that has forgotten its votes.
     fn excuse_unsafe_start(&mut self, cx: &CheckContext) {
-        // `None` orders first, so a node that never lost its disks is intact.
-        let has_forgotten =
-            |node: &NodeId| cx.cluster.lost_disks_at(*node) > self.installed.get(node).copied();
+        let restored_members = cx.cluster.members(cx.node).intersection(self.restored);
         if cx.cluster.switches(cx.node).force_quorum.is_some() {
             self.lose_store(cx.at, Excuse::Defect("Q947713"));
-        } else if let Some(node) = cx.cluster.members(cx.node).iter().find(has_forgotten) {
+        } else if let Some(node) = restored_members.lowest() {
             self.lose_store(
                 cx.at,
                 Excuse::NothingPromised(format!(
-                    "the cluster was formed with {}, which had been wiped or restored",
+                    "the cluster was formed with {}, which had been restored from an image",
                     cx.cluster.node(node)
                 )),
             );

@@ -98,8 +98,8 @@ impl ClusterInspector for Fake {
     fn files(&self, _: NodeId) -> Vec<String> {
         self.files.iter().filter(|name| *name != LOG).cloned().collect()
     }
-    fn witness_lost_disks_at(&self) -> Option<SimTime> {
-        None
+    fn was_witness_restored(&self) -> bool {
+        false
     }
 
     fn members(&self, node: NodeId) -> NodeSet {

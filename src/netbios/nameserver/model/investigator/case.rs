@@ -5,6 +5,7 @@ use super::server_details::{ServerDetails, WinsDetails};
 use crate::nameserver::model::NetbiosNameService;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::history::NbtHistory;
+use crate::nbt::model::questions::AddressWithoutNetbios;
 use crate::nbt::{NameState, NameUse, NbtClient};
 use crate::wins::WinsProfile;
 use crate::wins::model::current::{current_host, wins_at};
@@ -391,7 +392,9 @@ impl<'a, 'i> Case<'a, 'i> {
             );
             return self.wrong_servers(host, "nbt.not-a-wins-server", summary, None);
         };
-        if self.server_down(server, consequence) {
+        if self.server_down(server, consequence)
+            || self.ask(&AddressWithoutNetbios(address), consequence)
+        {
             return true;
         } else if self.wins(server).is_some_and(|wins| wins.core().paused) {
             let summary = format!("{own} answers no requests until its first pull has succeeded.");
