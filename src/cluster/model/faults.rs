@@ -195,7 +195,7 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
             let plan = builder.plan.cluster(cluster);
             let mut hosts = Vec::new();
             for (&host, node) in plan.hosts.iter().zip(&plan.config.nodes) {
-                if node.addresses[usize::from(network.0)].is_some() {
+                if node.addresses.get(usize::from(network.0)).is_some_and(Option::is_some) {
                     hosts.push(host);
                 }
             }

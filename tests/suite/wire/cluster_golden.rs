@@ -99,6 +99,7 @@ fn datagrams() -> Vec<Sample> {
         lacks_database: false,
     };
     let seek = format!("{TAG_BYTES} 0700000000000000 01 00 01 00");
+    let status = ViewStatus { tag: TAG, members: nodes, admits: true, quarantine_ns: 9 };
     let view = format!("{TAG_BYTES} 0700000000000000 01 0900000000000000");
     let samples = samples! { Packet:
         packet(ClusterBody::Heartbeat { epoch: 5, members: 7 })
@@ -120,7 +121,7 @@ fn datagrams() -> Vec<Sample> {
         packet(ClusterBody::HeartbeatRequest(5)) => of(12, "0500000000000000"),
         packet(ClusterBody::HeartbeatResponse(5)) => of(13, "0500000000000000"),
         packet(ClusterBody::Seek(seeker)) => of(14, &seek),
-        packet(ClusterBody::View(ViewStatus { tag: TAG, members: nodes, admits: true, quarantine_ns: 9 })) => of(15, &view),
+        packet(ClusterBody::View(status)) => of(15, &view),
         packet(ClusterBody::Reset) => of(16, ""),
         packet(ClusterBody::Unknown { code: 77, bytes: b"later" }) => of(77, "6c61746572"),
     };

@@ -244,11 +244,11 @@ fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String
                 format!("cannot form the cluster: {}", describe_halt(why))
             }
             ClusterObservation::QuorumForced => {
-                "forces quorum: its epoch becomes a time stamp, so that its database replaces all others".into()
+                "forces quorum, with a time stamp as its epoch".into()
             }
             ClusterObservation::NotDrained(group) => format!(
                 "keeps {} although it is drained: no other node can take the group",
-                now.plan.config.groups[usize::from(group.0)].name
+                now.plan.config.groups.get(usize::from(group.0))?.name
             ),
             ClusterObservation::Quarantined(node) => format!(
                 "quarantines {} for {}",

@@ -60,6 +60,10 @@ impl Case<'_, '_> {
             return self.report(node, Setting, "cluster.quorum-prevented", summary, suspect);
         }
         let start = history.on(node).rfind(|event| event.kind == NodeEventKind::Service(Up))?;
+        // Whatever kept such a node from joining earlier, it now lacks a cluster to join.
+        if member.is_none() && self.starts_without_database(start) {
+            return self.not_formed(start);
+        }
         let mut since_start = history.on(node).rev().take_while(|event| event.index >= start.index);
         since_start.find_map(|event| self.obstacle(event))
     }

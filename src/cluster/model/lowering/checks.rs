@@ -343,7 +343,7 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
                 return builder.out.warn(warning);
             }
             let hint = if config.is_failover_cluster() {
-                "have an address in each subnet, with depends_on = [\"A or B\"], or set `possible_owners`"
+                "depend on \"A or B\", with an address in each subnet, or set `possible_owners`"
             } else {
                 "remove the node from `possible_owners`, or add an adapter with `also_on`"
             };

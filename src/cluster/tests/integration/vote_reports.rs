@@ -277,7 +277,8 @@ fn a_guess_that_had_a_say_is_varied() {
     let freeze = "fault = [{ at = '3min', pause = 'n1', lasts = '15s' }]";
     let fails_twice = |second: &str| {
         format!(
-            "step = [{{ at = '1min', fail_resource = 'app' }}, {{ at = '{second}', fail_resource = 'app' }}]"
+            "step = [{{ at = '1min', fail_resource = 'app' }},
+                {{ at = '{second}', fail_resource = 'app' }}]"
         )
     };
     let recreated = crate::topology::shipped("../failover-cluster/recreated-key-is-not-saved");
