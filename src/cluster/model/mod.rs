@@ -121,6 +121,7 @@ pub static CLUSTER: Plugin = Plugin {
             "cluster.too-few-votes",
             "cluster.torn-database",
             "cluster.waiting-for-voters",
+            "cluster.witness-empty",
             "cluster.witness-taken",
         ],
         ranks: &[("cluster.", Rank::First(30))],

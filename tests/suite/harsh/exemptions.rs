@@ -78,6 +78,13 @@ const ALL: &[Exemption] = &[
         reason: "too many voters have lost their databases, and only forced quorum helps",
     },
     Exemption {
+        keywords: &["wipe"],
+        families: &[Family::Failover],
+        invariants: &[],
+        demands: Demands::Cause("cluster.witness-empty"),
+        reason: "the cluster needs a witness that has lost its file, and only forced quorum helps",
+    },
+    Exemption {
         keywords: &["create_resource", "create_shares"],
         families: &[Family::Failover],
         invariants: &[],

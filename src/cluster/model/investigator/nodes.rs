@@ -125,9 +125,11 @@ impl Case<'_, '_> {
             let reported = self.departure(event);
             return self.not_restarted(event).or_else(|| self.kept_out(node)).or(reported);
         }
-        if let Some(event) = since_boot
-            .clone()
-            .rfind(|event| event.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
+        let started = since_boot.clone().rfind(|event| event.kind == NodeEventKind::Service(Up));
+        if started.is_none()
+            && let Some(event) = since_boot
+                .clone()
+                .rfind(|event| event.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
         {
             let summary = format!(
                 "The cluster service on {name} could not start at {}, because all of the node's \
@@ -144,7 +146,6 @@ impl Case<'_, '_> {
         if obstacle.is_some() {
             return Some(Reported);
         }
-        let started = since_boot.clone().rfind(|event| event.kind == NodeEventKind::Service(Up));
         self.late_start(node, booted.at, started.map(|event| event.at))
     }
 

@@ -12,8 +12,10 @@ use crate::model::current::member_service;
 use crate::model::explain::{describe_vote_rule, describe_votes};
 use crate::model::grammar::VotingKeys;
 use crate::model::history::{NodeEvent, NodeEventKind, describe_count};
+use crate::model::storage::own_path;
 use crate::votes::{Electorate, Verdict};
 use crate::wire::Weights;
+use crate::witness::share_file;
 use crate::{ClusterEvent, ClusterProfile, ClusterVersion, HaltReason, NodeId, NodeSet, VoteRule};
 use winstorm_base::SimTime;
 use winstorm_base::figures::abbreviate_list;
@@ -179,15 +181,26 @@ impl Case<'_, '_> {
             until: event.at,
         };
         let witness = format!("{effect} The witness on {}", self.inquiry.name(server.host));
-        if !self.inquiry.has_cause(&question) {
-            return self.event(
-                node,
-                "cluster.witness-failed",
-                format!("{witness} fails its requests."),
+        let file = own_path(&share_file(&self.plan.config.name));
+        let wiped = self.inquiry.view.hosts.latest_wipe(server.host).filter(|&at| at <= event.at);
+        if let Some(wiped) = wiped
+            && self.world.host(server.host).disk()?.peek(&file).is_empty()
+        {
+            let summary = format!(
+                "{witness} lost its file at {wiped}, and has no vote until a cluster with quorum \
+                 writes a new one."
             );
+            return self.event(node, "cluster.witness-empty", summary);
         }
-        self.event(node, "cluster.witness-unreachable", format!("{witness} cannot be reached."));
-        self.inquiry.ask(&question).map(|_| Reported)
+        if self.inquiry.has_cause(&question) {
+            self.event(
+                node,
+                "cluster.witness-unreachable",
+                format!("{witness} cannot be reached."),
+            );
+            return self.inquiry.ask(&question).map(|_| Reported);
+        }
+        self.event(node, "cluster.witness-failed", format!("{witness} fails its requests."))
     }
 
     /// Explains the length of the latest arbitration for the witness. `effect` is a sentence without a

@@ -31,6 +31,10 @@ const N2_FLAPS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '1min'
 const N2_IS_WIPED: &str = "fault = [{ at = '3min', wipe = 'n2', lasts = '1min' }]";
 const FORCED_MINORITY: &str = "fault = [{ at = '3min', partition = ['n{1..2}', 'n3'] }]
     step = [{ at = '4min', start_cluster_service = { on = 'n3', switches = ['fixquorum'] } }]";
+const STARTS_LATE_AND_WIPED: &str = "fault = [{ at = '3min', wipe = 'n*', lasts = '1s' },
+    { at = '3min', cut_network = 'lan', lasts = '1min' }]";
+const WITNESS_IS_WIPED: &str = "fault = [{ at = '3min', wipe = 'fs', lasts = '1s' },
+    { at = '3min', power_cut = 'n2' }]";
 const WRONG_NODE_RETURNS: &str = "fault = [{ at = '3min', power_cut = 'n2', lasts = '2min' },
     { at = '4min', power_cut = 'n1' }]";
 const WITNESS_WAS_DOWN: &str = "fault = [{ at = '2min', power_cut = 'fs', lasts = '4min' },
@@ -108,6 +112,8 @@ fn why_gives_the_count_and_its_reason() {
             cluster(2, "odd_vote_loser = 'highest-id'", WRONG_NODE_RETURNS, ONLINE),
         ),
         ("no-database", cluster(2, "", N2_IS_WIPED, ONLINE)),
+        ("no-database", cluster(2, "", STARTS_LATE_AND_WIPED, ONLINE)),
+        ("witness-empty", cluster(2, SHARE, WITNESS_IS_WIPED, ONLINE)),
         ("behind-witness", cluster(2, SHARE, WRONG_NODE_RETURNS, ONLINE)),
         ("quorum-prevented", cluster(2, "switches = ['preventquorum']", "", ONLINE)),
         ("quarantined", cluster(3, "quarantine_threshold = 1", N2_FLAPS, N2_UP)),
