@@ -388,11 +388,13 @@ impl CheckpointChecker {
     /// number of a removed checkpoint can be used again.
     fn forget_removed_files(&mut self, cx: &CheckContext) {
         let CheckContext { node, cluster, .. } = *cx;
+        // The node may have halted in the same event, and then lists nothing.
+        let Some(sequence) = cluster.sequence(node) else { return };
         let count_before = self.files.len();
         self.files
             .retain(|&(resource, number), _| cluster.checkpoint(node, resource, number).is_some());
         if self.files.len() < count_before {
-            self.last_removal = cluster.sequence(node).expect("the quorum owner is a member");
+            self.last_removal = sequence;
         }
     }
 

@@ -51,8 +51,9 @@ impl Case<'_, '_> {
         // whose service has halted says more than one that is still starting.
         let mut running = missing.iter().copied().filter(|&node| self.is_on(node));
         let halted = running.clone().find(|&node| self.has_halted(node));
-        // The others may be waiting for the vote of a node that has lost its database.
-        let without_database = running.clone().find(|&node| {
+        // Without a cluster, they may be waiting for the vote of a node that has lost its database.
+        let has_cluster = current::member(self.site, self.world).is_some();
+        let without_database = self.plan.config.node_ids().filter(|_| !has_cluster).find(|&node| {
             let start = self.last_start_or_stop(node, self.now);
             start.is_some_and(|event| self.starts_without_database(event))
         });

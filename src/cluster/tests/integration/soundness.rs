@@ -149,7 +149,7 @@ fn later_nodes_under_an_old_profile_get_a_warning() {
              host.n1 = {{ on = 'lan', profile = '{profile}' }}
              cluster.c = {{ nodes = 'n1', networks.lan = 'all', quorum = 'local', profile = 'w2k3' }}"
         ));
-        assert_eq!(format!("{:?}", plan.notes).contains("Server 2008 or later"), is_warned);
+        assert_eq!(format!("{:?}", plan.notes).contains("runs Server 2025, but"), is_warned);
     }
 }
 
