@@ -346,7 +346,8 @@ fn a_member_with_a_stalled_disk_holds_up_a_failover_for_one_timeout() {
         { at = '4min', power_cut = 'n1' }]";
     let plan = cluster(4, SHARE, stall, ONLINE);
     let result = lab::run_default(&plan);
-    // 20 missed heartbeats, then 60 s for the first write of the new epoch, two regroups, and 6 s for the witness.
+    // 20 missed heartbeats, then 60 s for the first write of the new epoch, two regroups, and 6 s for
+    // the witness.
     let downtime = lab::figure(&result, "cluster.g.downtime");
     assert!((88.0..95.0).contains(&downtime), "{downtime}");
     assert!(result.alternatives.iter().any(|other| other.key == "request_reply_timeout"));
