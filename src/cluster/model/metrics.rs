@@ -348,8 +348,8 @@ impl Measurement<'_> {
         }
     }
 
-    /// Warns of the groups that should have been online at the end of the run, and of faults under
-    /// which the cluster promises nothing.
+    /// Warns of the groups that should have been online at the end of the run, and of partitions in
+    /// which the downtime tells only a part of the damage.
     fn warnings(&self, out: &mut Readings) {
         let mut never_online = Vec::new();
         let mut offline = Vec::new();
@@ -372,6 +372,17 @@ impl Measurement<'_> {
         if let Some(overlap) = self.observed.overlap {
             let group = group_key(self.group_name(self.observed.group(overlap.group)));
             clauses.push(format!("group \"{group}\" was online on two nodes at {}", overlap.at));
+        }
+        // The downtime looks far too short to a reader who meant to isolate the node.
+        if let Some(halt) = self.observed.halt_while_serving {
+            let name = |node| self.view.plan.name_of(self.plan.host(node));
+            clauses.push(format!(
+                "clients still reached {} while it was cut off from {}, so the downtime counts \
+                 from its halt at {}",
+                name(halt.node),
+                name(halt.peer),
+                halt.at
+            ));
         }
         if clauses.is_empty() {
             return;

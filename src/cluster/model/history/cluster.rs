@@ -18,7 +18,7 @@ use crate::model::resources::codes;
 use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::{SimTime, keyword_of};
 use winstorm_scenario::metrics::Counts;
-use winstorm_scenario::observation::serving::{BootAborted, is_silent_change};
+use winstorm_scenario::observation::serving::{BootAborted, endpoint, is_silent_change};
 use winstorm_scenario::{Detail, Recording};
 use winstorm_sim::shared::BusViolation;
 use winstorm_sim::{HostEvent, HostEventKind};
@@ -32,6 +32,8 @@ pub(in crate::model) struct ObservedCluster {
     pub guesses: Guesses,
     /// The first time at which a failover cluster had a group other than the Cluster Group online twice.
     pub overlap: Option<Overlap>,
+    /// The first halt of a node of a failover cluster that was cut off from a peer, but not from its clients.
+    pub halt_while_serving: Option<HaltWhileServing>,
     pub keys: KeyTracker,
     /// The number of events of each kind that a metric counts.
     pub counts: Counts,
@@ -48,6 +50,14 @@ pub(in crate::model) struct Overlap {
     pub group: GroupId,
 }
 
+#[derive(Copy, Clone, Debug)]
+pub(in crate::model) struct HaltWhileServing {
+    pub at: SimTime,
+    pub node: NodeId,
+    /// A running node that `node` could not reach.
+    pub peer: NodeId,
+}
+
 impl ObservedCluster {
     pub(super) fn new(plan: &ClusterPlan) -> ObservedCluster {
         let groups = (0..plan.config.groups.len() as u16).map(GroupId);
@@ -56,6 +66,7 @@ impl ObservedCluster {
             membership: Membership::default(),
             guesses: Guesses::new(&plan.config),
             overlap: None,
+            halt_while_serving: None,
             keys: KeyTracker::new(&plan.config),
             counts: metrics::counts(),
             events: NodeEvents::default(),
@@ -95,12 +106,35 @@ impl ObservedCluster {
             mark_lanes(own, node, now, run);
         }
         self.record_groups(event, node, now, run);
+        if now.plan.config.is_failover_cluster()
+            && let Some(Down(Some(_))) = event.kind.protocol_event()
+        {
+            self.record_halt(node, now);
+        }
         self.keys.on_event(node, event.kind, now);
         if !self.keys.losses.is_empty() && now.plan.config.is_failover_cluster() {
             self.guesses.change_lost();
         }
         for (key, text) in self.keys.notes.drain(..) {
             run.note_about(event.host, text, &[&key]);
+        }
+    }
+
+    /// Records the halt of `node` as a [`HaltWhileServing`], if it is one.
+    fn record_halt(&mut self, node: NodeId, now: &ClusterStateView) {
+        // Clients do not use the Cluster Group, which comes first.
+        let mut outages = self.groups.iter().skip(1).filter_map(GroupHistory::open_outage);
+        if !outages.any(|outage| outage.from == now.at && outage.served_before == Some(node)) {
+            return;
+        }
+        let own = endpoint(now.plan.host(node), now.world);
+        for peer in now.plan.config.node_ids().filter(|&peer| peer != node) {
+            let host = now.plan.host(peer);
+            if now.world.host(host).is_running()
+                && now.world.net.is_severed(own, endpoint(host, now.world), now.at)
+            {
+                self.halt_while_serving.get_or_insert(HaltWhileServing { at: now.at, node, peer });
+            }
         }
     }
 

@@ -332,12 +332,25 @@ fn quorum_can_be_forced_on_a_node_that_is_waiting() {
 }
 
 #[test]
-fn an_owner_that_is_cut_off_from_everything_serves_nobody() {
+fn an_owner_that_is_cut_off_from_everything_serves_no_client() {
     let fault = "fault = [{ at = '3min', partition = ['n1', ['n2', 'fs']] }]";
     let result = lab::run_default(&cluster(2, SHARE, fault, ONLINE));
     // The other node needs 20 missed heartbeats and 6 s for the witness.
     assert!((26.0..32.0).contains(&lab::figure(&result, "cluster.g.downtime")));
     assert!(result.warnings.iter().any(|warning| warning.contains("online on two nodes")));
+}
+
+#[test]
+fn a_downtime_says_that_clients_still_reached_the_losing_side() {
+    let warnings = |fault: &str| {
+        let entries = format!("fault = [{{ at = '3min', {fault} }}]");
+        let mut warnings = lab::run_default(&cluster(3, "", &entries, ONLINE)).warnings;
+        warnings.retain(|warning| warning.contains("clients still reached n1"));
+        warnings.len()
+    };
+    assert_eq!(warnings("partition = ['n1', 'n{2..3}']"), 1);
+    assert_eq!(warnings("cut_network = { network = 'lan', nodes = 'n1' }"), 0);
+    assert_eq!(warnings("power_cut = 'n{2..3}'"), 0);
 }
 
 #[test]
