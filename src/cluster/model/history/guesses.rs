@@ -91,6 +91,9 @@ impl Guesses {
     ) -> Vec<ParameterAlternative> {
         let mut alternatives = Vec::new();
         for guess in &self.used {
+            if guess.is_known_for(cluster.config.profile.version) {
+                continue;
+            }
             let alternative = guess.alternative(cluster, plan);
             if plan.source.get(&cluster.path_of(alternative.key)).is_none() {
                 alternatives
@@ -111,13 +114,7 @@ impl Guesses {
             VotesAssigned, VotesCounted,
         };
         let config = &now.plan.config;
-        // The delay was seen on these two versions.
-        let is_restart_known =
-            matches!(config.profile.version, ClusterVersion::W2019 | ClusterVersion::W2025);
-        if matches!(event, Down(_))
-            && !is_restart_known
-            && now.world.host(now.plan.host(node)).is_running()
-        {
+        if matches!(event, Down(_)) && now.world.host(now.plan.host(node)).is_running() {
             self.used.insert(Guess::ServiceRestart);
         }
         match event {
@@ -143,18 +140,16 @@ impl Guesses {
             Observed(GaveUp { resource, .. }) if config.witness_resource() == Some(resource) => {
                 self.used.insert(Guess::WitnessRestart);
             }
-            Observed(GaveUp { .. }) if config.profile.version >= ClusterVersion::W2019 => {
+            Observed(GaveUp { .. }) => {
                 self.used.insert(Guess::RetryPeriod);
             }
-            HangTimedOut if config.profile.version >= ClusterVersion::W2016 => {
+            HangTimedOut => {
                 self.used.insert(Guess::HangTimeout);
             }
             ResourceError { error: LEASE_EXPIRED, .. } => {
                 self.used.insert(Guess::Lease);
             }
-            Observed(CheckpointSkipped { .. })
-                if config.profile.version < ClusterVersion::W2025 =>
-            {
+            Observed(CheckpointSkipped { .. }) => {
                 self.used.insert(Guess::DeletedKey);
             }
             Down(Some(HaltReason::DatabaseStalled)) => {
@@ -177,9 +172,7 @@ impl Guesses {
     fn resource_failed(&mut self, resource: ResourceId, now: &ClusterStateView) {
         let profile = &now.plan.config.profile;
         let Some(previous) = self.failed_at.insert(resource, now.at) else { return };
-        if matches!(profile.version, ClusterVersion::W2019 | ClusterVersion::W2022)
-            && (SHORT_RESTART_PERIOD..=profile.restart_period).contains(&now.at.since(previous))
-        {
+        if (SHORT_RESTART_PERIOD..=profile.restart_period).contains(&now.at.since(previous)) {
             self.used.insert(Guess::RestartPeriod);
         }
     }
@@ -238,6 +231,19 @@ impl Guesses {
 }
 
 impl Guess {
+    /// Returns `true` if the value was seen or is documented for `version`, and so is no guess there.
+    fn is_known_for(self, version: ClusterVersion) -> bool {
+        use ClusterVersion::{W2016, W2019, W2022, W2025};
+        match self {
+            Guess::ServiceRestart => matches!(version, W2019 | W2025),
+            Guess::RestartPeriod => !matches!(version, W2019 | W2022),
+            Guess::RetryPeriod => version < W2019,
+            Guess::HangTimeout => version < W2016,
+            Guess::DeletedKey => version >= W2025,
+            _ => false,
+        }
+    }
+
     /// Returns the alternative, without metrics.
     fn alternative(self, cluster: &ClusterPlan, plan: &Plan) -> ParameterAlternative {
         let profile = &cluster.config.profile;
