@@ -2,7 +2,7 @@
 
 use super::metrics::VIOLATIONS;
 use super::plan::{ClusterPlanExt, ClusterRef};
-use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_scenario::{Checking, Invariant, InvariantSet, View};
 
 pub(super) const SET: InvariantSet = InvariantSet {
@@ -11,6 +11,9 @@ pub(super) const SET: InvariantSet = InvariantSet {
     apply_to: |plan| !plan.clusters().is_empty(),
     ledger: None,
 };
+
+/// The excuse for what a failover cluster loses after quorum was forced.
+pub(super) const FORCED_QUORUM: Excuse = Excuse::Defect("Q947713");
 
 pub(super) const ALL: &[Invariant] = &[
     ONE_OWNER,

@@ -122,8 +122,20 @@ impl NodeEvents {
 
     /// Returns `true` if the node of `event` logged one of `ids` at the time of `event`.
     pub(in crate::model) fn logged_with(&self, event: NodeEvent, ids: &[u16]) -> bool {
-        let mut same = self.on(event.node).filter(|other| other.at == event.at);
-        same.any(|other| matches!(other.kind, NodeEventKind::Logged(id) if ids.contains(&id)))
+        self.simultaneous(event)
+            .any(|other| matches!(other.kind, NodeEventKind::Logged(id) if ids.contains(&id)))
+    }
+
+    /// Returns `true` if the cluster service starts again at the moment of the departure `event`, as a
+    /// waiting service does when a step gives it a switch.
+    pub(in crate::model) fn is_restart(&self, event: NodeEvent) -> bool {
+        self.simultaneous(event)
+            .any(|other| other.kind == NodeEventKind::Service(ClusterProtocolEvent::Up))
+    }
+
+    /// Returns the events with the node and the time of `event`.
+    fn simultaneous(&self, event: NodeEvent) -> impl Iterator<Item = NodeEvent> {
+        self.on(event.node).filter(move |other| other.at == event.at)
     }
 }
 

@@ -444,14 +444,9 @@ impl Case<'_, '_> {
             history.on(node).filter(|event| outage.until.is_none_or(|end| event.at <= end));
         let booted = before_end.clone().rfind(|event| event.kind == NodeEventKind::Booted)?;
         let during = history.events().filter(|event| outage.contains(event.at));
-        // A waiting service is restarted when a step gives it a switch, which delays nothing.
-        let is_restart = |event: &NodeEvent| {
-            let mut same_instant = history.on(event.node).filter(|other| other.at == event.at);
-            same_instant.any(|other| other.kind == NodeEventKind::Service(Up))
-        };
         if let Some(departure) = during
             .clone()
-            .rfind(|event| event.is_departure() && !event.has_member && !is_restart(event))
+            .rfind(|event| event.is_departure() && !event.has_member && !history.is_restart(*event))
         {
             let reported = self.departure(departure);
             return during.rev().find_map(|event| self.not_formed(event)).or(reported);

@@ -39,7 +39,14 @@ impl Case<'_, '_> {
             _ => ("cluster.service-halted", describe_halt(why)),
         };
         self.event(end.node, code, format!("{halted}: {reason}."));
-        if why == HaltReason::NoNetwork || !why.is_local() && why != HaltReason::CannotStart {
+        let has_other_cause = matches!(
+            why,
+            HaltReason::Evicted
+                | HaltReason::CannotStart
+                | HaltReason::DatabaseNotWritten
+                | HaltReason::DatabaseStalled
+        );
+        if !has_other_cause {
             self.lost_routes(end.node, self.plan.config.node_ids().collect(), end.at);
         }
         Some(Reported)

@@ -30,7 +30,6 @@ use std::any::Any;
 use winstorm_base::SimDuration;
 use winstorm_netbios::nbt::model::questions::AddressWithoutNetbios;
 use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
-use winstorm_scenario::metrics::Excuse;
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
     Bounds, ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, MissingName,
@@ -88,11 +87,9 @@ impl Case<'_, '_> {
             {
                 return self.lost_change(None);
             }
-            // Forced quorum is the only documented defect of a failover cluster.
             let excuse = self.inquiry.violation.as_ref().and_then(|failed| failed.excuse.as_ref());
-            let is_documented = matches!(excuse, Some(Excuse::Defect(_)));
-            if is_own && is_documented && self.quorum_forced().is_some() {
-                return Some(Reported);
+            if is_own && excuse == Some(&invariant::FORCED_QUORUM) {
+                return self.quorum_forced();
             }
             if is_own && is_split { self.split_brain() } else { None }
         } else {

@@ -51,15 +51,9 @@ impl Case<'_, '_> {
         // whose service has halted says more than one that is still starting.
         let mut running = missing.iter().copied().filter(|&node| self.is_on(node));
         let halted = running.clone().find(|&node| self.has_halted(node));
-        // Without a cluster, they may be waiting for the vote of a node that has lost its database.
-        let has_cluster = current::member(self.site, self.world).is_some();
-        let without_database = self.plan.config.node_ids().filter(|_| !has_cluster).find(|&node| {
-            let start = self.last_start_or_stop(node, self.now);
-            start.is_some_and(|event| self.starts_without_database(event))
-        });
         if let Some(node) = halted.or(running.next()) {
             let reported = self.unavailable(node);
-            let other = without_database.filter(|&other| other != node);
+            let other = self.voter_without_database().filter(|&other| other != node);
             return other.and_then(|other| self.unavailable(other)).or(reported);
         }
 
@@ -69,6 +63,17 @@ impl Case<'_, '_> {
             reported = self.unavailable(node).or(reported);
         }
         reported
+    }
+
+    /// Returns a node that has lost its database, if the others may be waiting for its vote.
+    fn voter_without_database(&self) -> Option<NodeId> {
+        if current::member(self.site, self.world).is_some() {
+            return None;
+        }
+        self.plan.config.node_ids().find(|&node| {
+            let start = self.last_start_or_stop(node, self.now);
+            start.is_some_and(|event| self.starts_without_database(event))
+        })
     }
 
     /// Returns `true` if the cluster service of `node` has halted since the node last booted.

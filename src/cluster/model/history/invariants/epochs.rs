@@ -66,7 +66,7 @@ impl Invariants {
     fn excuse_unsafe_start(&mut self, cx: &CheckContext) {
         let restored_members = cx.cluster.members(cx.node).intersection(self.restored);
         if cx.cluster.switches(cx.node).force_quorum.is_some() {
-            self.lose_store(cx.at, Excuse::Defect("Q947713"));
+            self.lose_store(cx.at, invariant::FORCED_QUORUM);
         } else if let Some(node) = restored_members.lowest() {
             self.lose_store(
                 cx.at,
