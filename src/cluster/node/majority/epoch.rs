@@ -230,7 +230,7 @@ impl Service {
         if !leading.needs_witness {
             return self.prepare(taken + 1, cx);
         }
-        // With the disk witness, a node that serves nobody would win against those that have a network.
+        // With the disk witness, a node that no client reaches would win against those that have a network.
         if cx.config.witness_disk().is_some()
             && cx.config.profile.isolated_owner_yields
             && self.membership.has_no_network(cx)
