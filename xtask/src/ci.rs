@@ -49,17 +49,25 @@ const LINTED: &[&str] = &["--workspace", "--exclude", "winstorm-benches"];
 /// Parts of the names of tests that run only by hand, or in a step of their own.
 const SEPARATE_TESTS: &[&str] = &["needs_captures", "on_request", "growth::"];
 
-/// Tests that take 20 s or more even in a release build, and run only in the step `test-release`.
+/// Tests and modules that take 10 s or more even in a release build, and run only in the step
+/// `test-release`. The tests that keep the README and the tutorials true are exempt.
 const SLOW_TESTS: &[&str] = &[
     "a_shrunk_scenario_has_the_cause_of_the_original",
+    "a_shrunk_scenario_stops_at_the_same_hop",
     "an_interrupted_search_resumes_and_keeps_other_searches_out",
+    "documented_behavior_is_listed_apart_from_bugs",
     "each_protocol_survives_a_search",
     "errors_are_reported_at_their_fields",
+    "every_fault_and_step_of_the_grammar_is_drawn",
     "every_injected_bug_is_found_without_a_slow_disk",
+    "every_message_of_the_shipped_scenarios_has_a_declared_kind",
     "every_shipped_scenario_can_be_forked_from_a_snapshot",
+    "generated_chapter_on_programs_works_in_a_checkout",
     "generated_conformance_table_is_current",
     // The step `scenarios` compares the digests too, and `cargo test` runs the short scenarios.
     "generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold",
+    "programs::dhcpd::",
+    "programs::presets::",
     "sixty_four_nodes_survive_the_loss_of_half",
     "tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios",
 ];
@@ -79,11 +87,11 @@ const STEPS: &[Step] = &[
     step("samba-peers", Always, Background(|sh| scripts(sh, SAMBA_PEERS))),
     step("test", Always, Foreground(test)),
     step("dhcp-clients", Always, Background(dhcp_clients)),
-    step("dhcp-precedence", Always, Background(|sh| scripts(sh, &["dhcp/precedence.py"]))),
-    step("dhcp-checklist", Always, Background(|sh| scripts(sh, &["dhcp/checklist.py"]))),
-    step("faults", Always, Background(|sh| scripts(sh, &["faults/run.sh"]))),
+    step("dhcp-precedence", Full, Background(|sh| scripts(sh, &["dhcp/precedence.py"]))),
+    step("dhcp-checklist", Full, Background(|sh| scripts(sh, &["dhcp/checklist.py"]))),
+    step("faults", Full, Background(|sh| scripts(sh, &["faults/run.sh"]))),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
-    step("snapshots", Always, Foreground(crate::snapshots::check)),
+    step("snapshots", Full, Foreground(crate::snapshots::check)),
     step("pages", Full, Foreground(pages)),
     step("view", Full, Foreground(view)),
     step("tables", Always, Foreground(tables)),
