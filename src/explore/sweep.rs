@@ -346,6 +346,8 @@ fn drop_bulky_parts(result: &mut RunResult) {
     result.series = Vec::new();
     result.histograms = Vec::new();
     result.interruptions = Vec::new();
+    result.services = Vec::new();
+    result.clients = Vec::new();
     result.events_by_time = Vec::new();
     result.host_digests = Vec::new();
     result.notable = Vec::new();

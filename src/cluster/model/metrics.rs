@@ -18,8 +18,8 @@ use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
-    Counts, Excuse, Failover, Heading, Headline, LaneTone, Readings, Subject, TimeLane,
-    TrackedValue, ValueLoss,
+    ClusteredService, Counts, Excuse, Failover, Heading, Headline, LaneTone, Readings, Subject,
+    TimeLane, TrackedValue, ValueLoss,
 };
 use winstorm_sim::HostEventKind;
 
@@ -144,6 +144,7 @@ pub(super) fn measure(
     measurement.warnings(out);
     for group in &observed.groups {
         measurement.downtime(group, out);
+        out.services.push(measurement.service(group));
         measurement.failovers(group, out);
         measurement.owner_chart(group, out);
         out.resource_lanes.push(measurement.lane(group));
@@ -183,6 +184,22 @@ impl Measurement<'_> {
             }
             out.labels.insert(metric.name.clone(), label);
             out.under(Heading::FAILOVER).push(metric);
+        }
+    }
+
+    fn service(&self, group: &GroupHistory) -> ClusteredService {
+        let mut virtual_servers = Vec::new();
+        for (name, resource, _) in self.plan.network_names() {
+            if self.plan.resource(resource).group == group.id {
+                virtual_servers.extend(self.view.plan.virtual_server_named(&name));
+            }
+        }
+        ClusteredService {
+            cluster: self.plan.name.clone(),
+            name: group_key(self.group_name(group)).into(),
+            is_built_in: self.group_name(group) == CLUSTER_GROUP_NAME,
+            virtual_servers,
+            outages: group.service_outages(),
         }
     }
 

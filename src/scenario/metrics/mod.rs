@@ -2,6 +2,7 @@
 //! the simulation.
 
 mod attribution;
+mod availability;
 pub mod catalogue;
 mod cause;
 pub mod cost;
@@ -28,6 +29,7 @@ pub mod studies;
 pub mod values;
 mod violation;
 
+pub use availability::{ClientKind, ClientOutage, ClusteredService, OutagePhase, ServiceOutage};
 pub use catalogue::Catalogue;
 pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
 pub use coverage::{Coverage, CoverageCell, CoverageMatrix};

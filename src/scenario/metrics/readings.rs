@@ -91,6 +91,10 @@ pub struct Readings {
     pub histograms: Vec<Histogram>,
     /// The periods in which services were unavailable. See [`Readings::interrupted`].
     pub interruptions: Vec<Interruptions>,
+    /// See [`super::RunResult::services`].
+    pub services: Vec<super::ClusteredService>,
+    /// See [`super::RunResult::clients`].
+    pub clients: Vec<super::ClientKind>,
     /// The failovers, from which the failover time of the run and of each fault is computed.
     pub failovers: Vec<Failover>,
     /// The lanes of roles that move between hosts.

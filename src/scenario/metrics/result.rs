@@ -77,6 +77,10 @@ pub struct RunResult {
     pub step_times: Vec<Option<SimTime>>,
     /// The periods in which services other than name resolution were unavailable.
     pub interruptions: Vec<Interruptions>,
+    /// The services of all clusters, with their outages.
+    pub services: Vec<super::ClusteredService>,
+    /// The workloads of connections, with their outages.
+    pub clients: Vec<super::ClientKind>,
     /// The events shown in the timeline, in chronological order. Every step is included.
     pub notable: Vec<NotableEvent>,
     /// The number of notable events omitted from `notable`, which only a trace shows.

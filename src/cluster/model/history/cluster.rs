@@ -160,7 +160,21 @@ impl ObservedCluster {
             Some(&Observed(GroupGiven(group) | Reloaded(Some(group)))) => {
                 self.update_groups([group], event, node, now, run);
             }
-            Some(&Observed(Resource { resource, .. })) => {
+            Some(Observed(ClusterObservation::RegroupBegan)) => {
+                for history in &mut self.groups {
+                    // The owner's own regroup does nothing for a group that it cannot serve.
+                    if history.open_outage().is_some_and(|outage| outage.node != node) {
+                        history.noticed_failure(now.at);
+                    }
+                }
+            }
+            Some(&Observed(Resource { resource, state })) => {
+                if state == ResourceState::Failed
+                    && let Some(group) = group_of(resource)
+                    && let Some(history) = self.groups.get_mut(usize::from(group.0))
+                {
+                    history.noticed_failure(now.at);
+                }
                 if now.plan.config.is_failover_cluster()
                     && let Some(group) = group_of(resource)
                         .filter(|group| (1..self.groups.len()).contains(&group.0.into()))

@@ -14,6 +14,7 @@ use crate::{
     ClusterObservation, GiveUpReason, GroupId, NodeId, NodeSet, ResourceId, ResourceState,
 };
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::ServiceOutage;
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::observation::serving::{BootAborted, is_silent_change};
 use winstorm_sim::{HostEventKind, HostState, StopKind, World};
@@ -48,6 +49,10 @@ pub(in crate::model) struct StateChange {
 pub(in crate::model) struct Outage {
     pub group: GroupId,
     pub from: SimTime,
+    /// The time at which the cluster first reacted, with a regroup or a change to the group.
+    pub detected: Option<SimTime>,
+    /// The last time at which a node took the group, or `None` if none has.
+    pub taken: Option<SimTime>,
     /// The end of the outage, or `None` if it continues.
     pub until: Option<SimTime>,
     /// The event that began the outage.
@@ -119,6 +124,12 @@ impl Outage {
 }
 
 impl OutageCause {
+    /// Returns `true` if the outage began with something that the cluster itself did or saw.
+    fn is_known_at_once(self) -> bool {
+        use OutageCause::{HandedOver, ResourceFailed, ResourceOffline, ResourcesChanged};
+        matches!(self, ResourceFailed(_) | ResourceOffline(_) | HandedOver | ResourcesChanged)
+    }
+
     /// Returns `true` if the whole node failed, rather than something in the group.
     pub(in crate::model) fn is_node_failure(self) -> bool {
         use OutageCause::{ClusterServiceStopped, CutOff, HostPaused, HostStopped};
@@ -187,6 +198,8 @@ impl GroupHistory {
         Outage {
             group: self.id,
             from: SimTime::ZERO,
+            detected: None,
+            taken: None,
             until: self.first_served,
             cause: OutageCause::RunBegan,
             node: NodeId(1),
@@ -196,8 +209,33 @@ impl GroupHistory {
         }
     }
 
+    /// Returns the outages with the milestones of their recovery.
+    pub(in crate::model) fn service_outages(&self) -> Vec<ServiceOutage> {
+        let mut outages = Vec::new();
+        for &Outage { from, detected, taken, until, .. } in &self.outages {
+            // An outage that ends unnoticed, such as a short pause, lies wholly before its detection.
+            let detected = detected.or(until);
+            // A group that restarts in place needs no new owner.
+            let keeps_owner = until.is_some() || self.state().owner().is_some();
+            let placed = if keeps_owner { taken.or(detected) } else { None };
+            outages.push(ServiceOutage { from, detected, placed, until });
+        }
+        outages
+    }
+
+    /// Records that the cluster has noticed a failure, which may be the cause of the current outage.
+    pub(super) fn noticed_failure(&mut self, at: SimTime) {
+        if let Some(outage) = self.open_outage_mut() {
+            outage.detected.get_or_insert(at);
+        }
+    }
+
     /// Records that a node has taken ownership of the group.
     pub(super) fn taken(&mut self, now: &ClusterStateView) {
+        if let Some(outage) = self.open_outage_mut() {
+            outage.detected.get_or_insert(now.at);
+            outage.taken = Some(now.at);
+        }
         let is_awaited = self.state().server().is_none() && self.is_wanted(now.site, now.world);
         // A group that moves between nodes without coming online keeps its original start time.
         let open = self.starts.pop_if(|(_, until)| until.is_none());
@@ -263,6 +301,8 @@ impl GroupHistory {
             self.outages.push(Outage {
                 group: self.id,
                 from: now.at,
+                detected: cause.is_known_at_once().then_some(now.at),
+                taken: None,
                 until: None,
                 cause,
                 node,

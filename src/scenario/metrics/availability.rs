@@ -1,0 +1,114 @@
+//! The availability of clustered services, on the side of the cluster and on that of its clients.
+//!
+//! A cluster plugin reports each service as a [`ClusteredService`]. A workload of connections reports
+//! a [`ClientKind`], whose outages are split at the milestones of the service's outages.
+
+use serde::{Deserialize, Serialize};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_sim::HostId;
+
+/// A service that moves between the nodes of a cluster, such as a resource group.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ClusteredService {
+    /// The name of the cluster in the scenario.
+    pub cluster: String,
+    /// The name of the service in the scenario.
+    pub name: String,
+    /// Whether the service belongs to the cluster itself, so that only administrators use it.
+    pub is_built_in: bool,
+    /// The names under which clients find the service.
+    pub virtual_servers: Vec<crate::VirtualServerRef>,
+    /// The outages in order. Only the last one may be open.
+    pub outages: Vec<ServiceOutage>,
+}
+
+/// A period in which a [`ClusteredService`] could not be used, with the milestones of its recovery.
+///
+/// A milestone is `None` if the run ended before it. The others are in order.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct ServiceOutage {
+    /// The start of the outage.
+    pub from: SimTime,
+    /// The time at which the cluster first reacted.
+    pub detected: Option<SimTime>,
+    /// The time from which the node that then served had quorum and owned the service.
+    pub placed: Option<SimTime>,
+    /// The end of the outage.
+    pub until: Option<SimTime>,
+}
+
+/// The programs of one workload of connections, and their outages.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ClientKind {
+    /// The name of the workload in the scenario.
+    pub workload: String,
+    /// The program as users know it, such as `ODBC Driver 18 with MultiSubnetFailover`.
+    pub program: String,
+    /// The clustered name to which the programs connect, or `None` if they connect to a host.
+    pub virtual_server: Option<crate::VirtualServerRef>,
+    /// A few words on why the outages are uncertain, such as `from documents, not measured`.
+    pub caveat: Option<String>,
+    /// The outages of all hosts of the workload, in order of their start.
+    pub outages: Vec<ClientOutage>,
+}
+
+/// A period in which the program on one host got no answer from its server.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct ClientOutage {
+    /// The host of the program.
+    pub host: HostId,
+    /// The start of the service's outage, or else the time of the first request that went unanswered.
+    pub from: SimTime,
+    /// Whether the program was still out when the run ended, so that the length is a lower bound.
+    pub is_open: bool,
+    /// The time spent in each phase, in the order of [`OutagePhase::ALL`].
+    pub phases: [SimDuration; OutagePhase::ALL.len()],
+}
+
+/// The consecutive parts of a [`ClientOutage`].
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum OutagePhase {
+    /// Until the cluster notices the failure.
+    Detection,
+    /// Until a node has quorum and owns the service.
+    Quorum,
+    /// Until the service's resources are online.
+    Start,
+    /// While the client's name resolution gives it no address at which the service runs.
+    NameResolution,
+    /// The rest: noticing the dead connection, trying addresses, and waiting for the next retry.
+    Reconnection,
+}
+
+impl OutagePhase {
+    /// All phases in order.
+    pub const ALL: [OutagePhase; 5] =
+        [Self::Detection, Self::Quorum, Self::Start, Self::NameResolution, Self::Reconnection];
+
+    /// Returns the name of the phase in reports.
+    pub const fn title(self) -> &'static str {
+        match self {
+            Self::Detection => "detection",
+            Self::Quorum => "quorum",
+            Self::Start => "start of resources",
+            Self::NameResolution => "name resolution",
+            Self::Reconnection => "reconnection",
+        }
+    }
+}
+
+impl ClientKind {
+    /// Returns the longest outage that begins at or after `since`. An open outage counts as the longest.
+    pub fn longest_outage(&self, since: SimTime) -> Option<&ClientOutage> {
+        let outages = self.outages.iter().filter(|outage| outage.from >= since);
+        outages.max_by_key(|outage| (outage.is_open, outage.length()))
+    }
+}
+
+impl ClientOutage {
+    /// Returns the length of the outage, which is the sum of its phases.
+    pub fn length(&self) -> SimDuration {
+        self.phases.iter().fold(SimDuration::ZERO, |sum, &phase| sum + phase)
+    }
+}
