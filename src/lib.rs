@@ -151,6 +151,7 @@ pub fn plugins() -> Plugins {
         &winstorm_browser::model::mailslots::MAILSLOTS,
         &winstorm_browser::model::BROWSERS,
         &winstorm_dns::model::DNS,
+        &winstorm_connections::model::CONNECTIONS,
         &winstorm_external::EXTERNAL,
     ])
     .expect("the built-in plugins do not conflict")

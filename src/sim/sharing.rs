@@ -269,7 +269,8 @@ impl HostContext<'_> {
     ///
     /// The host first sends an ARP probe for the address. Returns `None` if the current holder
     /// answers, or if the address cannot be attached. A holder that is paused or cut off cannot
-    /// answer and loses the address, because the network follows the most recent claim.
+    /// answer and loses the address, because the network follows the most recent claim. The host
+    /// then announces the address, which a station may miss.
     ///
     /// If this host has held the address before, pass the interface from that time as `before` to
     /// reuse it. Release the address with
@@ -301,6 +302,7 @@ impl HostContext<'_> {
         let taken = taken.ok()?;
         let works = net.is_interface_up(adapter);
         net.set_interface_up(taken, works);
+        net.announce(taken, now);
         Some(taken)
     }
 }

@@ -674,6 +674,9 @@ impl World {
                     self.submit(h, CpuWork::Replication, segment, sched);
                 }
             }
+            Transport::HostUnreachable { .. } => {
+                self.serve(h, QueuedPacket { packet, slot: None }, sched);
+            }
         }
         self.rearm(h, sched);
     }

@@ -1,6 +1,7 @@
 //! The notices about NetBIOS that the services of one host send to each other, besides the calls
 //! and replies of [`name_calls`](crate::name_calls).
 
+use super::name_calls::CallerKind;
 use super::name_service::NodeType;
 use super::{NetbiosName, ScopeId};
 use std::net::Ipv4Addr;
@@ -56,6 +57,31 @@ pub struct HostRecordRequest {
 /// An update for the [`HostRecordRequest`] with this name was refused, or no server has answered it.
 #[derive(Copy, Clone, Debug)]
 pub struct HostRecordFailed(pub NetbiosName);
+
+/// A program's request to the host's resolver. A [`ProgramLookupResult`] follows.
+#[derive(Copy, Clone, Debug)]
+pub struct ProgramLookup {
+    /// A number that the result repeats. It includes [`ProgramLookup::REQUEST_FLAG`].
+    pub request: u32,
+    /// The name to resolve.
+    pub name: NetbiosName,
+    /// The way in which the program asks.
+    pub caller: CallerKind,
+}
+
+impl ProgramLookup {
+    /// The bit that tells a program's request from those that a scenario makes itself.
+    pub const REQUEST_FLAG: u32 = 1 << 31;
+}
+
+/// The result of a [`ProgramLookup`].
+#[derive(Clone, Debug)]
+pub struct ProgramLookupResult {
+    /// The number of the request.
+    pub request: u32,
+    /// The addresses in the order of the answer, or none if the name was not found.
+    pub addresses: Vec<Ipv4Addr>,
+}
 
 /// Sets whether the host is the primary domain controller. The setting persists across restarts.
 #[derive(Copy, Clone, Debug)]

@@ -5,7 +5,7 @@
 use anyhow::{Result, ensure};
 use xshell::{Shell, cmd};
 
-const PROTOCOLS: [&str; 5] = ["netbios", "dhcp", "dns", "browser", "cluster"];
+const PROTOCOLS: [&str; 6] = ["netbios", "dhcp", "dns", "browser", "cluster", "connections"];
 const PROTOCOL_INDEPENDENT: [&str; 5] = ["sim", "scenario", "explore", "report", "view"];
 const SIMULATOR: [&str; 2] = ["sim", "scenario"];
 

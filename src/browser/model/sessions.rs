@@ -75,7 +75,7 @@ impl SessionStreams {
                 self.forget(stream);
                 SessionEvent::Closed
             }
-            StreamEvent::TimedOut => {
+            StreamEvent::TimedOut | StreamEvent::Unreachable => {
                 self.forget(stream);
                 SessionEvent::TimedOut
             }

@@ -17,7 +17,7 @@ use winstorm_base::SimTime;
 use winstorm_scenario::observation::adapters::is_severed_on;
 use winstorm_scenario::observation::serving::is_unreachable;
 use winstorm_sim::disk::Disk;
-use winstorm_sim::{HostEventKind, HostId, HostState, ServiceControlEvent, World};
+use winstorm_sim::{Host, HostEventKind, HostId, HostState, ServiceControlEvent, World};
 
 /// Returns a host's cluster service, or `None` if it is not running.
 pub fn service(host: HostId, world: &World) -> Option<&ClusterNode> {
@@ -162,10 +162,19 @@ pub(super) fn is_online_on(
     world: &World,
 ) -> bool {
     let host = world.host(host);
-    if host.state() == HostState::Off {
-        return false;
-    }
+    host.state() != HostState::Off
+        && host.cluster().is_some_and(|node| has_online(group, node, ignored))
+}
+
+/// Returns `true` if `host` has taken `address`, and the group of that address is online there with all
+/// its services running. Unlike [`group_state`], this is what the node knows by itself.
+pub(super) fn serves_at(host: &Host, address: Ipv4Addr) -> bool {
     let Some(node) = host.cluster() else { return false };
+    let Some(group) = node.group_with_address(address) else { return false };
+    has_online(group, node, node.spec.config.witness_resource()) && node.crashed_in(group).is_none()
+}
+
+fn has_online(group: GroupId, node: &ClusterHost, ignored: Option<ResourceId>) -> bool {
     let Some(service) = node.service() else { return false };
     // The last resource tends to be the last to go online and the first to go offline.
     let mut resources = service.resources_of(group).rev().peekable();

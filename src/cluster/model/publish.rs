@@ -1,7 +1,7 @@
 //! Records in the plan what other plugins need to know about a cluster.
 
 use super::ClusterWorld;
-use super::current::{address_of, state_of};
+use super::current::{address_of, serves_at, state_of};
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use crate::{ResourceId, ResourceKind, ResourceState};
 use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlan};
@@ -45,8 +45,10 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
             address,
             alternatives,
             needs_dns_on,
+            nodes: cluster.hosts.clone(),
             id,
             state_now,
+            serves_at,
         });
     }
 

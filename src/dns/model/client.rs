@@ -18,7 +18,8 @@ use winstorm_sim::{
 };
 use winstorm_wire::name_calls::{CallerKind, NameCall, NameReply};
 use winstorm_wire::name_notices::{
-    HostRecordFailed, NetworkSettings, VirtualNameChange, VirtualNameStatus,
+    HostRecordFailed, NetworkSettings, ProgramLookup, ProgramLookupResult, VirtualNameChange,
+    VirtualNameStatus,
 };
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -108,6 +109,11 @@ impl ResolverService {
                 ResolverOutput::HostRecordFailed(name) => cx.notify(HostRecordFailed(name)),
                 ResolverOutput::Progress { request, ref name, step } => {
                     cx.emit_event(ResolverEvent::Progress(request, name.clone(), step));
+                }
+                ResolverOutput::Resolved { request, ref addresses, .. }
+                    if request & ProgramLookup::REQUEST_FLAG != 0 =>
+                {
+                    cx.notify(ProgramLookupResult { request, addresses: addresses.clone() });
                 }
                 ResolverOutput::Resolved { request, started, ref addresses, way } => {
                     let addresses = cx.store_addresses(addresses.iter().copied());
@@ -226,6 +232,8 @@ impl Service for ResolverService {
         } else if let Some(NetworkSettings { domain_servers, domain, .. }) = notice.downcast_ref() {
             let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
             self.handle_input(ResolverInput::Lease { servers: domain_servers, domain }, cx);
+        } else if let Some(&ProgramLookup { request, name, caller }) = notice.downcast_ref() {
+            self.handle_input(ResolverInput::Resolve { request, name, caller }, cx);
         } else if let Some(request) = notice.downcast_ref() {
             self.handle_input(ResolverInput::HostRecord(request), cx);
         } else if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref()

@@ -81,6 +81,9 @@ pub(super) struct ServerKeys<'a> {
     /// query for a name outside the zones fails after 10 s.
     #[key(default = true)]
     reaches_internet: Spanned<'a, bool>,
+    /// Whether the addresses of a name in the zones take turns at being first in the answer. Default:
+    /// `true` for `windows`.
+    round_robin: Option<bool>,
     /// Whether GlobalNames is searched before the zone of the queried name.
     #[key(default = true)]
     global_names_first: Spanned<'a, bool>,
@@ -128,6 +131,7 @@ pub(super) fn dns_server(
         software,
         check_names: keys.check_names.unwrap_or(software == DnsSoftware::Bind),
         reaches_internet: keys.reaches_internet.value,
+        round_robin: keys.round_robin.unwrap_or(software == DnsSoftware::Windows),
         code_page: builder.plan.code_page,
         zones,
         forwarders: dns_addresses(builder, keys.forwarders),

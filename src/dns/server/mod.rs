@@ -90,6 +90,8 @@ pub struct DnsServer {
     pub(crate) cache: AnswerCache,
     pending: SortedMap<u16, Upstream>,
     backlogs: SortedMap<Ipv4Addr, ReplicaBacklog>,
+    /// The number of answers so far for each name that has several addresses in a zone.
+    rotations: SortedMap<DnsName, usize>,
     last_id: u16,
 }
 
@@ -101,6 +103,7 @@ impl DnsServer {
             cache: AnswerCache::default(),
             pending: SortedMap::new(),
             backlogs: SortedMap::new(),
+            rotations: SortedMap::new(),
             last_id: 0,
         }
     }
@@ -117,7 +120,10 @@ impl DnsServer {
         let name = client.aliases.last().unwrap_or(&client.name).clone();
         let no_such_name = |ttl| DnsAnswer::of(Vec::new(), ttl);
         let (kind, servers, timeout) = match self.config.find(&name, !client.aliases.is_empty()) {
-            Source::Local(found) => return answer(client, found, out),
+            Source::Local(mut found) => {
+                self.rotate(&name, &mut found.addresses);
+                return answer(client, found, out);
+            }
             Source::Alias(to) if client.aliases.len() < ALIASES_MAX => {
                 client.aliases.push(to.clone());
                 return self.query(client, now, out);
@@ -154,6 +160,15 @@ impl DnsServer {
                 let waiting = vec![client];
                 self.start(Upstream { name, kind, servers, timeout, due: now, waiting }, now, out);
             }
+        }
+    }
+
+    /// Starts each answer for `name` with the next of its `addresses` (round robin, RFC 1794).
+    fn rotate(&mut self, name: &DnsName, addresses: &mut [Ipv4Addr]) {
+        if self.config.round_robin && addresses.len() > 1 {
+            let earlier_answers = self.rotations.entry(name.clone()).or_default();
+            addresses.rotate_left(*earlier_answers % addresses.len());
+            *earlier_answers += 1;
         }
     }
 

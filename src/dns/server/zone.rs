@@ -104,6 +104,8 @@ pub struct DnsServerConfig {
     /// Whether a query that leaves the simulated network is answered. If so, the answer is an
     /// immediate "no such name".
     pub reaches_internet: bool,
+    /// Whether the addresses of a name in the server's own zones take turns at being first.
+    pub round_robin: bool,
     /// The code page in which labels are converted to NetBIOS names for WINS lookups.
     pub code_page: CodePage,
     pub zones: ZoneList,

@@ -305,6 +305,7 @@ fn because(cause: DropCause) -> &'static str {
         DropCause::ServiceStopped => "because the receiving service stops",
         DropCause::NoRoute => "because no route leads to its destination",
         DropCause::NoHost => "because no host has its destination address",
+        DropCause::OutdatedArpEntry => "because an ARP cache has the address's former host",
         DropCause::TtlExpired => "because its time to live expires",
         DropCause::BroadcastRefused => "because the router does not forward directed broadcasts",
     }

@@ -2,10 +2,11 @@
 
 use super::stall::Stall;
 use thiserror::Error;
-use winstorm_base::RngFactory;
+use winstorm_base::{ActorId, RngFactory};
 use winstorm_registry::Registry;
 use winstorm_scenario::{
-    FaultPlan, HostPlan, LinkPlan, ObservesPackets, Plan, PlanActors, RouterPlan, WorldBuilder,
+    FaultPlan, HostPlan, HostProfile, LinkPlan, ObservesPackets, Plan, PlanActors, RouterPlan,
+    WorldBuilder,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Network, TopologyError};
@@ -77,8 +78,15 @@ pub(crate) fn build(
     let mut net = Network::new(streams.clone());
     for subnet in &plan.subnets {
         let actor = actor(&mut kernel, &mut actor_names, format!("subnet {}", subnet.name));
-        net.add_subnet(&subnet.name, actor, subnet.prefix, subnet.medium)
+        let id = net
+            .add_subnet(&subnet.name, actor, subnet.prefix, subnet.medium)
             .map_err(failed(&subnet.name))?;
+        net.set_arp_config(id, subnet.arp);
+    }
+    for host in plan.host_refs() {
+        if !matches!(plan.group_of(host).profile, HostProfile::Samba | HostProfile::Later(_)) {
+            net.use_nt_arp_aging(ActorId(host.0));
+        }
     }
     for RouterPlan { name, attached, config, .. } in &plan.routers {
         let actor = actor(&mut kernel, &mut actor_names, format!("router {name}"));

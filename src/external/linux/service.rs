@@ -40,20 +40,6 @@ const SIMULTANEOUS_TURNS_MAX: u32 = 100_000;
 /// The maximum number of timeouts in one simulated second. It permits polling every millisecond.
 const TIMEOUTS_PER_SECOND_MAX: u32 = 2000;
 
-/// The defaults of Linux; see tcp(7).
-const TCP: TcpConfig = TcpConfig {
-    initial_rto: SimDuration::from_secs(1),
-    rto_min: SimDuration::from_millis(200),
-    rto_max: SimDuration::from_secs(120),
-    connect_retransmissions: 6,
-    data_retransmissions: 15,
-    refused_retry: SimDuration::ZERO,
-    delayed_ack: SimDuration::from_millis(40),
-    time_wait: SimDuration::from_secs(60),
-    window: 64_240,
-    ..TcpConfig::NT40
-};
-
 /// The files that keep the real machine's resolver settings from a program.
 const RESOLVER_FILES: [(&str, &str); 4] = [
     ("etc/hostname", "{host}\n"),
@@ -73,7 +59,7 @@ pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostId) {
     let computer = planned.computer.clone();
     let service =
         ProgramService { program, name, computer, clock_offset, ..ProgramService::default() };
-    builder.world.add_streams(host, TCP);
+    builder.world.add_streams(host, TcpConfig::LINUX);
     builder.world.add_service(host, Box::new(service));
 }
 

@@ -27,7 +27,7 @@ pub use expects::{ExpectKeys, ExpectKindKeys, ReachScope};
 pub use hosts::{ClockKeys, CpuKeys, DiskKeys, HostKeys, PROFILES};
 pub use impact::{GuessKeys, ImpactKeys, UnreadKeys};
 pub use kb::KbKeys;
-pub use network::{LinkKeys, MediumKeys, RouterKeys, SubnetKeys};
+pub use network::{LinkKeys, MediumKeys, OfflineResponse, RouterKeys, SubnetKeys};
 pub use scenario::ScenarioKeys;
 pub use services::{RequiredValueKeys, ServiceKeys, ServiceWriteKeys, ValueNameKey};
 pub use swarm::{BeyondBudget, BudgetKeys, SwarmKeys};

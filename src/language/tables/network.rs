@@ -1,6 +1,7 @@
 //! The keys of subnets, routers and links.
 
 use crate::document::{Item, Table};
+use crate::parameters::keyword_enum;
 use crate::{Keys, Spanned};
 use winstorm_base::{DurationRange, Odds, SimDuration};
 
@@ -11,9 +12,33 @@ pub struct SubnetKeys<'a> {
     /// The network address with its prefix length or mask, such as `10.1.0.0/24`.
     #[key(required, kind = Cidr)]
     pub network: Option<&'a Item>,
+    /// The response to a connection request for an address that no running host has: none (`silent`),
+    /// the router's ICMP error after 3 s (`unreachable`), or a firewall's reset (`refusing`).
+    #[key(default = "silent")]
+    pub offline_addresses: OfflineResponse,
+    /// Whether hosts and routers hear a cluster node announce that it has taken over an address.
+    #[key(default = true)]
+    pub gratuitous_arp: bool,
     #[key(flatten)]
     pub medium: MediumKeys<'a>,
 }
+
+/// A value of [`SubnetKeys::offline_addresses`].
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum OfflineResponse {
+    /// No response.
+    Silent,
+    /// An ICMP error.
+    Unreachable,
+    /// A TCP reset.
+    Refusing,
+}
+
+keyword_enum! { OfflineResponse {
+    "silent" => Silent,
+    "unreachable" => Unreachable,
+    "refusing" => Refusing,
+} }
 
 /// The keys of a `[router.NAME]` entry.
 #[derive(Keys)]
@@ -31,6 +56,14 @@ pub struct RouterKeys<'a> {
     /// Whether the router forwards broadcasts that are addressed to another subnet.
     #[key(default = false)]
     pub directed_broadcasts: bool,
+    /// Whether the router updates its ARP cache when a cluster node announces that it has taken over an
+    /// address.
+    #[key(default = true)]
+    pub gratuitous_arp: bool,
+    /// The fixed life of the router's ARP entries, such as the `4h` of Cisco IOS. Default: none; the
+    /// router tests its entries as Linux does, and drops a wrong one within a minute.
+    #[key(kind = Interval)]
+    pub arp_timeout: Option<SimDuration>,
 }
 
 /// The keys of a `[link.NAME]` entry.

@@ -4,7 +4,8 @@
 //! and TCP headers that a real network would show, with correct checksums. The output depends only
 //! on the packets: identical runs produce identical files on every computer.
 
-use etherparse::{IpHeaders, Ipv4Header, PacketBuilder, TcpHeader, UdpHeader};
+use etherparse::icmpv4::DestUnreachableHeader;
+use etherparse::{Icmpv4Type, IpHeaders, Ipv4Header, PacketBuilder, TcpHeader, UdpHeader};
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
 use pcap_file::pcapng::blocks::interface_description::{
@@ -17,7 +18,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use thiserror::Error;
 use winstorm_base::SimTime;
-use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
+use winstorm_sim::net::{PacketHeader, TTL_DEFAULT, TcpSegment, Transport};
 
 /// The maximum TCP payload per segment, as on Ethernet. Longer payloads are split.
 pub const SEGMENT_LEN_MAX: usize = 1460;
@@ -187,11 +188,15 @@ fn segments<'a>(packet: &CapturedPacket<'a>) -> impl Iterator<Item = CapturedPac
 /// Appends the Ethernet frame of a packet whose payload fits in one IPv4 packet.
 fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
     let PacketHeader { source: from, destination: to, ttl, transport } = packet.header;
+    let source = match transport {
+        Transport::HostUnreachable { reporter, .. } => reporter,
+        Transport::Udp | Transport::Tcp(_) => *from.ip(),
+    };
     let ip = Ipv4Header {
         identification: packet.ip_id,
         dont_fragment: transport != Transport::Udp,
         time_to_live: ttl,
-        source: from.ip().octets(),
+        source: source.octets(),
         destination: to.ip().octets(),
         ..Ipv4Header::default()
     };
@@ -211,6 +216,16 @@ fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
                 ..TcpHeader::new(from.port(), to.port(), sequence, window)
             };
             frame.tcp_header(tcp).write(out, packet.payload)
+        }
+        Transport::HostUnreachable { sequence, .. } => {
+            // The error quotes the connection request, which went the other way.
+            let mut request = Vec::new();
+            let syn = PacketBuilder::ipv4(to.ip().octets(), from.ip().octets(), TTL_DEFAULT)
+                .tcp(to.port(), from.port(), sequence, 0)
+                .syn();
+            syn.write(&mut request, &[]).expect("an empty segment fits");
+            let error = Icmpv4Type::DestinationUnreachable(DestUnreachableHeader::Host);
+            frame.icmpv4(error).write(out, &request)
         }
     };
     written.expect("the caller limits the length of the payload");
@@ -264,7 +279,7 @@ mod tests {
                 Transport::Tcp(TcpSegment { sequence, flags, .. }) => {
                     (sequence, flags, piece.ip_id, piece.payload.len())
                 }
-                Transport::Udp => unreachable!("a segment stays one"),
+                _ => unreachable!("a segment stays one"),
             })
             .collect();
         let expected = [(u32::MAX, 0x02, u16::MAX, 1460), (1459, 0, 0, 1460), (2919, 0x09, 1, 1)];

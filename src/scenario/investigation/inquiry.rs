@@ -229,6 +229,15 @@ impl<'a> Inquiry<'a> {
 /// The question why the metric with this name is outside its limit.
 pub struct FailedMetric(pub String);
 
+/// The question why the service behind a clustered name could not be used during a period. There is no
+/// cause if it had no outage then.
+pub struct UnavailableService {
+    /// The name of the service.
+    pub server: crate::VirtualServerRef,
+    /// The period in question.
+    pub period: std::ops::Range<SimTime>,
+}
+
 /// The question why the invariant with this name was violated.
 pub struct FailedInvariant(pub &'static str);
 

@@ -15,9 +15,13 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, SortedMap};
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Item, Span};
-use winstorm_language::tables::{LinkKeys, MediumKeys, RouterKeys, ScenarioKeys, SubnetKeys};
+use winstorm_language::tables::{
+    LinkKeys, MediumKeys, OfflineResponse, RouterKeys, ScenarioKeys, SubnetKeys,
+};
 use winstorm_language::{Keys, values};
-use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId};
+use winstorm_sim::net::{
+    ArpAging, ArpConfig, MediumConfig, OfflineAddresses, RouterConfig, RouterId, SubnetId,
+};
 
 /// The lowest host number that is assigned automatically in a subnet of size /24 or larger. Lower
 /// numbers are left for routers.
@@ -81,7 +85,13 @@ impl PlanBuilder<'_> {
             // resolves.
             let prefix = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)).expect("/30 is allowed");
             let medium = medium(&keys.medium, SUBNET_DELAY);
-            let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium };
+            let offline_addresses = match keys.offline_addresses {
+                OfflineResponse::Silent => OfflineAddresses::Silent,
+                OfflineResponse::Unreachable => OfflineAddresses::Unreachable,
+                OfflineResponse::Refusing => OfflineAddresses::Refusing,
+            };
+            let arp = ArpConfig { offline_addresses, drops_announcements: !keys.gratuitous_arp };
+            let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium, arp };
             detector.add(prefix);
             if detector.has_overlap
                 && cidr.is_some()
@@ -118,6 +128,11 @@ impl PlanBuilder<'_> {
                 config: RouterConfig {
                     forward_broadcasts: keys.forward_broadcasts,
                     directed_broadcasts: keys.directed_broadcasts,
+                    ignores_announcements: !keys.gratuitous_arp,
+                    arp_aging: match keys.arp_timeout {
+                        Some(life) => ArpAging::Timeouts { unused: life, used: life },
+                        None => ArpAging::Probing,
+                    },
                 },
                 implied: false,
             };

@@ -6,7 +6,7 @@
 use super::world_plan::WorldPlan;
 use std::net::Ipv4Addr;
 use winstorm_base::index_type;
-use winstorm_sim::{HostId, World};
+use winstorm_sim::{Host, HostId, World};
 use winstorm_wire::NetbiosName;
 
 /// A cluster of hosts that can take over each other's services and addresses.
@@ -43,10 +43,14 @@ pub struct VirtualServer {
     pub alternatives: Vec<Ipv4Addr>,
     /// The nodes that have to register the name in DNS. Empty if the name has NetBIOS.
     pub needs_dns_on: Vec<HostId>,
+    /// The nodes of its cluster.
+    pub nodes: Vec<HostId>,
     /// A number that identifies the server to the plugin that created it, unique within the plan.
     pub id: u32,
     /// Returns the current state of the server with the given `id`.
     pub state_now: fn(u32, &World) -> VirtualServerState,
+    /// Returns whether a node has the given virtual address, and runs the whole service behind it.
+    pub serves_at: fn(&Host, Ipv4Addr) -> bool,
 }
 
 // The plan digest hashes this text, so it must not contain the address of `state_now`.

@@ -91,6 +91,8 @@ pub struct SubnetPlan {
     pub prefix: Prefix,
     /// The delay, loss and bandwidth within the subnet.
     pub medium: MediumConfig,
+    /// The treatment of addresses that move or are offline.
+    pub arp: winstorm_sim::net::ArpConfig,
 }
 
 /// A router between subnets and links.
@@ -101,7 +103,7 @@ pub struct RouterPlan {
     /// The attached subnets, each with the router's address on it. Links are listed in
     /// [`WorldPlan::links`].
     pub attached: Vec<(SubnetId, Ipv4Addr)>,
-    /// The broadcasts that the router forwards; none by default.
+    /// The router's treatment of broadcasts and of ARP.
     pub config: RouterConfig,
     /// Whether the router is implied by a link between two subnets, rather than declared in the
     /// file.

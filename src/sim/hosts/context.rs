@@ -64,6 +64,11 @@ impl HostContext<'_> {
         HostId(self.h as u32)
     }
 
+    /// Returns the host, through which a service can read the state of its other services.
+    pub fn own_host(&self) -> &crate::Host {
+        &self.world.hosts[self.h]
+    }
+
     /// Returns the host's power state.
     #[inline]
     pub fn host_state(&self) -> HostState {

@@ -26,6 +26,20 @@ impl HostContext<'_> {
         })
     }
 
+    /// Like [`HostContext::connect`], for a connection with other parameters than the host's.
+    pub fn connect_with(
+        &mut self,
+        config: TcpConfig,
+        local: Ipv4Addr,
+        to: SocketAddrV4,
+    ) -> Option<TcpStreamId> {
+        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
+            let opened = sockets.tcp.connect_with(config, local, to, now, out).ok()?;
+            sockets.users.insert(opened, self.slot);
+            Some(opened)
+        })
+    }
+
     /// Returns the local address of `stream`, or `None` if the stream is unknown.
     pub fn stream_address(&self, stream: TcpStreamId) -> Option<Ipv4Addr> {
         Some(*self.world.hosts[self.h].sockets.as_ref()?.tcp.local_end(stream)?.ip())
@@ -41,6 +55,14 @@ impl HostContext<'_> {
             }
             sent
         })
+    }
+
+    /// Resets a stream, and discards its queued data.
+    pub fn stream_abort(&mut self, stream: TcpStreamId) {
+        self.world.with_sockets(self.h, self.sched, |sockets, _, out| {
+            sockets.users.remove(&stream);
+            sockets.tcp.abort(stream, out);
+        });
     }
 
     /// Closes a stream once its queued data has been sent.

@@ -21,7 +21,7 @@ pub enum FrameLocation {
 }
 
 /// The sender or receiver of a frame on one subnet or link.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Station {
     /// A host, identified by its actor.
     Host(ActorId),
@@ -30,6 +30,9 @@ pub enum Station {
 }
 
 impl Station {
+    /// The least of all stations.
+    pub(super) const FIRST: Station = Station::Host(ActorId(0));
+
     /// Returns the station's Ethernet address, from the locally administered range. All adapters of
     /// a station share this address.
     pub fn hardware_address(self) -> [u8; 6] {

@@ -30,6 +30,8 @@ pub enum DropCause {
     NoRoute,
     /// No host has the destination address.
     NoHost,
+    /// The ARP cache of the last sender still names the host that had the address before.
+    OutdatedArpEntry,
     /// The packet's time to live expired.
     TtlExpired,
     /// The router does not forward directed broadcasts to another subnet.
@@ -72,6 +74,7 @@ impl fmt::Display for DropCause {
             DropCause::ServiceStopped => "service stopped",
             DropCause::NoRoute => "no route",
             DropCause::NoHost => "no such host",
+            DropCause::OutdatedArpEntry => "outdated ARP entry",
             DropCause::TtlExpired => "time to live expired",
             DropCause::BroadcastRefused => "broadcast not forwarded",
         })

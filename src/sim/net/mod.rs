@@ -16,6 +16,7 @@
 //! packet.
 
 mod address;
+mod arp;
 mod capture;
 mod counters;
 mod medium;
@@ -30,6 +31,7 @@ mod rules;
 mod stream;
 mod topology;
 
+pub use arp::{ArpAging, ArpConfig, OfflineAddresses};
 pub use capture::{Capture, Frame, FrameLocation, Station};
 pub use counters::{DropCause, MediumCounters};
 pub use messages::{ContentTest, MessageEffect, MessageEnds, MessageRule};
@@ -42,7 +44,7 @@ pub use rules::{
     RuleScope, SideMembers,
 };
 pub use stream::{
-    StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId,
+    Keepalive, StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId,
 };
 pub(crate) use stream::{TcpOutbox, reset_for_unknown_stream};
 pub use topology::{

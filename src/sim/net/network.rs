@@ -25,6 +25,7 @@
 //! - Sending and receiving are the simulator's hottest code, and inlining depends on module
 //!   boundaries. Measure before moving or splitting those functions.
 
+mod neighbors;
 mod routing;
 mod unrouted;
 mod watches;
@@ -32,6 +33,7 @@ mod watches;
 pub use watches::MessageWatch;
 
 use super::address::PrefixTable;
+use super::arp::ArpConfig;
 use super::capture::{Capture, CaptureSlot, Frame, FrameLocation, Identifications, Station};
 use super::counters::{DropCause, MediumCounters};
 use super::medium::{Arrival, Medium, PacketFate};
@@ -43,10 +45,11 @@ use super::packet_event::{PacketEvent, PacketEventLog};
 use super::routes::{Hop, Routes};
 use super::rules::{PacketAttributes, Rule, RuleCounters, RuleId, Rules};
 use super::topology::{
-    Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
-    Subnet, SubnetId, TopologyError,
+    ArpTracking, Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router,
+    RouterConfig, RouterId, Subnet, SubnetId, TopologyError,
 };
 use crate::cloning::{Cloner, Handle};
+use neighbors::Neighbors;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use watches::{Departure, Watches};
@@ -129,6 +132,7 @@ pub struct Network {
     routes: Routes,
     rules: Rules,
     outages: Outages,
+    neighbors: Neighbors,
     /// The event channel for each distinct fixed delay.
     channels: SortedMap<SimDuration, ChannelId>,
     capture: CaptureSlot,
@@ -177,6 +181,7 @@ impl Network {
             routes: Routes::default(),
             rules: Rules::default(),
             outages: Outages::default(),
+            neighbors: Neighbors::default(),
             channels: SortedMap::new(),
             capture: CaptureSlot(None),
             watches: Watches::default(),
@@ -219,6 +224,8 @@ impl Network {
             medium,
             routers: Vec::new(),
             relayed: false,
+            arp: ArpConfig::default(),
+            tracking: ArpTracking::Nothing,
             full_below: 0,
             addresses: Default::default(),
         });
@@ -757,6 +764,11 @@ impl Network {
     /// Puts a packet on its destination subnet.
     #[inline(always)]
     fn deliver_on<S: Scheduler>(&mut self, index: u32, subnet_index: u32, sched: &mut S) {
+        if self.subnets[subnet_index as usize].tracking != ArpTracking::Nothing
+            && self.is_lost_to_arp(index, SubnetId(subnet_index), sched)
+        {
+            return;
+        }
         let slot = self.packets.slot(index);
         let from = slot.from;
         let subnet = &self.subnets[subnet_index as usize];
@@ -765,7 +777,9 @@ impl Network {
             self.packets.slot_mut(index).medium = subnet.medium;
             return self.drop_packet(index, DropCause::NoHost);
         };
-        let medium = if holder == from.0 { LOOPBACK } else { subnet.medium };
+        // A router's response for an offline address also goes to the interface in `from`.
+        let is_to_itself = holder == from.0 && slot.target_kind != HopTarget::Router;
+        let medium = if is_to_itself { LOOPBACK } else { subnet.medium };
         let actor = self.interfaces[holder as usize].host;
         self.transmit(medium, index, HopTarget::Interface, holder, actor, sched);
     }
@@ -1072,6 +1086,9 @@ impl Network {
     /// Brings a router up or down. Packets that reach it while it is down are lost.
     pub fn set_router_up(&mut self, router: RouterId, up: bool) {
         self.routers[router.0 as usize].up = up;
+        if !up {
+            self.flush_arp_cache(Station::Router(router));
+        }
         self.outages.set(Carrier::Router(router), up);
         self.update_routes(Carrier::Router(router));
     }
@@ -1079,12 +1096,18 @@ impl Network {
     /// Brings an interface up or down. While down, it neither sends nor receives.
     pub fn set_interface_up(&mut self, interface: InterfaceId, up: bool) {
         self.interfaces[interface.0 as usize].up = up;
+        if !up {
+            self.flush_arp_cache(Station::Host(self.interfaces[interface.0 as usize].host));
+        }
     }
 
     /// Unplugs the cable of an interface, or plugs it in again. An unplugged interface stays down,
     /// whatever [`Network::set_interface_up`] says.
     pub fn set_unplugged(&mut self, interface: InterfaceId, is_unplugged: bool) {
         self.interfaces[interface.0 as usize].is_unplugged = is_unplugged;
+        if is_unplugged {
+            self.flush_arp_cache(Station::Host(self.interfaces[interface.0 as usize].host));
+        }
     }
 
     /// Returns `true` if an interface is up and plugged in, as it is initially.

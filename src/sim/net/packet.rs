@@ -28,12 +28,34 @@ pub(super) const INLINE: usize = 72;
 pub struct PacketHandle(pub u32);
 
 /// The transport protocol of a packet.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Transport {
     /// A UDP datagram.
+    #[default]
     Udp,
     /// A TCP segment, with its header fields.
     Tcp(TcpSegment),
+    /// An ICMP error that a connection request could not be delivered (RFC 792). The packet's source
+    /// is the destination of that request.
+    HostUnreachable {
+        /// The address of the router or host that reports the error.
+        reporter: Ipv4Addr,
+        /// The sequence number of the request.
+        sequence: u32,
+    },
+}
+
+impl Transport {
+    /// Returns the size in bytes of the IPv4 header and of this protocol's header, without options.
+    #[inline]
+    const fn header_bytes(self) -> u32 {
+        match self {
+            Transport::Udp => 28,
+            Transport::Tcp(_) => 40,
+            // The error quotes the request's IPv4 and TCP headers.
+            Transport::HostUnreachable { .. } => 68,
+        }
+    }
 }
 
 /// The IPv4 and transport header fields of a packet.
@@ -46,7 +68,7 @@ pub struct PacketHeader {
     pub destination: SocketAddrV4,
     /// The time to live, which each router decrements.
     pub ttl: u8,
-    /// Whether the packet is UDP or TCP.
+    /// The protocol within the IPv4 packet.
     pub transport: Transport,
 }
 
@@ -84,10 +106,7 @@ impl PacketHeader {
 
     /// Returns the size in bytes of the IPv4 header and the UDP or TCP header, without options.
     pub const fn header_bytes(&self) -> usize {
-        match self.transport {
-            Transport::Udp => 28,
-            Transport::Tcp(_) => 40,
-        }
+        self.transport.header_bytes() as usize
     }
 }
 
@@ -136,7 +155,7 @@ pub(super) struct PacketSlot {
     /// The index plus one of the separate buffer that holds a long payload, or zero if the payload
     /// is stored in `inline`.
     spill: u32,
-    segment: Option<TcpSegment>,
+    transport: Transport,
     /// The inline payload as 8-byte words, padded with zeros.
     inline: [[u8; 8]; INLINE / 8],
 }
@@ -147,7 +166,7 @@ impl PacketSlot {
     /// Returns the IPv4 total length of the packet in bytes.
     #[inline]
     pub(super) fn wire_bytes(&self) -> u32 {
-        u32::from(self.length) + if self.segment.is_some() { 40 } else { 28 }
+        u32::from(self.length) + self.transport.header_bytes()
     }
 
     /// Hashes the headers. The multiplications are independent, so the CPU can overlap them.
@@ -157,7 +176,7 @@ impl PacketSlot {
         let ports = u64::from(self.source_port) << 48 | u64::from(self.destination_port) << 32;
         let mut rest = u64::from(self.ttl) << 16 | u64::from(self.length);
         let mut tcp = 0;
-        if let Some(s) = self.segment {
+        if let Transport::Tcp(s) = self.transport {
             rest |= 1 << 31;
             tcp = u64::from(s.sequence) << 32 | u64::from(s.acknowledgement);
             tcp ^= (u64::from(s.window) << 8 | u64::from(s.flags)).rotate_left(40);
@@ -219,10 +238,7 @@ impl Packets {
         slot.ttl = header.ttl;
         slot.from = from;
         slot.spill = spill;
-        slot.segment = match header.transport {
-            Transport::Udp => None,
-            Transport::Tcp(segment) => Some(segment),
-        };
+        slot.transport = header.transport;
         if spill == 0 {
             slot.inline = [[0; 8]; INLINE / 8];
             slot.inline.as_flattened_mut()[..payload.len()].copy_from_slice(payload);
@@ -280,7 +296,7 @@ impl Packets {
             source: SocketAddrV4::new(Ipv4Addr::from(slot.source), slot.source_port),
             destination: SocketAddrV4::new(Ipv4Addr::from(slot.destination), slot.destination_port),
             ttl: slot.ttl,
-            transport: slot.segment.map_or(Transport::Udp, Transport::Tcp),
+            transport: slot.transport,
         }
     }
 

@@ -83,6 +83,13 @@ impl PacketEventLog {
         self.messages[slot as usize] = message;
     }
 
+    /// Records that the packet in `slot` is no message of a host.
+    pub(super) fn untrack(&mut self, slot: u32) {
+        if self.is_on {
+            self.put(slot, 0);
+        }
+    }
+
     pub(super) fn copied(&mut self, slot: u32, copy: u32) {
         if self.is_on {
             self.put(copy, self.messages.get(slot as usize).copied().unwrap_or(0));

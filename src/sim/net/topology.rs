@@ -1,6 +1,7 @@
 //! The components of a network: identifiers, configuration and topology errors.
 
 use super::address::AddressTable;
+use super::arp::{ArpAging, ArpConfig};
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{ActorId, Odds, Prefix, SimDuration, index_type};
@@ -48,7 +49,7 @@ pub struct MediumConfig {
     pub queue_bytes_max: u64,
 }
 
-/// A router's broadcast forwarding options.
+/// A router's treatment of broadcasts and of ARP.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct RouterConfig {
     /// Whether UDP broadcasts are relayed to the router's other subnets, and to those of
@@ -58,6 +59,10 @@ pub struct RouterConfig {
     pub forward_broadcasts: bool,
     /// Whether packets sent to another subnet's broadcast address are broadcast on that subnet.
     pub directed_broadcasts: bool,
+    /// Whether the router keeps its ARP entry when a host announces that it has taken an address.
+    pub ignores_announcements: bool,
+    /// How the router gives up an ARP entry that has become wrong.
+    pub arp_aging: ArpAging,
 }
 
 /// An error in the description of a network.
@@ -152,11 +157,22 @@ pub(super) struct Subnet {
     pub(super) routers: Vec<RouterId>,
     /// Whether any attached router forwards broadcasts.
     pub(super) relayed: bool,
+    pub(super) arp: ArpConfig,
+    pub(super) tracking: ArpTracking,
     /// The owner of each address: an interface index, or a router index with [`ROUTER_BIT`] set.
     pub(super) addresses: AddressTable,
     /// An address, as a number, below which every address of the subnet is known to be taken. The
     /// search for a free address starts here.
     pub(super) full_below: u32,
+}
+
+/// The addresses of a subnet for which the network keeps ARP entries.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum ArpTracking {
+    Nothing,
+    VirtualAddresses,
+    /// An offline address gets a response only once the entry for it has aged out.
+    AllAddresses,
 }
 
 /// The bit that marks a router's entry in a subnet's address table.
@@ -190,6 +206,14 @@ pub(super) struct Interface {
     /// The prefix length of `address` if that is outside the range of the subnet.
     pub(super) unrouted_bits: Option<std::num::NonZeroU8>,
     pub(super) attached: bool,
+}
+
+impl Router {
+    /// Returns the router's address on `subnet`, to which it must be attached.
+    pub(super) fn address_on(&self, subnet: SubnetId) -> Ipv4Addr {
+        let found = self.attached.iter().find(|&&(own, _)| own == subnet);
+        found.expect("the router is attached to the subnet").1
+    }
 }
 
 impl Link {

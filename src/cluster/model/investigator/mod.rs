@@ -33,7 +33,7 @@ use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
     Bounds, ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, MissingName,
-    UnexpectedEvent,
+    UnavailableService, UnexpectedEvent,
 };
 use winstorm_sim::same_program;
 
@@ -62,6 +62,12 @@ impl Case<'_, '_> {
             let (_, id, _) =
                 self.plan.network_names().find(|(own, ..)| own.base() == name.base())?;
             self.resource_offline(id)
+        } else if let Some(UnavailableService { server, period }) = question.downcast_ref() {
+            let name = self.inquiry.view.plan.virtual_servers()[server.index()].name;
+            let (_, id, _) = self.plan.network_names().find(|(own, ..)| *own == name)?;
+            let history = self.observed.group(self.plan.resource(id).group);
+            let outage = *history.longest_outage((period.start, period.end))?;
+            self.outage(self.explicable(outage), None)
         } else if let Some(cached) = question.downcast_ref() {
             self.cached_address(cached)
         } else if let Some(&AddressWithoutNetbios(address)) = question.downcast_ref() {

@@ -47,6 +47,15 @@ impl ClusterHost {
         })
     }
 
+    /// Returns the group whose `address` this node has taken, if any.
+    pub(in crate::model) fn group_with_address(&self, address: Ipv4Addr) -> Option<GroupId> {
+        let mut taken = self.addresses.keys().filter_map(|&id| self.config_at_start(id));
+        let found = taken.find(|config| {
+            matches!(config.kind, ResourceKind::IpAddress { address: own, .. } if own == address)
+        });
+        found.map(|config| config.group)
+    }
+
     /// Assigns the address of an IP Address resource to this node once the ARP probes have
     /// finished. The resource comes online if this succeeds, and fails otherwise.
     pub(super) fn take_address(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {

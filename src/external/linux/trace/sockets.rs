@@ -454,6 +454,7 @@ impl Socket {
             StreamEvent::Data(bytes) => self.unwritten.extend(bytes),
             StreamEvent::Closed => self.end_connection(None),
             StreamEvent::Refused => self.end_connection(Some(Errno::ECONNREFUSED)),
+            StreamEvent::Unreachable => self.end_connection(Some(Errno::EHOSTUNREACH)),
             StreamEvent::Reset => self.end_connection(Some(Errno::ECONNRESET)),
             StreamEvent::TimedOut => self.end_connection(Some(Errno::ETIMEDOUT)),
         }

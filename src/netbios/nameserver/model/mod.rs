@@ -574,7 +574,7 @@ impl Service for NetbiosNameService {
             Refused => WinsInput::StreamRefused { stream },
             Opened(peer, _) => WinsInput::StreamOpened { stream, peer: *peer.ip() },
             Data(bytes) => WinsInput::StreamData { stream, bytes },
-            Closed | Reset | TimedOut => WinsInput::StreamClosed { stream },
+            Closed | Reset | TimedOut | Unreachable => WinsInput::StreamClosed { stream },
         };
         self.handle_wins(input, cx);
     }

@@ -5,7 +5,9 @@
 //!   then true and counts as neither success nor failure.
 //! - A former address of the name's owner is stale, unless another running computer has it now.
 //!   The client then reaches the wrong computer, so the answer is wrong.
-//! - If an answer has several addresses, only the one that the client uses counts.
+//! - If an answer has several addresses, only the one that the client uses counts. NetBT chooses among
+//!   those that it has found itself. Among any others the program chooses, and is assumed to find one
+//!   that responds; a workload of connections simulates whether it does.
 //! - Every other name belongs to its actual holders: the hosts that have it in their name tables,
 //!   and the addresses that a static mapping or other software assigned to it. A group name or a
 //!   domain name (suffixes `<1B>` to `<1E>`) requires a live holder; without one, the lookup has
@@ -31,6 +33,7 @@ use winstorm_base::{SimTime, SortedMap, SortedSet, hash_bytes};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{Boot, Plan, host_at};
 use winstorm_sim::{HostId, World};
+use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A record of which hosts really hold each name, used to judge whether a lookup returned the
@@ -180,16 +183,27 @@ fn names_single_host(target: &LookupTarget) -> bool {
 }
 
 impl NameGroundTruth {
-    /// Classifies a lookup that returned the addresses `found`.
+    /// Classifies a lookup that returned the addresses `found` by `method`.
     pub(super) fn classify(
         &self,
         client: HostId,
         target: &LookupTarget,
         found: &[Ipv4Addr],
+        method: LookupOutcome,
         now: SimTime,
         world: &World,
     ) -> LookupResult {
-        let used = self.selected_address(client, found, now, world);
+        let used = if found.len() <= 1 {
+            found.first().copied()
+        } else if is_from_netbt(client, &target.name, method, world) {
+            self.address_chosen_by_netbt(client, found, now, world)
+        } else {
+            found
+                .iter()
+                .copied()
+                .find(|&address| connects(client, address, now, world))
+                .or(Some(found[0]))
+        };
         let asked = LookupFacts { name: &target.name, found, used, client, now, world };
         if names_single_host(target) && self.index_of(&target.name).is_none() {
             self.classify_computer_name(target, &asked)
@@ -267,19 +281,14 @@ impl NameGroundTruth {
     }
 
     /// Returns the address in `found` that the client's version would use.
-    fn selected_address(
+    fn address_chosen_by_netbt(
         &self,
         client: HostId,
         found: &[Ipv4Addr],
         now: SimTime,
         world: &World,
     ) -> Option<Ipv4Addr> {
-        if found.len() <= 1 {
-            return found.first().copied();
-        }
-        let Some(nbt) = self.plan.nbt_of(client) else {
-            return found.first().copied();
-        };
+        let nbt = self.plan.nbt_of(client).expect("NetBT has found the addresses");
         let adapters = world.adapters(client).map(|(_, on, _)| world.net.prefix(on));
         let own: Vec<OwnSubnet> = adapters
             .map(|subnet| OwnSubnet { network: subnet.network(), mask: subnet.netmask() })
@@ -343,6 +352,22 @@ impl NameGroundTruth {
         let mut hosts = holders.hosts.iter().filter(|&&host| any_scope || shares_scope(host));
         hosts.any(|&host| holds(host, holders, asked))
             || holders.addresses.iter().any(|given| leads_to_holder(holders, given.address, asked))
+    }
+}
+
+/// Returns whether the NetBT of `client` has itself found the addresses of `name`, by `method`.
+pub(super) fn is_from_netbt(
+    client: HostId,
+    name: &NetbiosName,
+    method: LookupOutcome,
+    world: &World,
+) -> bool {
+    let Some(nbt) = world.host(client).nbt() else { return false };
+    match method {
+        LookupOutcome::Wins | LookupOutcome::Broadcast | LookupOutcome::Lmhosts => true,
+        // The resolver has a cache too.
+        LookupOutcome::Cache => nbt.cached().any(|(cached, ..)| cached.base() == name.base()),
+        _ => false,
     }
 }
 

@@ -21,6 +21,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::definition::MetricDefinition;
+use winstorm_scenario::metrics::lookups::SUCCESS;
 use winstorm_scenario::metrics::{Counts, Heading, Readings};
 use winstorm_scenario::observation::serving::is_silent_change;
 use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, View};
@@ -116,6 +117,10 @@ impl History for NbtHistory {
     fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
         out.under(Heading::NAMES).extend(self.lost.metric(end));
         self.failovers.report(view.plan, out);
+        if self.lookups.has_assumed_a_choice {
+            let caveat = "assumes that programs skip dead addresses; see `connections`";
+            out.metric_caveats.insert(SUCCESS.named(&[]), caveat.into());
+        }
         if view.plan.host_refs().any(|host| view.plan.nbt_of(host).is_some()) {
             self.found.report(view.plan, out);
             let clients = out.under(Heading::CLIENTS);

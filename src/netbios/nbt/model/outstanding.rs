@@ -1,7 +1,7 @@
 //! Follows each lookup from its start to its outcome, which it reports to the history of lookups.
 
 use super::NbtProtocolEvent;
-use super::ground_truth::NameGroundTruth;
+use super::ground_truth::{NameGroundTruth, connects, is_from_netbt};
 use super::possible_holders::LookupTarget;
 use crate::nameserver::model::investigator::ClientDetails;
 use std::net::Ipv4Addr;
@@ -17,6 +17,8 @@ pub(super) struct OutstandingLookups {
     /// The latest lookup is kept apart, because it usually completes before the next one starts.
     latest: Option<(LookupKey, StartedLookup)>,
     earlier: SortedMap<LookupKey, StartedLookup>,
+    /// Whether a lookup has counted as correct although its program could have chosen a dead address.
+    pub has_assumed_a_choice: bool,
 }
 
 /// A host and the number of its request.
@@ -62,9 +64,13 @@ impl OutstandingLookups {
                     target: truth.number(&asked.target),
                     started: world.host(host).clock().sim_time(started),
                     ended: now,
-                    answer: truth.classify(host, &asked.target, found, now, world),
+                    answer: truth.classify(host, &asked.target, found, way, now, world),
                 };
                 let name = asked.target.name;
+                self.has_assumed_a_choice |= found.len() > 1
+                    && lookup.answer == LookupResult::Right
+                    && !is_from_netbt(host, &name, way, world)
+                    && !found.iter().all(|&address| connects(host, address, now, world));
                 let program = asked.program;
                 let ended = CompletedLookup { lookup, name, found, method: way, program };
                 if let Some(details) = details {

@@ -9,10 +9,10 @@ use crate::{Inquiry, Occurrence, Plan, Port, Unreachable, View};
 use petgraph::unionfind::UnionFind;
 use winstorm_base::{ActorId, Odds, SimDuration};
 use winstorm_language::document::{quoted, quoted_key};
-use winstorm_language::tables::{MediumKeys, ScenarioKeys};
+use winstorm_language::tables::{MediumKeys, ScenarioKeys, SubnetKeys};
 use winstorm_sim::net::{
     Carrier, DropCause, Impairment, LinkId, MediumConfig, MessageEffect, PacketFilter, RouterId,
-    RuleEffect, RuleScope, SideMembers, SubnetId,
+    RuleEffect, RuleScope, SideMembers, Station, SubnetId,
 };
 use winstorm_sim::{HostId, HostState};
 
@@ -198,6 +198,41 @@ impl<'a> Route<'a> {
         false
     }
 
+    /// Reports the cause and returns `true` if an ARP cache sent packets to the address's former host.
+    fn blame_arp_cache(&self, inquiry: &mut Inquiry<'_>) -> bool {
+        let View { plan, world, .. } = inquiry.view;
+        let Unreachable { from, to, since, .. } = *self.question;
+        let Some(station) = world.net.outdated_arp_entry(ActorId(from.0), to, since) else {
+            return false;
+        };
+        let subnet = &plan.subnets[self.to.subnet.index()];
+        let mut deaf =
+            subnet.arp.drops_announcements.then_some((ScenarioKeys::SUBNET, &subnet.name));
+        let name = match station {
+            Station::Host(_) => inquiry.name(from).into(),
+            Station::Router(id) => {
+                let router = &plan.routers[id.index()];
+                deaf = deaf.or(Some((ScenarioKeys::ROUTER, &router.name)));
+                format!("the router {}", router.name)
+            }
+        };
+        let summary = format!(
+            "Packets {} go to the host that had {to} before, because {name} has missed the gratuitous \
+             ARP request and keeps its old entry.",
+            self.text
+        );
+        let code = "network.outdated-arp-entry";
+        let Some((table, entry)) = deaf else {
+            inquiry.stopped(from, CauseKind::Timer, code, summary);
+            return true;
+        };
+        let path = format!("{table}.{}.{}", quoted_key(entry), SubnetKeys::GRATUITOUS_ARP);
+        let fix = format!("{path}=true");
+        let setting = inquiry.setting_in_file(path);
+        inquiry.stopped(from, CauseKind::Setting, code, summary).blame(setting).suggest([fix]);
+        true
+    }
+
     fn blame_fault(&self, fate: Fate, by: &Occurrence, inquiry: &mut Inquiry<'_>) {
         let Fate { code, predicate } = fate;
         let summary = format!("Packets {} {predicate}: {}.", self.text, inquiry.describe_fault(by));
@@ -337,6 +372,7 @@ pub(super) fn blocked(
     route.blame_outage(inquiry)
         || route.blame_rule(inquiry, |effect, has_acted| route.stopped_by(effect, has_acted))
         || route.blame_adapter(inquiry)
+        || route.blame_arp_cache(inquiry)
 }
 
 /// Reports the cause and returns `true` if loss or delay explains a missing reply.

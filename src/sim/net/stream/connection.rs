@@ -116,6 +116,9 @@ pub(super) struct Connection {
     /// In the `Refused` state, the SYN is then sent again. In the `TimeWait` state, or while
     /// waiting for the peer's FIN, the connection is then discarded.
     wait_until: Option<SimTime>,
+    /// The time of the next keepalive probe, unless a segment arrives first.
+    probe_at: Option<SimTime>,
+    unanswered_probes: u32,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -176,6 +179,8 @@ impl Connection {
             retransmit_at: None,
             ack_at: None,
             wait_until: None,
+            probe_at: None,
+            unanswered_probes: 0,
         }
     }
 
@@ -189,6 +194,11 @@ impl Connection {
 
     pub(super) fn is_open(&self) -> bool {
         !self.closing && !self.user_closed && self.state != TcpState::TimeWait
+    }
+
+    /// Returns `true` if the connection awaits the answer to a SYN with the number `sequence`.
+    pub(super) fn is_requesting(&self, sequence: u32) -> bool {
+        self.state == TcpState::SynSent && self.send_unacked == sequence
     }
 
     pub(super) fn buffered(&self) -> usize {
@@ -226,7 +236,7 @@ impl Connection {
     }
 
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
-        earliest(&[self.retransmit_at, self.ack_at, self.wait_until])
+        earliest(&[self.retransmit_at, self.ack_at, self.wait_until, self.probe_at])
     }
 
     pub(super) fn on_deadline(&mut self, now: SimTime, out: &mut TcpOutbox) -> ConnectionFate {
@@ -244,6 +254,9 @@ impl Connection {
         if self.retransmit_at.is_some_and(|at| at <= now) {
             return self.retransmit(now, out);
         }
+        if self.probe_at.is_some_and(|at| at <= now) {
+            return self.probe(now, out);
+        }
         ConnectionFate::Alive
     }
 
@@ -255,6 +268,10 @@ impl Connection {
         now: SimTime,
         out: &mut TcpOutbox,
     ) -> ConnectionFate {
+        if let Some(keepalive) = self.config.keepalive {
+            self.probe_at = Some(now + keepalive.idle);
+            self.unanswered_probes = 0;
+        }
         match self.state {
             TcpState::SynSent => return self.handle_syn_sent(segment, now, out),
             TcpState::Refused => return ConnectionFate::Alive,
@@ -556,7 +573,9 @@ impl Connection {
             return ConnectionFate::Gone;
         }
         self.retries += 1;
-        self.rto = (self.rto * 2).min(self.config.rto_max);
+        if !is_opening || self.retries > self.config.linear_connect_retransmissions {
+            self.rto = (self.rto * 2).min(self.config.rto_max);
+        }
         self.timing = None;
         if is_opening {
             self.send_syn(now, out);
@@ -566,6 +585,33 @@ impl Connection {
             self.retransmit_first(out);
             self.retransmit_at = Some(now + self.rto);
         }
+        ConnectionFate::Alive
+    }
+
+    /// Sends a keepalive probe, or gives up if too many have gone unanswered.
+    fn probe(&mut self, now: SimTime, out: &mut TcpOutbox) -> ConnectionFate {
+        let keepalive = self.config.keepalive.expect("only keepalive sets the time of a probe");
+        self.probe_at = None;
+        // Retransmissions already test the peer, and their acknowledgement restarts the probing.
+        if self.state != TcpState::Open || self.send_unacked != self.send_max {
+            return ConnectionFate::Alive;
+        }
+        if self.unanswered_probes >= keepalive.probes {
+            self.report_event(StreamEvent::TimedOut, out);
+            return ConnectionFate::Gone;
+        }
+        self.unanswered_probes += 1;
+        self.probe_at = Some(now + keepalive.interval);
+        // The probe repeats one byte that the peer has, which makes the peer acknowledge it.
+        let segment = TcpSegment {
+            sequence: self.send_next.wrapping_sub(1),
+            acknowledgement: self.receive_next,
+            flags: ACK,
+            window: self.config.window,
+        };
+        let payload = out.write(|bytes| bytes.push(0));
+        let header = PacketHeader::tcp(self.local, self.remote, segment);
+        out.push(StreamOutput::Segment { header, payload });
         ConnectionFate::Alive
     }
 

@@ -3,9 +3,9 @@
 //! A [`TcpStack`] is a sans-IO state machine that takes segments and produces segments and events.
 //! It models the three-way handshake, refusal by reset, in-order delivery within a window,
 //! retransmission with exponential backoff and a retry limit, delayed acknowledgements, graceful
-//! close and the reset of half-open connections.
+//! close, keepalive and the reset of half-open connections. Other parameters give the timing of Linux.
 //!
-//! Not modelled: congestion control, urgent data, options, keep-alive (off by default in NT) and
+//! Not modelled: congestion control, urgent data, options and
 //! half-closed streams. When the peer closes, buffered data is still sent and the local side then
 //! closes too.
 //!
@@ -56,6 +56,11 @@ pub struct TcpConfig {
     ///
     /// NT 4.0 uses 3 and gives up after 3 + 6 + 12 + 24 = 45 s. Windows 2000 uses 2 (21 s).
     pub connect_retransmissions: u32,
+    /// The number of SYN retransmissions after which the timeout does not double yet
+    /// (`tcp_syn_linear_timeouts`, from Linux 6.5).
+    pub linear_connect_retransmissions: u32,
+    /// The probing of an idle connection, which a program has to request.
+    pub keepalive: Option<Keepalive>,
     /// The number of times that data is retransmitted before the stream times out.
     ///
     /// Corresponds to the registry value `TcpMaxDataRetransmissions`, whose default is 5.
@@ -85,6 +90,17 @@ pub struct TcpConfig {
     pub streams_max: usize,
 }
 
+/// The probing of a connection on which nothing is awaiting an acknowledgement (RFC 1122 4.2.3.6).
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Keepalive {
+    /// The time from the last segment received to the first probe.
+    pub idle: SimDuration,
+    /// The time for which each probe waits.
+    pub interval: SimDuration,
+    /// The number of unanswered probes after which the connection times out.
+    pub probes: u32,
+}
+
 /// An output of a [`TcpStack`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum StreamOutput {
@@ -102,14 +118,16 @@ pub enum StreamOutput {
 /// A buffer for the outputs of a [`TcpStack`].
 pub(crate) type TcpOutbox = Outbox<StreamOutput>;
 
-/// An event on a stream. After `Refused`, `Closed`, `Reset` or `TimedOut`, the stream's id is no
-/// longer valid.
+/// An event on a stream. After the [last](StreamEvent::is_last) one, the stream's id is no longer
+/// valid.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum StreamEvent {
     /// An outgoing connection was established.
     Connected,
     /// The peer is not listening on the port.
     Refused,
+    /// A router or the host itself has reported that no host has the peer's address.
+    Unreachable,
     /// An incoming connection was established. The fields are the peer's address and port, and the
     /// local port that accepted the connection.
     Opened(SocketAddrV4, u16),
@@ -121,7 +139,7 @@ pub enum StreamEvent {
     /// The remote host reset the stream because it has no record of the connection. The remote host
     /// may be the original peer or another host that has since taken its address.
     Reset,
-    /// A SYN or data went unacknowledged after the configured number of retransmissions.
+    /// A SYN, data or keepalive probe went unacknowledged the configured number of times.
     TimedOut,
 }
 
@@ -198,6 +216,8 @@ impl TcpConfig {
         rto_min: SimDuration::from_millis(300),
         rto_max: SimDuration::from_secs(240),
         connect_retransmissions: 3,
+        linear_connect_retransmissions: 0,
+        keepalive: None,
         data_retransmissions: 5,
         duplicate_acks: 3,
         refused_retry: SimDuration::from_millis(500),
@@ -211,6 +231,21 @@ impl TcpConfig {
     /// The defaults of Windows 2000.
     pub const W2K: TcpConfig =
         TcpConfig { connect_retransmissions: 2, duplicate_acks: 2, ..TcpConfig::NT40 };
+    /// The defaults of Linux 6.5 and later (tcp(7)). A connection attempt ends after 131 s.
+    pub const LINUX: TcpConfig = TcpConfig {
+        initial_rto: SimDuration::from_secs(1),
+        // The nominal 200 ms, as measured with the rounding of the kernel's timers.
+        rto_min: SimDuration::from_millis(210),
+        rto_max: SimDuration::from_secs(120),
+        connect_retransmissions: 10,
+        linear_connect_retransmissions: 4,
+        data_retransmissions: 15,
+        refused_retry: SimDuration::ZERO,
+        delayed_ack: SimDuration::from_millis(40),
+        time_wait: SimDuration::from_secs(60),
+        window: 64_240,
+        ..TcpConfig::NT40
+    };
 }
 
 /// Returns the header of the reset segment with which a running host answers a segment that belongs
@@ -290,13 +325,25 @@ impl TcpStack {
         Vec::from_iter(accepted.map(|c| c.id)).into_iter().for_each(|id| self.forget(id));
     }
 
-    /// Opens a stream to `remote`. A `Connected`, `Refused` or `TimedOut` event follows.
+    /// Opens a stream to `remote`. A `Connected`, `Refused`, `Unreachable` or `TimedOut` event follows.
     ///
     /// # Errors
     ///
     /// Fails if the stack already has `streams_max` streams.
     pub fn connect(
         &mut self,
+        local: Ipv4Addr,
+        remote: SocketAddrV4,
+        now: SimTime,
+        out: &mut TcpOutbox,
+    ) -> Result<TcpStreamId, StreamError> {
+        self.connect_with(self.config, local, remote, now, out)
+    }
+
+    /// Like [`TcpStack::connect`], for a stream with its own parameters.
+    pub(crate) fn connect_with(
+        &mut self,
+        config: TcpConfig,
         local: Ipv4Addr,
         remote: SocketAddrV4,
         now: SimTime,
@@ -311,7 +358,8 @@ impl TcpStack {
             port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
         }
         self.next_port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
-        let mut connection = self.new_connection(SocketAddrV4::new(local, port), remote, now);
+        let mut connection =
+            self.new_connection(config, SocketAddrV4::new(local, port), remote, now);
         connection.send_syn(now, out);
         Ok(self.insert(connection))
     }
@@ -408,7 +456,13 @@ impl TcpStack {
         now: SimTime,
         out: &mut TcpOutbox,
     ) {
-        let Transport::Tcp(segment) = header.transport else { return };
+        let segment = match header.transport {
+            Transport::Tcp(segment) => segment,
+            Transport::HostUnreachable { sequence, .. } => {
+                return self.handle_unreachable(header, sequence, out);
+            }
+            Transport::Udp => return,
+        };
         let is_syn = segment.has(TcpSegment::SYN) && !segment.has(TcpSegment::ACK);
         if let Some(&id) = self.by_ends.get(&key_of_ends(header.destination, header.source)) {
             let connection = self.connections.get_mut(&id).expect("`by_ends` lists only streams");
@@ -427,7 +481,8 @@ impl TcpStack {
             && self.listening.contains(&header.destination.port())
             && self.connections.len() < self.config.streams_max;
         if is_accepted {
-            let mut connection = self.new_connection(header.destination, header.source, now);
+            let mut connection =
+                self.new_connection(self.config, header.destination, header.source, now);
             connection.accept(&segment, now, out);
             self.insert(connection);
         } else if let Some(header) = reset_for_unknown_stream(header, payload.len()) {
@@ -436,8 +491,20 @@ impl TcpStack {
         }
     }
 
+    /// Ends the stream whose connection request has the number `sequence`, unless it has since been
+    /// answered.
+    fn handle_unreachable(&mut self, header: &PacketHeader, sequence: u32, out: &mut TcpOutbox) {
+        if let Some(&id) = self.by_ends.get(&key_of_ends(header.destination, header.source))
+            && self.connections[&id].is_requesting(sequence)
+        {
+            out.push(StreamOutput::Event(id, StreamEvent::Unreachable));
+            self.forget(id);
+        }
+    }
+
     fn new_connection(
         &mut self,
+        config: TcpConfig,
         local: SocketAddrV4,
         remote: SocketAddrV4,
         now: SimTime,
@@ -448,7 +515,7 @@ impl TcpStack {
         // restarted host does not reuse numbers.
         let sequence = (now.nanos() / 4_000) as u32;
         let sequence = sequence.wrapping_add(id.0.wrapping_mul(64_000));
-        Connection::new(id, local, remote, sequence, self.config)
+        Connection::new(id, local, remote, sequence, config)
     }
 
     /// Handles the retransmissions, acknowledgements and timeouts that are due at `now`.

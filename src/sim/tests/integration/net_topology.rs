@@ -86,7 +86,11 @@ fn broadcasts_stay_in_their_subnet() {
 
 #[test]
 fn routers_forward_broadcasts_when_configured_to() {
-    let router = RouterConfig { forward_broadcasts: true, directed_broadcasts: true };
+    let router = RouterConfig {
+        forward_broadcasts: true,
+        directed_broadcasts: true,
+        ..RouterConfig::default()
+    };
     let wan = MediumConfig::fixed(ms(20));
     let mut net = TwoSites::with(1, wan, MediumConfig::fixed(ms(1)), router);
     net.lab.send(at_ms(0), net.hosts[0], Ipv4Addr::BROADCAST, 1);

@@ -1,0 +1,35 @@
+//! Client programs: how they resolve a name, choose among its addresses, notice a dead connection and
+//! connect again.
+//!
+//! [`Client`] is one sans-IO state machine for all programs. A [`Behavior`] holds its parameters, and a
+//! [`Preset`] those of one real driver. `docs/connections.md` lists the measurements and sources.
+//!
+//! ```
+//! use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};
+//! use winstorm_connections::{Client, ClientInput, ClientOutput, Driver, Usage};
+//!
+//! let second = SimDuration::from_secs(1);
+//! let usage =
+//!     Usage { every: second, retry_after: second, request_takes: SimDuration::ZERO, keeps_connection: true };
+//! let mut client = Client::new(Driver::Jtds.preset().behavior, usage);
+//! let now = Now { time: SimTime::ZERO, wall: WallTime(0) };
+//! let mut out = Outbox::default();
+//! client.handle(ClientInput::Start(now.time), now, &mut out);
+//! client.on_deadline(now, &mut out);
+//! assert!(matches!(out.items.last(), Some(ClientOutput::Resolve(_))));
+//! ```
+//!
+//! Only `model` depends on the simulator. This crate is internal to winstorm and promises no stability.
+
+mod behavior;
+mod client;
+#[cfg(feature = "model")]
+pub mod model;
+mod presets;
+
+pub use behavior::{AddressOrder, Behavior, KeepaliveTimes, Retries, Usage};
+pub use client::{Client, ClientEvent, ClientInput, ClientOutput, Failure, OperationId};
+pub use presets::{Driver, Evidence, Preset};
+
+/// The port to which simulated programs connect. Their requests are those of the echo protocol (RFC 862).
+pub const PORT: u16 = 7;

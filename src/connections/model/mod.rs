@@ -1,0 +1,38 @@
+//! The plugin for workloads of connections: programs on client hosts, and the servers that answer them.
+
+mod history;
+mod investigator;
+mod keywords;
+mod listener;
+mod metrics;
+mod packets;
+mod plan;
+mod programs;
+mod setup;
+
+use crate::PORT;
+use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+
+/// The plugin for workloads of connections. It must come after the plugins of clusters, because it
+/// splits the outages of clients at the milestones that those report.
+pub static CONNECTIONS: Plugin = Plugin {
+    ports: &[Port::Tcp(PORT)],
+    keywords: Keywords {
+        workloads: keywords::WORKLOADS,
+        aliases: &[(&["login_timeout"], &[keywords::ConnectionsKeys::CONNECT_TIMEOUT])],
+        ..Keywords::EMPTY
+    },
+    setup: Some(&setup::ConnectionsSetup),
+    instrumentation: Instrumentation {
+        history: history::history,
+        metrics: &[(Heading::FAILOVER, metrics::METRICS)],
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        ranks: &[("connections.", Rank::First(5))],
+        packets: packets::FORMAT,
+        ..Reporting::EMPTY
+    },
+    ..Plugin::named("connections")
+};
