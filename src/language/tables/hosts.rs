@@ -105,6 +105,10 @@ pub struct HostKeys<'a> {
     /// The name of the host's power supply. The selector `power NAME` stands for all hosts that
     /// share it, as in `power_cut = "power rack-1"`. Default: none.
     pub power: Option<&'a str>,
+    /// The name of the building or data center in which the host is. The selector `site NAME` stands
+    /// for all hosts there, as in `power_cut = "site east"`. Default: the site under which a cluster's
+    /// `sites` lists the host, or none.
+    pub site: Option<&'a str>,
 }
 
 impl HostKeys<'_> {

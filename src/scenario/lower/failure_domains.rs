@@ -1,5 +1,5 @@
-//! Lowers the host keys `switch` and `power`, and resolves references to the failure domains that
-//! they define.
+//! Lowers the host keys `switch`, `power` and `site`, and resolves references to the failure domains
+//! that they define.
 
 use super::PlanBuilder;
 use crate::plan::failure_domain::FailureDomainKind;
@@ -15,10 +15,24 @@ impl PlanBuilder<'_> {
             let name = match kind {
                 FailureDomainKind::Switch => keys.switch,
                 FailureDomainKind::Power => keys.power,
+                FailureDomainKind::Site => keys.site,
             };
             if let Some(name) = name {
                 self.plan.failure_domains.add(kind, name.trim(), host);
             }
+        }
+    }
+
+    /// Puts `host` in the site `name`, as its key `site` would. Reports an error at `span` if the host
+    /// is in another site.
+    pub fn join_site(&mut self, host: HostId, name: &str, span: Span) {
+        let name = name.trim();
+        match self.plan.failure_domains.site_of(host) {
+            Some(other) if other != name => {
+                let message = format!("`{}` is already in site `{other}`", self.plan.name_of(host));
+                self.report_error(span, message);
+            }
+            _ => self.plan.failure_domains.add(FailureDomainKind::Site, name, host),
         }
     }
 

@@ -1,5 +1,5 @@
-//! Failure domains: named sets of hosts that fail together, because they share a switch or a power
-//! supply.
+//! Failure domains: named sets of hosts that fail together, because they share a switch, a power
+//! supply or a site.
 
 use winstorm_base::SortedMap;
 use winstorm_language::document::quoted;
@@ -13,10 +13,12 @@ pub enum FailureDomainKind {
     Switch,
     /// A power supply.
     Power,
+    /// A building or data center.
+    Site,
 }
 
 impl FailureDomainKind {
-    pub(crate) const ALL: [FailureDomainKind; 2] = [Self::Switch, Self::Power];
+    pub(crate) const ALL: [FailureDomainKind; 3] = [Self::Switch, Self::Power, Self::Site];
 
     /// Returns the host key that names a domain of this kind. The key is also the first word of the
     /// selector for the domain's hosts.
@@ -24,6 +26,7 @@ impl FailureDomainKind {
         match self {
             Self::Switch => HostKeys::SWITCH,
             Self::Power => HostKeys::POWER,
+            Self::Site => HostKeys::SITE,
         }
     }
 
@@ -32,11 +35,12 @@ impl FailureDomainKind {
         match self {
             Self::Switch => "switch",
             Self::Power => "power supply",
+            Self::Site => "site",
         }
     }
 }
 
-/// The hosts that share one switch or power supply.
+/// The hosts that share one switch, power supply or site.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct FailureDomain<'a> {
     /// The kind of equipment.
@@ -53,7 +57,7 @@ impl FailureDomain<'_> {
     pub fn fault_text(&self) -> String {
         match self.kind {
             FailureDomainKind::Switch => format!("switch_down = {}", quoted(self.name)),
-            FailureDomainKind::Power => {
+            FailureDomainKind::Power | FailureDomainKind::Site => {
                 format!("power_cut = {}", quoted(&format!("{} {}", self.kind.key(), self.name)))
             }
         }
@@ -65,17 +69,26 @@ impl FailureDomain<'_> {
 pub struct FailureDomains(SortedMap<(FailureDomainKind, String), Vec<HostId>>);
 
 impl FailureDomains {
-    /// Returns the switches and then the power supplies, each in the order of their names.
+    /// Returns the switches, the power supplies and then the sites, each in the order of their names.
     pub fn iter(&self) -> impl Iterator<Item = FailureDomain<'_>> {
         self.0.iter().map(|((kind, name), hosts)| FailureDomain { kind: *kind, name, hosts })
+    }
+
+    /// Returns the name of the site in which `host` is.
+    pub fn site_of(&self, host: HostId) -> Option<&str> {
+        let mut sites = self.iter().filter(|domain| domain.kind == FailureDomainKind::Site);
+        sites.find(|site| site.hosts.binary_search(&host).is_ok()).map(|site| site.name)
     }
 
     pub(crate) fn hosts(&self, kind: FailureDomainKind, name: &str) -> Option<&Vec<HostId>> {
         self.0.get(&(kind, name.to_string()))
     }
 
-    /// Adds a host, which must come after all hosts added before.
+    /// Adds `host` to a domain, unless it is a member already.
     pub(crate) fn add(&mut self, kind: FailureDomainKind, name: &str, host: HostId) {
-        self.0.entry((kind, name.to_string())).or_default().push(host);
+        let hosts = self.0.entry((kind, name.to_string())).or_default();
+        if let Err(position) = hosts.binary_search(&host) {
+            hosts.insert(position, host);
+        }
     }
 }

@@ -1,5 +1,5 @@
-//! Tests the host keys `switch` and `power`: the failure domains in the plan, their selectors and
-//! their diagnostics. `fault_effects.rs` tests the effect of `switch_down`.
+//! Tests the host keys `switch`, `power` and `site`: the failure domains in the plan, their selectors
+//! and their diagnostics. `fault_effects.rs` tests the effect of `switch_down`.
 
 use crate::lab::{self, errors_of};
 use crate::support::assert_contains;
@@ -36,6 +36,28 @@ fn the_plan_lists_each_domain_with_a_fault_that_takes_it_out() {
     ];
     assert_eq!(Vec::from_iter(rows), expected);
     assert_contains(&explain(&plan), &["failure domains", "switch sw-1", "power supply rack 2"]);
+}
+
+#[test]
+fn a_site_has_the_hosts_that_name_it_and_the_nodes_that_a_cluster_lists() {
+    let text = r#"
+title = "two sites"
+duration = "10min"
+subnet.lan = "10.1.0.0/24"
+host."node-{1..2}" = { on = "lan", profile = "w2022" }
+host.files = { on = "lan", site = "east" }
+fault = [{ at = "5min", power_cut = "site east" }]
+[cluster.prod]
+nodes = "node-*"
+networks = { lan = "all" }
+sites = { east = "node-1", west = "node-2" }
+"#;
+    let plan = lab::plan(text);
+    let hosts = &plan.faults[0].what.hosts.as_ref().unwrap().hosts;
+    assert_eq!(Vec::from_iter(hosts.iter().map(|&host| plan.name_of(host))), ["node-1", "files"]);
+
+    let contradictory = text.replace(r#"profile = "w2022""#, r#"profile = "w2022", site = "east""#);
+    assert_contains(&errors_of(&contradictory), &["`node-2` is already in site `east`"]);
 }
 
 #[test]

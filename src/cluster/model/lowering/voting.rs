@@ -166,14 +166,8 @@ fn read_sites(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let Some(item) = draft.keys.voting.sites else { return };
     for entry in &item.keys().entries {
         for node in node_list(builder, &draft.plan, &entry.node) {
-            let site = &mut draft.plan.config.nodes[usize::from(node.0) - 1].site;
-            if let Some(other) = site.replace(entry.key.clone()) {
-                let name = builder.plan.name_of(draft.plan.host(node));
-                builder.report_error(
-                    entry.node.span,
-                    format!("`{name}` is already in site `{other}`"),
-                );
-            }
+            draft.plan.config.nodes[usize::from(node.0) - 1].site = Some(entry.key.clone());
+            builder.join_site(draft.plan.host(node), &entry.key, entry.node.span);
         }
     }
 }
