@@ -79,6 +79,9 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
         policy.push("initially offline".to_string());
     }
     let mut lines = vec![policy.join(", ")];
+    if !cluster.not_simulated[place].is_empty() {
+        lines.push(format!("not simulated: {}", cluster.not_simulated[place].join(", ")));
+    }
     lines.extend(own.map(|resource| resource_line(describer, cluster, resource)));
     let name = match describer.plan.clusters().len() {
         1 => group.name.clone(),

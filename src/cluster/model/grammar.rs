@@ -78,6 +78,10 @@ pub(crate) struct ClusterKeys<'a> {
     /// Cluster Group.
     #[key(kind = Named("group", &Table(GroupKeys::SPEC)))]
     pub group: &'a Table,
+    /// What all groups of the real cluster depend on, but the scenario lacks, such as "Storage Spaces
+    /// Direct". The downtimes of the groups then carry a caveat. Default: nothing.
+    #[key(kind = List(&Text))]
+    pub not_simulated: &'a [Item],
     /// The delay between a node's boot and the start of its cluster service.
     #[key(default = "5s")]
     pub starts_after: DurationRange,
@@ -176,6 +180,10 @@ pub(crate) struct GroupKeys<'a> {
     /// Whether the group is brought online when the cluster forms.
     #[key(default = true)]
     pub online_at_start: bool,
+    /// What the real group depends on, but the scenario lacks, such as "Cluster Shared Volumes". The
+    /// downtime of the group then carries a caveat. Default: nothing.
+    #[key(kind = List(&Text))]
+    pub not_simulated: &'a [Item],
     /// The resources in the group, by name. Default: none.
     #[key(kind = Named("resource", &Table(ResourceKeys::SPEC)))]
     pub resource: &'a Table,

@@ -13,7 +13,6 @@ use super::topology::{checkpointed_keys, display_name, lane_name};
 use super::{ClusterWorld, invariant};
 use crate::{ClusterObservation, ResourceState};
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_scenario::View;
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
@@ -21,6 +20,7 @@ use winstorm_scenario::metrics::{
     ClusteredService, Counts, Excuse, Failover, Heading, Headline, LaneTone, Readings, Subject,
     TimeLane, TrackedValue, ValueLoss,
 };
+use winstorm_scenario::{Plan, View};
 use winstorm_sim::HostEventKind;
 
 metrics! {
@@ -139,7 +139,7 @@ pub(super) fn measure(
     out: &mut Readings,
 ) {
     let plan = view.plan.cluster(cluster);
-    let name = if view.plan.clusters().len() > 1 { &plan.name[..] } else { "" };
+    let name = name_in_metrics(view.plan, plan);
     let measurement = Measurement { cluster, plan, name, observed, end, view };
     measurement.warnings(out);
     for group in &observed.groups {
@@ -155,11 +155,31 @@ pub(super) fn measure(
     measurement.alternatives(out);
 }
 
+/// Returns the names of the downtime metrics that cover a group with `not_simulated`.
+pub(super) fn incomplete_downtimes(plan: &Plan, cluster: &ClusterPlan) -> Vec<String> {
+    let name = name_in_metrics(plan, cluster);
+    let mut metrics = Vec::new();
+    for (group, missing) in cluster.config.groups.iter().zip(&cluster.not_simulated) {
+        if !missing.is_empty() {
+            metrics.push(GROUP_DOWNTIME.named(&[name, &slug(&group.name)]));
+        }
+    }
+    if !metrics.is_empty() {
+        metrics.push(DOWNTIME.named(&[name]));
+    }
+    metrics
+}
+
+/// Returns the cluster's part of metric names, which is empty if there is only one cluster.
+fn name_in_metrics<'a>(plan: &Plan, cluster: &'a ClusterPlan) -> &'a str {
+    if plan.clusters().len() > 1 { &cluster.name } else { "" }
+}
+
 /// One cluster at the end of a run.
 struct Measurement<'a> {
     cluster: ClusterRef,
     plan: &'a ClusterPlan,
-    /// The cluster's part of metric names, which is empty if there is only one cluster.
+    /// The cluster's part of metric names.
     name: &'a str,
     observed: &'a ObservedCluster,
     end: SimTime,
@@ -199,6 +219,7 @@ impl Measurement<'_> {
             name: group_key(self.group_name(group)).into(),
             is_built_in: self.group_name(group) == CLUSTER_GROUP_NAME,
             virtual_servers,
+            not_simulated: self.plan.not_simulated[usize::from(group.id.0)].clone(),
             outages: group.service_outages(),
         }
     }

@@ -41,6 +41,9 @@ pub struct ClusterPlan {
     pub subnets: Vec<SubnetId>,
     /// The disk properties that `config` does not hold, indexed by disk number.
     pub disks: Vec<SharedDiskPlan>,
+    /// What each group depends on, but the scenario lacks, indexed by group number. Each list includes
+    /// what the cluster as a whole depends on.
+    pub not_simulated: Vec<Vec<String>>,
     /// The delay between the end of a node's boot and the start of its cluster service.
     pub starts_after: DurationRange,
     /// The switches with which the service starts at every boot.
@@ -74,9 +77,26 @@ pub trait ClusterPlanExt {
     fn cluster_of(&self, host: HostId) -> Option<&ClusterPlan>;
 }
 
+/// Returns the results that depend on a guess, or on something that is not simulated.
+pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+    let mut assumptions = nt40_assumptions(plan);
+    for cluster in plan.clusters() {
+        let metrics = super::metrics::incomplete_downtimes(plan, cluster);
+        if !metrics.is_empty() {
+            assumptions.push(Assumption {
+                hosts: cluster.hosts.clone(),
+                reason: "parts of the cluster are not simulated",
+                metrics,
+                conditions: &["downtime", "group_online"],
+            });
+        }
+    }
+    assumptions
+}
+
 /// Returns the results that depend on the number of heartbeats that an NT 4.0 node may miss, which
 /// is not published. A scenario that changes the number makes no such assumption.
-pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+fn nt40_assumptions(plan: &Plan) -> Vec<Assumption> {
     let assumed = ClusterProfile::new(ClusterVersion::Nt40, 0);
     let is_assumed = |cluster: &&ClusterPlan| {
         let profile = &cluster.config.profile;

@@ -18,6 +18,9 @@ pub struct ClusteredService {
     pub is_built_in: bool,
     /// The names under which clients find the service.
     pub virtual_servers: Vec<crate::VirtualServerRef>,
+    /// What the real service depends on, but the simulation lacks, such as `Storage Spaces Direct`.
+    /// Unless the list is empty, the service may be out although `outages` says otherwise.
+    pub not_simulated: Vec<String>,
     /// The outages in order. Only the last one may be open.
     pub outages: Vec<ServiceOutage>,
 }

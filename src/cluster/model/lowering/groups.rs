@@ -5,9 +5,9 @@ use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME, Draft, DraftGroup, Dra
 use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::lowering::node_list;
 use crate::{Failback, GroupConfig, GroupId, ResourceId, ResourceType};
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::{SimDuration, SortedMap, unique_in_order};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
-use winstorm_language::document::Entry;
+use winstorm_language::document::{Entry, Item};
 use winstorm_language::{Keys, Spanned, values};
 use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::metrics::definition::slug;
@@ -51,6 +51,9 @@ pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_
         }
         let config = group_config(builder, draft, place);
         draft.plan.config.groups.push(config);
+        let missing = draft.keys.not_simulated.iter().chain(draft.groups[place].keys.not_simulated);
+        let missing = missing.filter_map(Item::text).map(String::from);
+        draft.plan.not_simulated.push(unique_in_order(missing));
     }
 }
 
