@@ -468,3 +468,59 @@ fn close_all(attempts: &mut Vec<Attempt>, out: &mut Out) {
         out.push(ClientOutput::Close(attempt.socket));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Driver;
+    use winstorm_base::WallTime;
+
+    /// Returns the times in milliseconds at which the first connect call resolves the name. Its one address
+    /// refuses connections, or else is silent.
+    fn lookup_times(behavior: Behavior, refuses: bool) -> Vec<u64> {
+        let hour = SimDuration::from_hours(1);
+        let usage =
+            Usage { every: hour, retry_after: hour, request_takes: hour, keeps_connection: true };
+        let mut client = Client::new(behavior, usage);
+        let at = |time| Now { time, wall: WallTime(0) };
+        let mut out = Outbox::default();
+        client.handle(ClientInput::Start(SimTime::ZERO), at(SimTime::ZERO), &mut out);
+        let mut times = Vec::new();
+        while let Some(now) = client.next_deadline().filter(|&now| now < SimTime::ZERO + hour) {
+            client.on_deadline(at(now), &mut out);
+            while let Some(output) = out.items.pop() {
+                let input = match output {
+                    ClientOutput::Resolve(lookup) => {
+                        times.push(now.nanos() / 1_000_000);
+                        ClientInput::Resolved(lookup, &[Ipv4Addr::LOCALHOST])
+                    }
+                    ClientOutput::Connect(socket, _) if refuses => {
+                        ClientInput::Failed(socket, Failure::Refused)
+                    }
+                    _ => continue,
+                };
+                client.handle(input, at(now), &mut out);
+            }
+        }
+        times
+    }
+
+    #[test]
+    fn drivers_resolve_again_within_a_call_as_measured() {
+        let sqlclient = Driver::SqlClient.preset();
+        assert_eq!(lookup_times(sqlclient.behavior, false), [0]);
+        assert_eq!(
+            lookup_times(sqlclient.behavior, true)[..7],
+            [0, 100, 300, 700, 1500, 2500, 3500]
+        );
+        for refuses in [false, true] {
+            let parallel = sqlclient.multi_subnet_failover.unwrap();
+            assert_eq!(lookup_times(parallel, refuses), [0, 1300, 3900, 7900, 13_500]);
+            assert_eq!(
+                lookup_times(Driver::PythonTds.preset().behavior, refuses),
+                [0, 1200, 3600, 8400]
+            );
+            assert_eq!(lookup_times(Driver::Pymssql.preset().behavior, refuses), [0]);
+        }
+    }
+}

@@ -25,7 +25,7 @@ struct Template {
     vary: Option<&'static str>,
 }
 
-const TEMPLATES: [Template; 9] = [
+const TEMPLATES: [Template; 10] = [
     Template {
         name: "failover",
         description: "How long do clients wait when the primary WINS server loses power?",
@@ -54,6 +54,12 @@ const TEMPLATES: [Template; 9] = [
         name: "cluster",
         description: "A two-node Server 2022 cluster with a file share witness; one node loses power.",
         text: include_str!("../templates/cluster.toml"),
+        vary: None,
+    },
+    Template {
+        name: "multi-site",
+        description: "A cluster in two sites loses a node. How long is each kind of client out?",
+        text: include_str!("../templates/multi-site.toml"),
         vary: None,
     },
     Template {

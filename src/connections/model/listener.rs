@@ -144,7 +144,8 @@ impl Service for Listener {
 
     fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
         // An address is still usable while the notice of its end is delivered, so the resets get out.
-        if notice.is::<HostNotice>() {
+        // A host that has lost power sends nothing, although its services still clean up.
+        if notice.is::<HostNotice>() && cx.own_host().is_running() {
             self.reset_orphans(cx);
         }
     }

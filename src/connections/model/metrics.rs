@@ -14,7 +14,7 @@ use winstorm_scenario::{FaultPlan, Plan, View};
 
 metrics! {
     OUTAGE = each "connections.WORKLOAD.outage", "Outage of clients \"{WORKLOAD}\"",
-        "s", Less, has_connections, Cost,
+        "s", Less, has_connections,
         "The length of each period in which a program got no answer: from the failure of its service, \
          or else from its first unanswered request, until its next answered one. A delay of less than a \
          second without an error is no outage.";

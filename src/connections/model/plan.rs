@@ -57,7 +57,7 @@ impl ConnectionsPlan {
     /// Returns the reason why the results of this workload are not those of a measured setup, if any.
     pub(super) fn caveat(&self, plan: &WorldPlan) -> Option<&'static str> {
         match self.preset.evidence {
-            Evidence::Documents => Some("client from documents, not measured"),
+            Evidence::Documents => Some("client from documents"),
             _ if !self.hosts.iter().all(|&host| is_linux(host, plan)) => {
                 Some("client measured only on Linux")
             }

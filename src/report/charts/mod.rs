@@ -2,6 +2,7 @@
 
 pub(crate) mod canvas;
 pub(crate) mod chart;
+mod client_outages;
 pub(crate) mod draw;
 pub(crate) mod focus;
 mod overview;

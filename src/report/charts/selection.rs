@@ -1,6 +1,7 @@
 //! Selects the charts and diagrams of a run.
 
 use super::chart::{Chart, ChartKind, Placement, series_charts, with_unique_names};
+use super::client_outages::client_outages;
 use super::overview::overview;
 use crate::format::title_of;
 use crate::{FileSet, map};
@@ -10,11 +11,12 @@ use winstorm_scenario::metrics::RunResult;
 /// The maximum number of charts in [`FileSet::Main`].
 const MAIN_CHARTS_MAX: usize = 5;
 
-/// Returns the charts of a run: the overview, if the run has a fault or a step and recorded lanes,
-/// followed by the charts of its series and distributions.
+/// Returns the charts of a run: the outages of its clients, if they had any; the overview, if the run
+/// has a fault or a step and recorded lanes; and the charts of its series and distributions.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
     let others = series_charts(result);
-    with_unique_names(overview(result, &others).into_iter().chain(others).collect())
+    let leading = client_outages(result).into_iter().chain(overview(result, &others));
+    with_unique_names(leading.chain(others).collect())
 }
 
 /// Returns the charts of a run and, if `plan` is given, the network diagrams.

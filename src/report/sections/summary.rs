@@ -7,7 +7,7 @@
 //! many items it omits.
 
 use super::timeline::{self, describe_cost, fault_figures};
-use super::{causes, headline, impact};
+use super::{causes, clients, headline, impact};
 use crate::charts::chart::{Placement, RenderedChart};
 use crate::command::{failure_command, replay_command};
 use crate::document::{Column, Document, Row, Text, TextKind, row};
@@ -110,6 +110,7 @@ pub(crate) fn document(
         out.paragraph(program.to_string());
     }
 
+    clients::section(&mut out, result, limits);
     expectations(&mut out, result, limits);
     failure_causes(&mut out, result, limits);
     out.section("warnings");

@@ -35,6 +35,7 @@ const TEMPLATES: [(&str, &[&[&str]]); 9] = [
         ],
     ),
     (
+        "multi-site",
         "cluster-2000",
         &[
             &["fault.outage.power_cut=both-nodes", "expect.3.within=1s"],

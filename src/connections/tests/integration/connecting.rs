@@ -1,0 +1,262 @@
+//! The presets against the measurements of the real drivers, with plain hosts as servers.
+
+use crate::lab;
+use crate::support::{DNS, is_close, noted_at, outage};
+use Outcome::{Connects, Fails, Waits};
+use std::fmt::Write;
+use winstorm_scenario::metrics::RunResult;
+use winstorm_test_support::assert_no_problems;
+
+/// The time at which the programs start, in seconds.
+const START: f64 = 60.0;
+const OFFLINE: &str = "10.2.0.10";
+const ONLINE: &str = "10.4.0.10";
+
+/// The result of one connect call, with its time in seconds.
+#[derive(Copy, Clone, Debug)]
+enum Outcome {
+    Connects(f64),
+    Fails(f64),
+    /// The call has not ended by this time.
+    Waits(f64),
+}
+
+/// Each client with its outcomes if the first of two addresses is silent, unreachable or refusing, and if
+/// both are silent. `+` stands for MultiSubnetFailover.
+const MEASURED: [(&str, [Outcome; 4]); 16] = [
+    ("freetds", [Connects(0.0), Connects(0.0), Connects(0.0), Waits(330.0)]),
+    ("pymssql", [Connects(0.0), Connects(0.0), Connects(0.0), Fails(120.0)]),
+    ("python-tds", [Connects(1.2), Connects(1.2), Connects(0.0), Fails(23.0)]),
+    ("odbc", [Fails(15.0), Connects(3.2), Connects(0.1), Fails(15.0)]),
+    ("odbc+", [Connects(0.0), Connects(0.0), Connects(0.0), Fails(16.0)]),
+    ("sqlclient", [Connects(0.0), Connects(0.0), Connects(0.0), Fails(15.0)]),
+    ("sqlclient+", [Connects(0.0), Connects(0.0), Connects(0.0), Fails(15.0)]),
+    ("tedious", [Fails(15.0), Connects(3.1), Connects(0.0), Fails(15.0)]),
+    ("tedious+", [Connects(0.0), Connects(0.0), Connects(0.0), Fails(15.0)]),
+    ("sqlcmd", [Connects(0.0), Connects(0.0), Connects(0.0), Fails(15.0)]),
+    ("jtds", [Fails(135.0), Fails(3.0), Fails(0.0), Fails(134.0)]),
+    ("smbclient", [Connects(0.0), Connects(0.0), Connects(0.0), Fails(5.0)]),
+    ("smbprotocol", [Connects(60.0), Connects(3.1), Connects(0.0), Fails(120.0)]),
+    ("pysmb", [Connects(60.0), Connects(3.1), Connects(0.0), Fails(120.0)]),
+    ("jcifs", [Fails(60.0), Fails(6.0), Fails(0.0), Fails(60.0)]),
+    ("impacket", [Fails(60.0), Fails(3.0), Fails(0.0), Fails(60.0)]),
+];
+
+/// Returns a scenario in which each of `clients` has a Linux host and a workload with the further `keys`.
+/// The server has the address [`ONLINE`], and the subnet of [`OFFLINE`] treats that address as `offline`.
+fn scenario(clients: &[&str], records: &[&str], offline: &str, keys: &str) -> String {
+    let mut text = format!(
+        r#"
+title = "clients"
+duration = "13min"
+subnet.office = "10.1.0.0/24"
+subnet.east = {{ network = "10.2.0.0/24", offline_addresses = "{offline}" }}
+subnet.west = "10.4.0.0/24"
+router.gate.on = ["office", "east", "west"]
+host.server = {{ on = "west", address = "{ONLINE}", nbt = false }}
+host.dns.on = "office"
+host.dns.profile = "w2019"
+host.dns.dns_server.round_robin = false
+host.dns.dns_server.zones = [{{ name = "corp.example", ttl = "1s", records.server = {records:?} }}]
+"#
+    );
+    for (index, client) in clients.iter().enumerate() {
+        let driver = client.trim_end_matches('+');
+        let has_option = client.ends_with('+');
+        writeln!(
+            text,
+            r#"host.c{index} = {{ on = "office", profile = "samba", nbt = false, {DNS} }}"#
+        )
+        .unwrap();
+        writeln!(
+            text,
+            "workload.w{index}.connections = {{ hosts = 'c{index}', to = 'server', client = '{driver}', \
+             multi_subnet_failover = {has_option}, from = '{START}s', every = '1ms', {keys} }}"
+        )
+        .unwrap();
+    }
+    text
+}
+
+/// The keys with which a program makes a single connect call, and then stays quiet.
+const ONE_CALL: &str = "retry_after = '1h', request_timeout = '0s', request_takes = '1h'";
+
+fn first_call(result: &RunResult, index: usize) -> Outcome {
+    if let Some(time) = result.metric(&format!("connections.w{index}.connect_time")) {
+        return Connects(time.max);
+    }
+    match noted_at(result, &format!("w{index} cannot connect")) {
+        Some(at) => Fails(at - START),
+        None => Waits(f64::INFINITY),
+    }
+}
+
+fn compare(expected: &[(&str, Outcome)], result: &RunResult, problems: &mut Vec<String>) {
+    for (index, &(client, measured)) in expected.iter().enumerate() {
+        let simulated = first_call(result, index);
+        let agrees = match (simulated, measured) {
+            (Connects(own), Connects(real)) | (Fails(own), Fails(real)) => is_close(own, real),
+            (Fails(own) | Waits(own), Waits(real)) => own > real,
+            _ => false,
+        };
+        if !agrees {
+            problems.push(format!("{client}: {simulated:?}, but measured {measured:?}"));
+        }
+    }
+}
+
+fn check(expected: &[(&str, Outcome)], records: &[&str], offline: &str, keys: &str) {
+    let clients = Vec::from_iter(expected.iter().map(|&(client, _)| client));
+    let result = lab::run(&scenario(&clients, records, offline, keys));
+    let mut problems = Vec::new();
+    compare(expected, &result, &mut problems);
+    assert_no_problems(&problems);
+}
+
+fn column(index: usize) -> Vec<(&'static str, Outcome)> {
+    MEASURED.iter().map(|&(client, outcomes)| (client, outcomes[index])).collect()
+}
+
+#[test]
+fn each_preset_connects_as_measured_if_the_first_address_is_offline() {
+    for (index, offline) in ["silent", "unreachable", "refusing"].into_iter().enumerate() {
+        check(&column(index), &[OFFLINE, ONLINE], offline, ONE_CALL);
+    }
+}
+
+#[test]
+fn each_preset_gives_up_as_measured_if_both_addresses_are_silent() {
+    check(&column(3), &[OFFLINE, "10.2.0.11"], "silent", ONE_CALL);
+}
+
+#[test]
+fn sqlclient_fails_if_the_last_address_is_silent() {
+    check(
+        &[("sqlclient", Fails(15.0)), ("odbc", Connects(0.0))],
+        &[ONLINE, OFFLINE],
+        "silent",
+        ONE_CALL,
+    );
+}
+
+#[test]
+fn a_longer_login_timeout_helps_only_beyond_the_limit_of_tcp() {
+    let with = |timeout| format!("{ONE_CALL}, connect_timeout = '{timeout}'");
+    let records = [OFFLINE, ONLINE];
+    check(
+        &[("odbc", Fails(60.0)), ("python-tds", Connects(4.8))],
+        &records,
+        "silent",
+        &with("60s"),
+    );
+    check(
+        &[("odbc", Connects(134.0)), ("tedious", Connects(134.0))],
+        &records,
+        "silent",
+        &with("200s"),
+    );
+    check(&[("sqlclient", Fails(200.0))], &[ONLINE, OFFLINE], "silent", &with("200s"));
+}
+
+#[test]
+fn a_call_finds_an_address_that_comes_online_as_measured() {
+    let expected = [
+        ("odbc+", Connects(9.5)),
+        ("sqlclient+", Connects(9.5)),
+        ("freetds", Connects(11.3)),
+        ("sqlcmd", Connects(11.3)),
+        ("tedious+", Connects(11.3)),
+        ("python-tds", Connects(12.0)),
+        ("smbclient", Fails(5.0)),
+    ];
+    let text =
+        scenario(&expected.map(|(client, _)| client), &[OFFLINE, ONLINE], "silent", ONE_CALL)
+            .replace("host.server = {", "host.server = { boot = '68s', boot_takes = '1s',");
+    let mut problems = Vec::new();
+    compare(&expected, &lab::run(&text), &mut problems);
+    assert_no_problems(&problems);
+}
+
+#[test]
+fn retrying_programs_reach_a_new_address_as_measured() {
+    let measured = [
+        ("tedious", 41.0),
+        ("sqlclient", 45.0),
+        ("odbc", 41.0),
+        ("pymssql", 41.0),
+        ("python-tds", 40.0),
+        ("jtds", 61.0),
+        ("jcifs", 61.0),
+        ("smbprotocol", 41.0),
+        ("impacket", 41.0),
+        ("smbclient", 660.0),
+    ];
+    let keys = "request_timeout = '0s', keeps_connection = false";
+    let mut text = scenario(&measured.map(|(client, _)| client), &[OFFLINE], "refusing", keys)
+        .replace("every = '1ms'", "every = '1h'");
+    text += &format!(
+        "step = [{{ at = '100s', set_zone = {{ server = 'dns', zone = 'corp.example', \
+         records.server = '{ONLINE}' }} }}]"
+    );
+    let result = lab::run(&text);
+    for (index, (client, seconds)) in measured.into_iter().enumerate() {
+        let simulated = outage(&result, &format!("w{index}")).length().as_secs_f64();
+        assert!(is_close(simulated, seconds), "{client}: {simulated} s, but measured {seconds} s");
+    }
+}
+
+#[test]
+fn a_program_that_awaits_an_answer_notices_a_dead_server_as_measured() {
+    let measured = [
+        ("tedious", Some(20.0)),
+        ("sqlclient", Some(36.0)),
+        ("odbc", Some(41.0)),
+        ("pymssql", Some(59.0)),
+        ("python-tds", None),
+        ("sqlcmd", None),
+        ("jtds", None),
+    ];
+    let keys = "request_takes = '10s'";
+    let mut text = scenario(&measured.map(|(client, _)| client), &[ONLINE], "silent", keys);
+    text += "fault = [{ at = '61s', lasts = '11min', power_cut = 'server' }]";
+    let result = lab::run(&text);
+    for (index, (client, seconds)) in measured.into_iter().enumerate() {
+        let noticed = noted_at(&result, &format!("w{index} loses")).map(|at| at - START);
+        let agrees = match seconds {
+            Some(seconds) => noticed.is_some_and(|noticed| is_close(noticed, seconds)),
+            None => noticed.is_none_or(|noticed| noticed > 600.0),
+        };
+        assert!(agrees, "{client}: {noticed:?}, but measured {seconds:?}");
+    }
+}
+
+#[test]
+fn keepalive_does_not_end_a_connection_whose_server_is_only_slow() {
+    let result = lab::run(&scenario(&["odbc"], &[ONLINE], "silent", "request_takes = '5min'"));
+    assert_eq!(lab::figure(&result, "connections.w0.answers"), 2.0);
+    assert!(result.clients[0].outages.is_empty());
+}
+
+#[test]
+fn a_lookup_is_judged_alike_with_and_without_netbios_and_names_its_assumption() {
+    let mut text = scenario(&[], &[OFFLINE, ONLINE], "silent", "");
+    text += &format!("host.client = {{ on = 'office', profile = 'samba', {DNS} }}\n");
+    text += "workload.work.lookups = { hosts = 'client', names = ['server'], every = '10s', from = '1min' }";
+    for profile in ["samba", "w11"] {
+        for caller in ["smb", "sockets"] {
+            for has_netbios in [true, false] {
+                let overrides = [
+                    format!("host.client.profile={profile}"),
+                    format!("workload.work.lookups.by={caller}"),
+                    format!("host.client.nbt={has_netbios}"),
+                ];
+                let plan = lab::try_load(&text, &overrides.each_ref().map(String::as_str)).unwrap();
+                let result = lab::run_default(&plan);
+                assert_eq!(lab::figure(&result, "lookup.success"), 100.0, "{overrides:?}");
+                assert!(result.metric_caveats.contains_key("lookup.success"), "{overrides:?}");
+            }
+        }
+    }
+    let result = lab::run(&text.replace(&format!("\"{OFFLINE}\", "), ""));
+    assert!(result.metric_caveats.is_empty());
+}

@@ -1,0 +1,71 @@
+//! The table of how long each kind of client was out, and in which phases.
+
+use crate::document::{Column, Document, row};
+use crate::format::duration;
+use crate::limits::Limits;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::{ClientKind, ClientOutage, OutagePhase, RunResult};
+
+/// The shortest phase that is shown. Shorter ones are round trips on the network.
+const PHASE_MIN: SimDuration = SimDuration::from_millis(50);
+
+/// A kind of client with its longest outage.
+#[derive(Copy, Clone)]
+pub(crate) struct LongestOutage<'a> {
+    pub kind: &'a ClientKind,
+    /// `None` if the clients had no outage.
+    pub outage: Option<&'a ClientOutage>,
+}
+
+/// Returns each kind of client with its longest outage, the worst first. The list is empty if no client
+/// had an outage.
+pub(crate) fn longest_outages(result: &RunResult) -> Vec<LongestOutage<'_>> {
+    let mut all = Vec::new();
+    for kind in &result.clients {
+        all.push(LongestOutage { kind, outage: kind.longest_outage(SimTime::ZERO) });
+    }
+    if all.iter().all(|row| row.outage.is_none()) {
+        return Vec::new();
+    }
+    winstorm_base::sorted_by_key(all, |row| {
+        std::cmp::Reverse(row.outage.map(|outage| (outage.is_open, outage.length())))
+    })
+}
+
+impl LongestOutage<'_> {
+    /// Returns the length of the outage, such as `at least 5 min`, or `none`.
+    pub(crate) fn length(&self) -> String {
+        let Some(outage) = self.outage else { return "none".into() };
+        let bound = if outage.is_open { "at least " } else { "" };
+        format!("{bound}{}", duration(outage.length().as_secs_f64()))
+    }
+}
+
+/// Appends the longest outage of each kind of client.
+pub(crate) fn section(out: &mut Document, result: &RunResult, limits: Limits) {
+    let all = longest_outages(result);
+    let shown = &all[..all.len().min(limits.settings)];
+    if shown.is_empty() {
+        return;
+    }
+    out.section("longest outage of each kind of client");
+    let mut columns = Column::all(&["clients"], &["outage"]);
+    columns.extend(OutagePhase::ALL.map(|phase| Column::number(phase.title())));
+    let mut rows = Vec::new();
+    let mut by_caveat: SortedMap<&str, Vec<&str>> = SortedMap::new();
+    for longest in shown {
+        let phases = longest.outage.map(|outage| outage.phases).unwrap_or_default();
+        let cell = |length: SimDuration| {
+            if length < PHASE_MIN { "-".to_string() } else { duration(length.as_secs_f64()) }
+        };
+        rows.push(row![&longest.kind.workload, longest.length()].and(phases.map(cell)));
+        if let Some(caveat) = &longest.kind.caveat {
+            by_caveat.entry(caveat).or_default().push(&longest.kind.workload);
+        }
+    }
+    out.table(columns, rows);
+    out.more(all.len(), shown.len(), "");
+    for (caveat, workloads) in by_caveat {
+        out.paragraph(format!("{}: {caveat}", workloads.join(", ")));
+    }
+}
