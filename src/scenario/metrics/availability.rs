@@ -102,10 +102,10 @@ impl OutagePhase {
 }
 
 impl ClientKind {
-    /// Returns the longest outage that begins at or after `since`. An open outage counts as the longest.
+    /// Returns the longest outage that begins at or after `since`.
     pub fn longest_outage(&self, since: SimTime) -> Option<&ClientOutage> {
         let outages = self.outages.iter().filter(|outage| outage.from >= since);
-        outages.max_by_key(|outage| (outage.is_open, outage.length()))
+        outages.max_by_key(|outage| outage.length())
     }
 }
 

@@ -156,7 +156,7 @@ impl Network {
         }
     }
 
-    fn hears_announcement(&self, station: Station, holder: InterfaceId, now: SimTime) -> bool {
+    fn hears_announcement(&mut self, station: Station, holder: InterfaceId, now: SimTime) -> bool {
         let announcer = self.interfaces[holder.0 as usize];
         if !announcer.is_live() || self.subnets[announcer.subnet.index()].arp.drops_announcements {
             return false;
@@ -169,7 +169,7 @@ impl Network {
                     PacketAttributes::between(announcer, self.interfaces[listener.0 as usize]);
                 // A filter of all broadcasts stops the request, but one of certain ports does not.
                 let request = PacketAttributes { port: Some((0, true)), ..between };
-                self.rules.blocking_rule(&request, now).is_none()
+                !self.rules.blocks(&request, now)
             }
         }
     }

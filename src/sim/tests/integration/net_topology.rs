@@ -5,8 +5,8 @@ use crate::net_support::{Counter, Lab, TwoSites, at_ms, datagram, ms};
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, Odds, Prefix};
 use winstorm_sim::net::{
-    DropCause, InterfaceId, LinkId, MediumConfig, Network, PAYLOAD_MAX, PacketHeader, RouterConfig,
-    SubnetId, TopologyError,
+    ArpConfig, DropCause, InterfaceId, LinkId, MediumConfig, Network, OfflineAddresses,
+    PAYLOAD_MAX, PacketHeader, RouterConfig, SubnetId, TopologyError,
 };
 
 /// Builds three sites in a triangle, in which the indirect route is longer than the direct one.
@@ -115,6 +115,22 @@ fn the_time_to_live_runs_out() {
     net.lab.run();
     assert_eq!(net.lab.numbers(net.hosts[3]), [3], "two routers need three");
     assert_eq!(net.dropped(DropCause::TtlExpired), 2);
+}
+
+#[test]
+fn arp_entries_are_kept_only_on_a_subnet_that_needs_them() {
+    for (offline_addresses, entries) in
+        [(OfflineAddresses::Silent, 0), (OfflineAddresses::Refusing, 1)]
+    {
+        let mut net = TwoSites::new(1, MediumConfig::fixed(ms(20)));
+        let network = &mut net.lab.world.network;
+        let (subnet, address, _) = network.interface(net.hosts[3]);
+        network.set_arp_config(subnet, ArpConfig { offline_addresses, drops_announcements: true });
+        net.lab.send(at_ms(0), net.hosts[0], address, 1);
+        net.lab.run();
+        assert_eq!(net.lab.numbers(net.hosts[3]), [1]);
+        assert_eq!(net.lab.world.network.arp_entry_count(), entries);
+    }
 }
 
 #[test]
