@@ -13,7 +13,7 @@ use winstorm_test_support::sized;
 const SCHEMA: &str = "winstorm.schema.json";
 
 /// Each template, with sets of overrides that between them make all of its expectations fail.
-const TEMPLATES: [(&str, &[&[&str]]); 9] = [
+const TEMPLATES: [(&str, &[&[&str]]); 10] = [
     (
         "failover",
         &[
@@ -34,8 +34,8 @@ const TEMPLATES: [(&str, &[&[&str]]); 9] = [
             &["cluster.mars.checkpoint_save_delay=20min"],
         ],
     ),
+    ("multi-site", &[&["fault.1.power_cut=site east"]]),
     (
-        "multi-site",
         "cluster-2000",
         &[
             &["fault.outage.power_cut=both-nodes", "expect.3.within=1s"],
