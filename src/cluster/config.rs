@@ -140,6 +140,8 @@ pub struct GroupConfig {
     pub name: String,
     /// The preferred owner nodes, most preferred first.
     pub preferred_owners: Vec<NodeId>,
+    /// The node that takes the group when a failover cluster forms, if it is a member by then.
+    pub starts_on: Option<NodeId>,
     /// The number of failovers allowed within `failover_period` before the group stays where it is,
     /// or `None` for no limit.
     pub failover_threshold: Option<u32>,
@@ -331,6 +333,7 @@ impl GroupConfig {
         GroupConfig {
             name: name.into(),
             preferred_owners: Vec::new(),
+            starts_on: None,
             failover_threshold: Some(FAILOVER_THRESHOLD),
             failover_period: FAILOVER_PERIOD,
             failback: Failback::Prevent,

@@ -140,6 +140,10 @@ pub(super) fn group_keys(instance: &str, id: GroupId, group: &GroupConfig) -> Ve
     if !group.preferred_owners.is_empty() {
         key.texts("PreferredOwners", nodes(&group.preferred_owners));
     }
+    if let Some(node) = group.starts_on {
+        // A real cluster has no such value. It lets a run begin in the state of an export.
+        key.texts("StartsOn", nodes(&[node]));
+    }
     key.number("FailoverThreshold", group.failover_threshold.unwrap_or(NONE));
     let millis = group.failover_period.nanos() / 1_000_000;
     key.number("FailoverPeriod", u32::try_from(millis.div_ceil(HOUR_MS)).unwrap_or(NONE));

@@ -356,6 +356,7 @@ fn group(key: &RegKey) -> GroupConfig {
     GroupConfig {
         name: text(key, "Name").unwrap_or_default().into(),
         preferred_owners: list(key, "PreferredOwners").filter_map(node).collect(),
+        starts_on: list(key, "StartsOn").find_map(node),
         failover_threshold: number(key, "FailoverThreshold").filter(|&count| count != NONE),
         failover_period,
         failback,

@@ -137,8 +137,9 @@ impl Failover {
         }
         sort_by_site(&mut candidates, group, config);
         // After a cold start, an availability group returns to its last primary.
-        if let Some(primary) = self.last_primary(group)
-            && let Some(at) = candidates.iter().position(|&node| node == primary)
+        let starts_on = group.config.starts_on.filter(|_| group.owner.is_none());
+        if let Some(first) = self.last_primary(group).or(starts_on)
+            && let Some(at) = candidates.iter().position(|&node| node == first)
         {
             candidates.rotate_left(at);
         }

@@ -61,6 +61,9 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
         let nodes = describe_nodes(describer, cluster, &group.preferred_owners);
         policy.push(format!("preferred owners {nodes}"));
     }
+    if let Some(node) = group.starts_on {
+        policy.push(format!("starts on {}", describe_nodes(describer, cluster, &[node])));
+    }
     policy.push(match group.failback {
         Failback::Prevent => "no failback".to_string(),
         Failback::Immediate => "immediate failback".to_string(),

@@ -166,6 +166,10 @@ pub(crate) struct GroupKeys<'a> {
     /// The preferred owners of the group, most preferred first. Default: none.
     #[key(kind = Hosts)]
     pub preferred: Option<&'a Item>,
+    /// The node that takes the group when the cluster forms (Server 2008 R2 and later). Unlike
+    /// `preferred`, it has no say in failovers. Default: the first preferred owner, or else the first node.
+    #[key(kind = Ref("host"))]
+    pub starts_on: Option<&'a Item>,
     /// When the group fails back to its preferred owner: "never", "immediate" or a window such as
     /// "22:00-06:00".
     #[key(default = "never")]

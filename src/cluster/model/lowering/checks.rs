@@ -451,7 +451,7 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 }
 
 /// Checks that each group has at least one node that can run all of the group's resources. Also
-/// checks that every preferred owner of the group is such a node.
+/// checks that the nodes that the group prefers or starts on are such nodes.
 fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let config = draft.config();
     let mut contents = vec![Vec::new(); config.groups.len()];
@@ -474,16 +474,22 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
                 builder.out.add(Diagnostic::new(span, message).hint(hint).note(note));
             }
         }
-        let excluded = group.preferred_owners.iter().find(|node| !candidates.contains(**node));
-        if let Some(&excluded) = excluded
-            && let Some(item) = draft.groups[index].keys.preferred
-            && !candidates.is_empty()
-        {
-            let name = builder.plan.name_of(draft.plan.host(excluded));
-            let message = format!("`{name}` cannot run group `{}`", group.name);
-            let hint =
-                "the node must be a possible owner of every resource in the group (error 5071)";
-            builder.out.refuse(item.span, message, hint);
+        let keys = &draft.groups[index].keys;
+        for (nodes, item) in [
+            (&group.preferred_owners[..], keys.preferred),
+            (group.starts_on.as_slice(), keys.starts_on),
+        ] {
+            let excluded = nodes.iter().find(|node| !candidates.contains(**node));
+            if let Some(&excluded) = excluded
+                && let Some(item) = item
+                && !candidates.is_empty()
+            {
+                let name = builder.plan.name_of(draft.plan.host(excluded));
+                let message = format!("`{name}` cannot run group `{}`", group.name);
+                let hint =
+                    "the node must be a possible owner of every resource in the group (error 5071)";
+                builder.out.refuse(item.span, message, hint);
+            }
         }
     }
 }

@@ -2,9 +2,10 @@
 //! program creates.
 
 use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME, Draft, DraftGroup, DraftResource};
+use super::features::require_version;
 use crate::model::grammar::{GroupKeys, ResourceKeys};
-use crate::model::lowering::node_list;
-use crate::{Failback, GroupConfig, GroupId, ResourceId, ResourceType};
+use crate::model::lowering::{node_list, node_of};
+use crate::{ClusterVersion, Failback, GroupConfig, GroupId, NodeId, ResourceId, ResourceType};
 use winstorm_base::{SimDuration, SortedMap, unique_in_order};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::{Entry, Item};
@@ -113,6 +114,7 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
     GroupConfig {
         name: name.to_string(),
         preferred_owners,
+        starts_on: keys.starts_on.and_then(|item| read_starts_on(builder, draft, item)),
         failover_threshold: Some(
             keys.failover_threshold.unwrap_or(draft.config().default_failover_threshold()),
         ),
@@ -120,6 +122,16 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
         failback,
         online_at_start: keys.online_at_start,
     }
+}
+
+fn read_starts_on(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, item: &Item) -> Option<NodeId> {
+    // The first node of an older cluster forms it alone, and takes all groups.
+    if draft.is_version_known {
+        let version = draft.config().profile.version;
+        require_version(builder, item.span, GroupKeys::STARTS_ON, ClusterVersion::W2008R2, version);
+    }
+    let host = builder.host(item)?;
+    node_of(builder, &draft.plan, host, item.span)
 }
 
 /// Parses a failback policy: `never`, `immediate`, or a window between two full hours.
