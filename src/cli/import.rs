@@ -5,7 +5,7 @@ use super::files::{PathArgument, ensure_distinct};
 use super::net::pull::PartnerArguments;
 use super::net::request::report_request_error;
 use super::net::traffic;
-use clap::Args;
+use clap::{Args, ValueEnum};
 use std::fs::File;
 use std::io::Read;
 use std::net::Ipv4Addr;
@@ -14,7 +14,7 @@ use std::{fs, io};
 use winstorm_base::SortedSet;
 use winstorm_import::facts::Export;
 use winstorm_import::formats::{EXPORT_LEN_MAX, FormatError};
-use winstorm_import::{ImportedScenario, anonymous, formats, unread_files};
+use winstorm_import::{ImportedScenario, anonymous, formats, is_about_cluster, unread_files};
 use winstorm_report::{
     command_line, is_desktop_file, is_results_folder, path_argument, shell_line,
 };
@@ -26,14 +26,16 @@ use winstorm_wire::CodePage;
 const SHOWN_PATH_LEN_MAX: usize = 12;
 
 #[derive(Args, Debug)]
-#[command(after_help = "Example:\n  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt \
-                        --out ours.toml\n\nIf sources disagree, live servers take precedence, \
+#[command(after_help = "Examples:\n  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt \
+                        --out ours.toml\n  winstorm import --collector cluster > collect-cluster.ps1\n  \
+                        winstorm import cluster.json --out cluster.toml\n\nIf sources disagree, live servers take precedence, \
                         then files in the order given, then captures.\n\nExit codes: 0 the \
                         scenario was written; 2 usage error, or no file could be read; 4 a server \
                         did not respond or refused the connection.")]
 pub(super) struct ImportArguments {
     /// Packet captures, configurations of DHCP servers, routers and VPN servers, WINS databases and
-    /// scripts, LMHOSTS files and DNS zones, or folders that contain such files.
+    /// scripts, LMHOSTS files and DNS zones; or the collector's file or pasted Get-Cluster* output of a
+    /// failover cluster; or folders that contain such files.
     #[arg(value_name = "FILE", required_unless_present_any = ["server", "collector"])]
     files: Vec<PathBuf>,
     /// A live WINS server to read by replication. The server is not modified. Can be repeated.
@@ -51,16 +53,29 @@ pub(super) struct ImportArguments {
     /// The code page of the network's names and files, such as 850, 437, 852, 866 or 1252.
     #[arg(long, value_name = "PAGE", default_value_t)]
     code_page: CodePage,
-    /// Print a read-only PowerShell script that collects the files to import from a Windows domain.
-    #[arg(long, conflicts_with_all = ["files", "server", "out", "anonymous", "code_page"])]
-    collector: bool,
+    /// Print a read-only PowerShell script that collects the files to import from a Windows domain
+    /// (the default) or from a failover cluster.
+    #[arg(long, value_name = "SOURCE", num_args = 0..=1, default_missing_value = "domain")]
+    #[arg(conflicts_with_all = ["files", "server", "out", "anonymous", "code_page"])]
+    collector: Option<Collector>,
     #[command(flatten)]
     partner: PartnerArguments,
 }
 
+/// What a collector script reads.
+#[derive(Copy, Clone, Debug, ValueEnum)]
+enum Collector {
+    Domain,
+    Cluster,
+}
+
 pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exit, Exit> {
-    if arguments.collector {
-        return print_data(formats::COLLECTOR).map(|()| Exit::Success);
+    if let Some(collector) = arguments.collector {
+        let script = match collector {
+            Collector::Domain => formats::COLLECTOR,
+            Collector::Cluster => formats::CLUSTER_COLLECTOR,
+        };
+        return print_data(script).map(|()| Exit::Success);
     }
     let paths = expand_folders(&arguments.files)?;
     if let Some(out) = &arguments.out {
@@ -82,7 +97,12 @@ pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
         }
         notes.dedup();
     }
-    let scenario = ImportedScenario::from_exports(&exports, &notes, arguments.code_page);
+    let is_cluster = is_about_cluster(&exports);
+    let scenario = if is_cluster {
+        ImportedScenario::of_cluster(&exports).map_err(|error| usage_error!("{error}"))?
+    } else {
+        ImportedScenario::from_exports(&exports, &notes, arguments.code_page)
+    };
     if let Err(errors) = load_text(plugins, Path::new("imported"), scenario.toml.clone(), &[], &[])
     {
         noteln!("error: the sources do not give a valid scenario, so nothing was written");
@@ -97,10 +117,17 @@ pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
     fs::write(out, &scenario.toml).map_err(cannot_write(out))?;
     let summary = scenario.summary;
     let file = shell_line(&[path_argument(out)]);
-    let retire = command_line("retire", &[path_argument(out)]);
+    let (purpose, command) = if is_cluster {
+        (
+            "the cluster survives",
+            command_line("search", &[path_argument(out), "--single-points".into()]),
+        )
+    } else {
+        ("breaks and how to fix it", command_line("retire", &[path_argument(out)]))
+    };
     print(&format!(
         "{summary}\nWrote {file}. Review the values marked \"guessed\", then see what \
-         breaks and how to fix it:\n  {retire}\n"
+         {purpose}:\n  {command}\n"
     ))?;
     Ok(Exit::Success)
 }

@@ -94,7 +94,7 @@ enum Command {
     Show(diagnose::show::ShowArguments),
     /// Reduce a failing run to a small scenario that reproduces the failure.
     Shrink(diagnose::shrink::ShrinkArguments),
-    /// Build a scenario from a network's WINS servers, captures and exported files.
+    /// Build a scenario from the exports and captures of a network or a cluster.
     Import(import::ImportArguments),
     /// Show what retiring WINS or NetBIOS breaks, and write a checklist that fixes it.
     Retire(retire::RetireArguments),

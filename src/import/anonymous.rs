@@ -5,6 +5,7 @@
 //! compile until it is classified.
 
 mod addresses;
+mod cluster;
 mod names;
 
 use super::facts::*;
@@ -25,6 +26,8 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 pub fn anonymize(exports: &mut [Export], page: CodePage) {
     // The real file names show which files belong together.
     crate::formats::join_files(exports);
+    // Only the real names show which of them a name that is cut off belongs to.
+    crate::cluster::unify_names(exports);
     let (addresses, files) = Default::default();
     let mut anonymizer =
         Anonymizer { is_learning: true, names: Pseudonyms::new(page), addresses, files };
@@ -68,10 +71,12 @@ macro_rules! impl_anonymize {
 impl_anonymize! {
     Export {
         file folder database_of records servers dhcp lmhosts host_file zones clients lookups answers
-        failover warnings;
+        failover cluster warnings;
         database_software format code_page
     }
     Citation { file; line }
+    ClusterListing { objects; kind }
+    PropertyFact { at value; property }
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba software is_silent }
     PartnerFact { at partner; pull push }

@@ -3,9 +3,15 @@
 //! Nothing is merged, weighed or filled in here. `None` means that the export does not state the
 //! value.
 
+mod cluster;
 mod host_file;
 mod origin;
 
+pub(crate) use cluster::CUT_MARK;
+pub use cluster::{
+    ClusterListing, ClusterObject, Keyword, ObjectKind, ObjectName, Property, PropertyFact,
+    PropertyValue, ResourceType,
+};
 pub use host_file::{HostFile, HostFileKind, HostSettings};
 pub use origin::{Origin, StatementFact};
 pub use winstorm_dhcp::model::{OptionSyntax, OriginLevel, VpnKind};
@@ -58,6 +64,8 @@ pub struct Export {
     /// The answers to `lookups`. A record's owner is the WINS server that answered, if any. A
     /// record is static if that server took the answer from DNS (Samba's `dns proxy`).
     pub answers: Vec<RecordFact>,
+    /// The listings of a failover cluster.
+    pub cluster: Vec<ClusterListing>,
     /// Warnings about what was guessed, left out or not understood, in line order.
     pub warnings: Vec<ExportWarning>,
 }
@@ -455,10 +463,15 @@ impl Export {
             || self.database_of.is_some() && self.servers.is_empty()
     }
 
+    /// Returns `true` if the export describes a WINS server or its records.
+    pub(crate) fn has_wins(&self) -> bool {
+        self.database_of.is_some() || self.records.len() + self.servers.len() > 0
+    }
+
     /// Returns `true` if the export holds no facts about a network.
     pub fn is_empty(&self) -> bool {
-        let has_wins = self.database_of.is_some() || self.records.len() + self.servers.len() > 0;
-        !has_wins
+        !self.has_wins()
+            && self.cluster.is_empty()
             && self.failover.is_empty()
             && self.host_file.as_ref().is_none_or(|file| file.settings == HostSettings::default())
             && self.dhcp.len() + self.lmhosts.len() + self.zones.len() + self.clients.len() == 0

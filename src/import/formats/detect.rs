@@ -10,7 +10,7 @@ use super::text::lines::{ExportLine, LineIssue, lines};
 use super::text::terminal::{plain_text, unify_encoding};
 use super::text::translations;
 use super::wins::{console, winsdmp};
-use super::{collector, netsh};
+use super::{cluster, collector, netsh};
 use crate::facts::Export;
 use flate2::read::MultiGzDecoder;
 use std::borrow::Cow;
@@ -51,6 +51,8 @@ pub enum FormatError {
     Packed,
     /// The file is not text.
     Binary,
+    /// The file is the log of a failover cluster.
+    ClusterLog,
     /// The file has more lines than any real export.
     TooLong,
     /// The file has more than [`EXPORT_LEN_MAX`] bytes.
@@ -79,6 +81,10 @@ impl FormatError {
                 "the file is compressed; extract it, or save the spreadsheet as CSV"
             }
             FormatError::Binary => "the file is binary; export its contents as text",
+            FormatError::ClusterLog => {
+                "the file is a cluster.log, which is not read; run the script that `winstorm import \
+                 --collector cluster` prints"
+            }
             FormatError::TooLong => "the file has too many lines; split it into smaller files",
             FormatError::TooLarge => {
                 "the file is too large for an export; split it into smaller files"
@@ -212,6 +218,9 @@ pub(super) fn decompressed(bytes: &[u8]) -> Result<Cow<'_, [u8]>, FormatError> {
 fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
     let bytes = &*unify_encoding(bytes, export.code_page);
     let text = plain_text(&decode_text(bytes, export.code_page));
+    if cluster::is_log(&text) {
+        return Err(FormatError::ClusterLog);
+    }
     if text.lines().nth(LINES_MAX).is_some() {
         return Err(FormatError::TooLong);
     }
@@ -220,6 +229,10 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
         > BINARY_SAMPLE_LEN / 32
     {
         return Err(FormatError::Binary);
+    }
+    // The listings of a cluster are recognized by their columns, and not line by line.
+    if cluster::read(&text, export) {
+        return Ok(());
     }
     let sample = Sample::of(&text);
     let scores = FORMATS.iter().rev().map(|format| {

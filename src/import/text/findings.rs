@@ -42,7 +42,7 @@ impl ImportedNetwork {
         let count = differences.values().map(Vec::len).sum();
         let mut lists = vec![
             list("Contradictions", true, conflicts.iter().cloned().collect()),
-            list("Files not read", true, unread_files(exports)),
+            list("Files not read", true, [unread_files(exports), cluster_files(exports)].concat()),
             list("Not understood", true, by_reason(warnings(NotUnderstood))),
             list(
                 "Warnings",
@@ -132,6 +132,18 @@ pub fn unread_files(exports: &[Export]) -> Vec<String> {
     with_addresses.into_iter().chain(without_addresses).chain(others).collect()
 }
 
+/// Reports the exports of failover clusters, which the scenario of retiring WINS does not use.
+fn cluster_files(exports: &[Export]) -> Vec<String> {
+    let files = Vec::from_iter(exports.iter().filter(|export| !export.cluster.is_empty()));
+    if files.is_empty() {
+        return Vec::new();
+    }
+    vec![format!(
+        "{}: a failover cluster is not part of retiring WINS; import its files without the others",
+        abbreviate_list(files.iter().map(|export| &export.file))
+    )]
+}
+
 fn bounded_list(all: &[impl ToString]) -> String {
     let listed = comma_list(all.iter().take(LISTED_MAX).map(ToString::to_string));
     match all.len().saturating_sub(LISTED_MAX) {
@@ -151,7 +163,7 @@ fn one_line(ExportWarning { at, why, text, .. }: &ExportWarning) -> String {
 }
 
 /// Returns one item for all the warnings that have the same file and reason.
-fn by_reason<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> Vec<String> {
+pub(crate) fn by_reason<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> Vec<String> {
     let mut alike: SortedMap<_, Vec<&ExportWarning>> = SortedMap::new();
     for warning in warnings {
         alike.entry((&warning.at.file, warning.why)).or_default().push(warning);

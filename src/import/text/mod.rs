@@ -1,11 +1,11 @@
 //! Writes an imported network as a readable scenario file.
 
-mod findings;
+pub(crate) mod findings;
 mod guesses;
 mod hosts;
 mod origins;
 mod overview;
-mod page;
+pub(crate) mod page;
 mod plans;
 mod services;
 mod templates;
@@ -96,7 +96,7 @@ impl ImportedScenario {
     }
 }
 
-fn summary(overview: &TomlWriter, lists: &[FindingList]) -> String {
+pub(crate) fn summary(overview: &TomlWriter, lists: &[FindingList]) -> String {
     let mut page = TomlWriter::new(overview.code_page);
     for line in overview.text.lines() {
         page.line(line.get(2..).unwrap_or_default());

@@ -10,17 +10,17 @@ use winstorm_wire::{CodePage, NetbiosName};
 const COLUMNS: usize = 110;
 
 /// A TOML document under construction.
-pub(super) struct TomlWriter {
+pub(crate) struct TomlWriter {
     pub text: String,
     pub code_page: CodePage,
 }
 
 impl TomlWriter {
-    pub(super) fn new(code_page: CodePage) -> TomlWriter {
+    pub(crate) fn new(code_page: CodePage) -> TomlWriter {
         TomlWriter { text: String::new(), code_page }
     }
 
-    pub(super) fn line(&mut self, line: impl Display) {
+    pub(crate) fn line(&mut self, line: impl Display) {
         self.text += line.to_string().trim_end();
         self.text.push('\n');
     }
@@ -33,32 +33,32 @@ impl TomlWriter {
         self.write_wrapped("# ", lead, &mut escape_controls(&text).split(' '));
     }
 
-    pub(super) fn comment(&mut self, text: &str) {
+    pub(crate) fn comment(&mut self, text: &str) {
         self.hanging_comment("", text);
     }
 
-    pub(super) fn heading(&mut self, title: &str) {
+    pub(crate) fn heading(&mut self, title: &str) {
         self.line(format_args!("\n# ---- {title} ----"));
     }
 
-    pub(super) fn set(&mut self, key: &str, value: impl Display) {
+    pub(crate) fn set(&mut self, key: &str, value: impl Display) {
         self.line(format_args!("{key} = {value}"));
     }
 
     /// Writes `value` as a TOML string.
-    pub(super) fn string(&mut self, key: &str, value: impl Display) {
+    pub(crate) fn string(&mut self, key: &str, value: impl Display) {
         self.set(key, toml_string(value));
     }
 
     /// Writes `value` as a TOML string, unless it is `None`.
-    pub(super) fn optional(&mut self, key: &str, value: Option<impl Display>) {
+    pub(crate) fn optional(&mut self, key: &str, value: Option<impl Display>) {
         if let Some(value) = value {
             self.string(key, value);
         }
     }
 
     /// Writes a duration in the syntax of scenarios.
-    pub(super) fn duration(&mut self, key: &str, value: SimDuration) {
+    pub(crate) fn duration(&mut self, key: &str, value: SimDuration) {
         self.string(key, value.to_exact_string());
     }
 
@@ -72,7 +72,7 @@ impl TomlWriter {
     }
 
     /// Writes an array, unless `items` is empty. Inline tables are written one per line.
-    pub(super) fn list(&mut self, key: &str, items: impl IntoIterator<Item = String>) {
+    pub(crate) fn list(&mut self, key: &str, items: impl IntoIterator<Item = String>) {
         let items = Vec::from_iter(items);
         let Some(first) = items.first() else { return };
         let short = format!("{key} = {}", toml_array(items.iter()));

@@ -89,6 +89,11 @@ impl LineIssue {
     pub(crate) const fn left_out(why: &'static str) -> LineIssue {
         LineIssue(ExportWarningKind::LeftOut, why)
     }
+
+    /// Returns the warning about the line `at`, without a quote.
+    pub(crate) fn at(self, at: Citation) -> ExportWarning {
+        ExportWarning { at, kind: self.0, why: self.1, text: String::new() }
+    }
 }
 
 impl From<&'static str> for LineIssue {

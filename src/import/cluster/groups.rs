@@ -1,0 +1,217 @@
+//! Decides which groups the scenario has, and writes their owners and failover policies.
+
+use super::description::{Description, Group};
+use super::names::Keys;
+use super::resources::Contents;
+use super::tables::Table;
+use super::{Draft, guesses};
+use crate::facts::Property::*;
+use crate::facts::{ClusterObject, Keyword, ObjectName, ResourceType};
+use winstorm_base::SimDuration;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_language::document::{quoted_key, quoted_list};
+
+/// The key of the core group in a scenario.
+const CORE_KEY: &str = "cluster-group";
+/// The largest threshold that a scenario accepts.
+pub(super) const THRESHOLD_MAX: u32 = 1_000_000;
+
+/// A group of the scenario, other than the core group.
+pub(super) struct ImportedGroup {
+    pub key: String,
+    /// The name to which clients connect, if the group has one.
+    pub network_name: Option<String>,
+    pub is_sql_server: bool,
+}
+
+impl Draft<'_> {
+    pub(super) fn add_groups(&mut self) -> Vec<ImportedGroup> {
+        let description = self.description;
+        let mut group_keys = Keys::default();
+        let mut resource_keys = Keys::default();
+        group_keys.key(CORE_KEY, "");
+        resource_keys.key("witness", "");
+
+        let core = core_group(description);
+        self.add_core_group(core);
+        let mut wanted = Vec::new();
+        let mut offline = Vec::new();
+        for group in &description.groups {
+            let object = &group.object;
+            let is_offline = object.state() == Some(Keyword::Offline);
+            if core.is_some_and(|core| core.object.name == object.name) {
+                continue;
+            } else if group.resources.is_empty()
+                && (is_offline || object.name.key() == "availablestorage")
+                || !group.resources.is_empty() && !group.resources.iter().any(serves_clients)
+            {
+                self.skipped
+                    .push(format!("{}: the group {} serves no clients", object.at, object.name.0));
+            } else if is_offline {
+                offline.push(format!("{} ({})", object.name.0, object.at));
+            } else {
+                wanted.push(group);
+            }
+        }
+        if !offline.is_empty() {
+            self.warnings
+                .push(format!("offline groups were left out: {}", abbreviate_list(offline)));
+        }
+
+        // Without a group, the results would show only whether the cluster keeps its quorum.
+        let name = ObjectName("application".into());
+        let stand_in =
+            Group { object: ClusterObject { name, ..Default::default() }, resources: Vec::new() };
+        if wanted.is_empty() {
+            wanted.push(&stand_in);
+        }
+        let mut imported = Vec::new();
+        for group in wanted {
+            let key = group_keys.key(&group.object.name.0, "group");
+            imported.extend(self.add_group(group, key, &mut resource_keys));
+        }
+        imported
+    }
+
+    fn add_core_group(&mut self, core: Option<&Group>) {
+        let addresses = self.core_addresses(core);
+        let is_guessed = addresses.iter().any(|address| address.is_guessed);
+        let list = quoted_list(addresses.iter().map(|address| address.address));
+        self.cluster.set("address", list).guessed_if(is_guessed, guesses::ADDRESSES);
+        if let Some(core) = core {
+            let all_nodes = Vec::from_iter(0..self.node_keys.len());
+            let table = self.group_table(core, CORE_KEY, &all_nodes);
+            self.tables.push(table);
+        } else if !self.description.groups.is_empty() {
+            self.warnings.push(
+                "the cluster's own group was not found, and may have been taken for an application; add \
+                 the output of `Get-ClusterGroup | Format-List *`"
+                    .into(),
+            );
+        }
+    }
+
+    fn add_group(
+        &mut self,
+        group: &Group,
+        key: String,
+        resource_keys: &mut Keys,
+    ) -> Option<ImportedGroup> {
+        let contents = Contents::of(group, self, resource_keys);
+        let object = &group.object;
+        if contents.candidates.is_empty() {
+            self.warnings.push(format!(
+                "{}: the group {} was left out, because no node can run all of its resources",
+                object.at, object.name.0
+            ));
+            return None;
+        }
+        let mut table = self.group_table(group, &key, &contents.candidates);
+        if !contents.not_simulated.is_empty() {
+            table.set("not_simulated", quoted_list(&contents.not_simulated));
+            self.warnings.push(format!(
+                "{}: the results for {key} have a caveat, because this is not simulated: {}",
+                object.at,
+                contents.not_simulated.join(", ")
+            ));
+        }
+        let path = table.path.clone();
+        self.tables.push(table);
+        let network_name = contents.network_name();
+        contents.write(&path, self);
+        let is_sql = |resource: &ClusterObject| {
+            matches!(
+                resource.resource_type(),
+                Some(ResourceType::AvailabilityGroup | ResourceType::SqlServer)
+            )
+        };
+        Some(ImportedGroup { key, network_name, is_sql_server: group.resources.iter().any(is_sql) })
+    }
+
+    /// Returns the table of a group that only the nodes `candidates` can run.
+    fn group_table(&self, group: &Group, key: &str, candidates: &[usize]) -> Table {
+        let object = &group.object;
+        let mut table = Table::new(format!("{}.group.{}", self.cluster.path, quoted_key(key)));
+        let owner = self.description.owner_of(group).filter(|owner| candidates.contains(owner));
+        table.string("starts_on", &self.node_keys[owner.unwrap_or(candidates[0])]);
+        table.guessed_if(owner.is_none(), guesses::GROUP_LIST);
+
+        let mut preferred = Vec::new();
+        for name in object.names(OwnerNodes) {
+            let node = self.description.node(name).filter(|node| candidates.contains(node));
+            preferred.extend(node.map(|node| &self.node_keys[node]));
+        }
+        if !preferred.is_empty() {
+            table.set("preferred", quoted_list(&preferred));
+            if object.number(AutoFailbackType) == Some(1) {
+                table.string("failback", failback(object));
+            }
+        }
+        // The largest number stands for the default, which is one less than the number of nodes.
+        if let Some(threshold) = object.number(FailoverThreshold).filter(|&count| count != u32::MAX)
+        {
+            table.set("failover_threshold", threshold.min(THRESHOLD_MAX));
+        }
+        if let Some(hours) =
+            object.number(FailoverPeriod).filter(|&hours| hours > 0 && hours != u32::MAX)
+        {
+            table.duration("failover_period", SimDuration::from_hours(hours.into()));
+        }
+        table
+    }
+}
+
+/// Returns the cluster's own group. Windows translates its name, so the name is the last resort.
+pub(super) fn core_group(description: &Description) -> Option<&Group> {
+    let cluster = &description.cluster;
+    let is_core_resource = |resource: &ClusterObject| {
+        matches!(
+            resource.resource_type(),
+            Some(ResourceType::FileShareWitness | ResourceType::CloudWitness)
+        ) || cluster.name_in(QuorumResource) == Some(&resource.name)
+            || resource.name_in(DnsName).is_some_and(|name| name.key() == cluster.name.key())
+    };
+    let has_only_a_name = |group: &&Group| {
+        let is_name = |resource: &ClusterObject| {
+            matches!(
+                resource.resource_type(),
+                Some(ResourceType::NetworkName | ResourceType::DistributedNetworkName)
+            )
+        };
+        let is_address =
+            |resource: &ClusterObject| resource.resource_type() == Some(ResourceType::IpAddress);
+        let mut resources = group.resources.iter();
+        group.object.keyword(GroupType).is_none()
+            && resources.clone().any(is_name)
+            && resources.all(|resource| {
+                is_name(resource) || is_address(resource) || !serves_clients(resource)
+            })
+    };
+    let groups = || description.groups.iter();
+    groups()
+        .find(|group| group.object.keyword(GroupType) == Some(Keyword::CoreGroup))
+        .or_else(|| groups().find(|group| group.resources.iter().any(is_core_resource)))
+        .or_else(|| groups().find(|group| group.object.name.key() == "clustergroup"))
+        .or_else(|| groups().find(has_only_a_name))
+}
+
+/// Returns `false` for a resource that no client would miss if it were alone in its group.
+fn serves_clients(resource: &ClusterObject) -> bool {
+    use ResourceType::*;
+    !matches!(
+        resource.resource_type(),
+        Some(
+            PhysicalDisk | StoragePool | Management | Ipv6Address | FileShareWitness | CloudWitness
+        )
+    )
+}
+
+/// Returns the value of `failback` for a group that fails back.
+fn failback(group: &ClusterObject) -> String {
+    match (group.number(FailbackWindowStart), group.number(FailbackWindowEnd)) {
+        (Some(start @ ..24), Some(end @ ..24)) if start != end => {
+            format!("{start:02}:00-{end:02}:00")
+        }
+        _ => "immediate".into(),
+    }
+}

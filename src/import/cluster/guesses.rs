@@ -1,0 +1,54 @@
+//! What the import of a cluster may have to guess, and how the user can settle each guess.
+
+/// A kind of guess.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Guess {
+    /// The unknown fact, in a few words.
+    pub what: &'static str,
+    /// The command whose output would settle the guess, or `None` if no export shows it.
+    pub command: Option<&'static str>,
+}
+
+const fn never_exported(what: &'static str) -> Guess {
+    Guess { what, command: None }
+}
+
+const fn shown_by(what: &'static str, command: &'static str) -> Guess {
+    Guess { what, command: Some(command) }
+}
+
+pub(super) const WITNESS_PLACE: Guess = never_exported("where the witness is");
+pub(super) const START_TIME: Guess = never_exported("how long the applications take to start");
+pub(super) const REPLICAS: Guess = never_exported("the replicas and their modes");
+pub(super) const CLIENTS: Guess = never_exported("which clients there are");
+pub(super) const DNS_SERVERS: Guess = never_exported("the DNS servers");
+pub(super) const ROUTERS: Guess = never_exported("the routers");
+pub(super) const SITES: Guess = never_exported("that each subnet is a site");
+
+const CLUSTER: &str = "Get-Cluster | Format-List *";
+const NODES: &str = "Get-ClusterNode | Format-List *";
+const GROUPS: &str = "Get-ClusterGroup | Format-List *";
+const RESOURCES: &str = "Get-ClusterResource | Format-List *";
+const PARAMETERS: &str = "Get-ClusterResource | Get-ClusterParameter";
+
+pub(super) const DOMAIN: Guess = shown_by("the DNS domain", CLUSTER);
+pub(super) const HEARTBEATS: Guess = shown_by("the heartbeat thresholds", CLUSTER);
+pub(super) const VERSION: Guess = shown_by("the Windows version", NODES);
+pub(super) const NODE_LIST: Guess = shown_by("the nodes and their IDs", NODES);
+pub(super) const VOTES: Guess = shown_by("the votes", NODES);
+pub(super) const WITNESS: Guess =
+    shown_by("the kind of witness", "Get-ClusterQuorum | Format-List *");
+pub(super) const GROUP_LIST: Guess = shown_by("the groups and their owners", GROUPS);
+pub(super) const RESOURCE_LIST: Guess = shown_by("the resources", RESOURCES);
+pub(super) const ADDRESSES: Guess = shown_by("the groups' addresses", PARAMETERS);
+pub(super) const NETWORK_NAMES: Guess =
+    shown_by("the network names and their DNS settings", PARAMETERS);
+pub(super) const DEPENDENCIES: Guess = shown_by(
+    "the dependencies",
+    "Get-ClusterResource | Get-ClusterResourceDependency | Format-List *",
+);
+pub(super) const OWNERS: Guess =
+    shown_by("the possible owners", "Get-ClusterResource | Get-ClusterOwnerNode | Format-List *");
+pub(super) const SUBNETS: Guess = shown_by("the subnets", "Get-ClusterNetwork | Format-List *");
+pub(super) const ADAPTERS: Guess =
+    shown_by("the nodes' subnets and addresses", "Get-ClusterNetworkInterface | Format-List *");

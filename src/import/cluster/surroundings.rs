@@ -1,0 +1,186 @@
+//! Writes the hosts and subnets: the nodes, and the witness, clients and DNS server that no export shows.
+
+use super::groups::ImportedGroup;
+use super::quorum::Quorum;
+use super::tables::Table;
+use super::{Draft, SETTLED, guesses};
+use crate::facts::Property;
+use crate::text::page::toml_string;
+use winstorm_language::document::{quoted_key, quoted_list};
+
+/// The longest prefix that is taken to have room for clients beside the nodes.
+const SHARED_BITS_MAX: u8 = 26;
+/// The DNS domain of a cluster whose own is unknown.
+const GUESSED_DOMAIN: &str = "corp.example";
+
+/// The resolver settings that all hosts share.
+struct Resolver {
+    server: String,
+    domain: Option<String>,
+}
+
+impl Draft<'_> {
+    pub(super) fn add_surroundings(&mut self, quorum: &Quorum, groups: &[ImportedGroup]) {
+        // These tables hold the most important guesses, so they go before those of the groups.
+        let group_tables = std::mem::take(&mut self.tables);
+        let domain = self.description.cluster.name_in(Property::Domain);
+        let resolver = Resolver {
+            server: self.computers.computer("dns", ""),
+            domain: domain.map(|domain| domain.0.to_lowercase()),
+        };
+        let office = self.office_subnet();
+        self.add_witness_host(quorum, office);
+        self.add_nodes(quorum, &resolver);
+        self.tables.extend(group_tables);
+        self.add_clients(groups, office, &resolver);
+
+        let mut server = self.host(&resolver.server, office, guesses::DNS_SERVERS);
+        server.set("profile", quorum.version.profile());
+        server
+            .set("dns_server.zones", format!("[{{ name = {} }}]", toml_string(resolver.domain())));
+        self.tables.push(server);
+        self.add_subnets();
+    }
+
+    /// Returns the subnet of the clients: that of the nodes if they have only one, and otherwise a new one.
+    fn office_subnet(&mut self) -> usize {
+        let subnets = &self.networks.subnets;
+        let mut public = subnets.iter().filter(|subnet| !subnet.is_internal);
+        match (public.next().and_then(|subnet| subnet.prefix), public.next()) {
+            (Some(prefix), None) if prefix.bits() <= SHARED_BITS_MAX => self.networks.home(0),
+            _ => self.networks.add_guessed("office"),
+        }
+    }
+
+    fn host(&self, key: &str, subnet: usize, guess: guesses::Guess) -> Table {
+        let mut table = Table::new(format!("host.{}", quoted_key(key)));
+        table.string("on", &self.networks.subnets[subnet].key).guessed(guess);
+        table
+    }
+
+    /// Puts a file share beside the main node, as is common, and a cloud witness behind the router.
+    fn add_witness_host(&mut self, quorum: &Quorum, office: usize) {
+        let Some(key) = &quorum.witness_host else { return };
+        let has_homes = self.networks.homes().len() > 1;
+        let subnet = if quorum.has_cloud_witness() {
+            self.networks.add_guessed("internet")
+        } else if has_homes {
+            self.networks.home(quorum.main_node)
+        } else {
+            office
+        };
+        let mut table = self.host(key, subnet, guesses::WITNESS_PLACE);
+        let site =
+            quorum.sites[quorum.main_node].clone().or(self.guessed_site(quorum, quorum.main_node));
+        if let Some(site) = site.filter(|_| !quorum.has_cloud_witness()) {
+            table.string("site", site).guessed(guesses::WITNESS_PLACE);
+        }
+        table.set("profile", quorum.version.profile());
+        self.tables.push(table);
+    }
+
+    /// Returns the site of `node` in a cluster that spans subnets, but has no sites of its own.
+    fn guessed_site(&self, quorum: &Quorum, node: usize) -> Option<String> {
+        let is_guessed =
+            self.networks.homes().len() > 1 && quorum.sites.iter().all(Option::is_none);
+        is_guessed.then(|| self.networks.subnets[self.networks.home(node)].key.clone())
+    }
+
+    fn add_nodes(&mut self, quorum: &Quorum, resolver: &Resolver) {
+        let mut tables = Vec::new();
+        for (node, key) in self.node_keys.iter().enumerate() {
+            let mut table = Table::new(format!("host.{}", quoted_key(key)));
+            for (index, adapter) in self.networks.adapters[node].iter().enumerate() {
+                let subnet = &self.networks.subnets[adapter.subnet].key;
+                if index == 0 {
+                    table.string("on", subnet).string("address", adapter.address);
+                } else {
+                    table.string(&format!("also_on.{}", quoted_key(subnet)), adapter.address);
+                }
+                table.guessed_if(adapter.is_guessed, guesses::ADAPTERS);
+            }
+            if let Some(site) = self.guessed_site(quorum, node) {
+                table.string("site", site).guessed(guesses::SITES);
+            }
+            tables.push(table);
+        }
+
+        // One template holds what the nodes share, so that each guess is in one place.
+        if tables.len() > 1 {
+            let mut template = Table::new(format!("host.\"{{{}}}\"", self.node_keys.join(",")));
+            template.comment("The table of each node has its own subnets and addresses.");
+            template.string("on", &self.networks.subnets[self.networks.home(0)].key);
+            tables.insert(0, template);
+        }
+        let shared = &mut tables[0];
+        shared
+            .set("profile", quorum.version.profile())
+            .guessed_if(quorum.is_version_guessed, guesses::VERSION);
+        for (service, starts_in) in &self.services {
+            shared.string(&format!("service.{}.starts_in", quoted_key(service)), starts_in);
+            shared.guessed(guesses::START_TIME);
+        }
+        resolver.write(shared);
+        self.tables.extend(tables);
+    }
+
+    fn add_clients(&mut self, groups: &[ImportedGroup], office: usize, resolver: &Resolver) {
+        if groups.iter().all(|group| group.network_name.is_none()) {
+            return self
+                .warnings
+                .push("no group has a network name, so the scenario has no clients".into());
+        }
+        let host = self.computers.computer("client", "");
+        for group in groups {
+            let Some(name) = &group.network_name else { continue };
+            let mut table = Table::new(format!("workload.{}", quoted_key(&group.key)));
+            let client = if group.is_sql_server { "windows-odbc" } else { "windows-smb" };
+            table.string("connections.client", client).guessed(guesses::CLIENTS);
+            if group.is_sql_server {
+                table.set("connections.multi_subnet_failover", false).guessed(guesses::CLIENTS);
+            }
+            table.string("connections.hosts", &host).string("connections.to", name);
+            table.string("connections.from", SETTLED).set("estimated", true);
+            self.tables.push(table);
+        }
+        let mut table = self.host(&host, office, guesses::CLIENTS);
+        table.string("profile", "w11");
+        resolver.write(&mut table);
+        self.tables.push(table);
+    }
+
+    fn add_subnets(&mut self) {
+        let mut table = Table::new("subnet".into());
+        let mut routed = Vec::new();
+        for (index, subnet) in self.networks.subnets.iter().enumerate() {
+            let node_count = self.networks.node_count(index);
+            let prefix = subnet.prefix.expect("every subnet has a prefix by now");
+            // A guessed subnet without nodes was added for the clients or the witness.
+            let guess = if node_count == 0 { guesses::ROUTERS } else { guesses::SUBNETS };
+            table.string(&quoted_key(&subnet.key), prefix).guessed_if(subnet.is_guessed, guess);
+            // A private network that reaches only some nodes is of use only if it is routed.
+            if !subnet.is_internal || (1..self.node_keys.len()).contains(&node_count) {
+                routed.push(&subnet.key);
+            }
+        }
+        if routed.len() > 1 {
+            let mut router = Table::new("router.core".into());
+            router.set("on", quoted_list(routed)).guessed(guesses::ROUTERS);
+            self.tables.push(router);
+        }
+        self.tables.push(table);
+    }
+}
+
+impl Resolver {
+    fn domain(&self) -> &str {
+        self.domain.as_deref().unwrap_or(GUESSED_DOMAIN)
+    }
+
+    fn write(&self, table: &mut Table) {
+        table.set("dns.servers", quoted_list([&self.server])).guessed(guesses::DNS_SERVERS);
+        table
+            .string("dns.domain", self.domain())
+            .guessed_if(self.domain.is_none(), guesses::DOMAIN);
+    }
+}
