@@ -279,6 +279,13 @@ fn check_same_nodes(listings: &[&ClusterListing]) -> Result<(), ClusterImportErr
     let Some(roster) = listings.iter().find(is_roster) else { return Ok(()) };
     let members = nodes_in(roster);
     for listing in listings {
+        // Lists that name their cluster have been compared already.
+        if [roster, listing]
+            .iter()
+            .all(|listing| listing.objects[0].value(Property::Cluster).is_some())
+        {
+            continue;
+        }
         let nodes = nodes_in(listing);
         if !nodes.is_empty() && !nodes.iter().any(|node| members.contains(node)) {
             let describe = |listing: &ClusterListing| {

@@ -107,6 +107,7 @@ impl Draft<'_> {
             return None;
         }
         let mut table = self.group_table(group, &key, &contents.candidates);
+        note_defaults(group, &mut table);
         if !contents.not_simulated.is_empty() {
             table.set("not_simulated", quoted_list(&contents.not_simulated));
             self.warnings.push(format!(
@@ -158,6 +159,22 @@ impl Draft<'_> {
             table.duration("failover_period", SimDuration::from_hours(hours.into()));
         }
         table
+    }
+}
+
+/// Notes the policies of `group` that the sources do not show.
+fn note_defaults(group: &Group, table: &mut Table) {
+    if group.object.value(OwnerNodes).is_none() {
+        table.assume("no preferred owners", guesses::PREFERRED_OWNERS);
+    }
+    if group.object.value(FailoverThreshold).is_none() {
+        table.assume("the default failover policy", guesses::FAILOVER_POLICY);
+    }
+    if group.resources.iter().all(|resource| resource.value(OwnerNodes).is_none()) {
+        table.assume("every node is a possible owner", guesses::OWNERS);
+    }
+    if group.resources.iter().all(|resource| resource.value(RestartThreshold).is_none()) {
+        table.assume("the default restart policies", guesses::RESTART_POLICY);
     }
 }
 

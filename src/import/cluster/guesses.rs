@@ -23,6 +23,7 @@ pub(super) const REPLICAS: Guess = never_exported("the replicas and their modes"
 pub(super) const CLIENTS: Guess = never_exported("which clients there are");
 pub(super) const DNS_SERVERS: Guess = never_exported("the DNS servers");
 pub(super) const ROUTERS: Guess = never_exported("the routers");
+pub(super) const OTHER_SUBNETS: Guess = never_exported("the subnets outside the cluster");
 pub(super) const SITES: Guess = never_exported("that each subnet is a site");
 
 const CLUSTER: &str = "Get-Cluster | Format-List *";
@@ -39,6 +40,10 @@ pub(super) const VOTES: Guess = shown_by("the votes", NODES);
 pub(super) const WITNESS: Guess =
     shown_by("the kind of witness", "Get-ClusterQuorum | Format-List *");
 pub(super) const GROUP_LIST: Guess = shown_by("the groups and their owners", GROUPS);
+pub(super) const FAILOVER_POLICY: Guess = shown_by("the failover policies", GROUPS);
+pub(super) const RESTART_POLICY: Guess = shown_by("the restart policies", RESOURCES);
+pub(super) const PREFERRED_OWNERS: Guess =
+    shown_by("the preferred owners", "Get-ClusterGroup | Get-ClusterOwnerNode | Format-List *");
 pub(super) const RESOURCE_LIST: Guess = shown_by("the resources", RESOURCES);
 pub(super) const ADDRESSES: Guess = shown_by("the groups' addresses", PARAMETERS);
 pub(super) const NETWORK_NAMES: Guess =

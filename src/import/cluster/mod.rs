@@ -86,14 +86,17 @@ impl ImportedScenario {
 
         let lists = draft.finding_lists(&exports);
         let mut page = TomlWriter::new(CodePage::DEFAULT);
+        let mark = |is_guessed| if is_guessed { " (guessed)" } else { "" };
         let sources = exports.iter().filter(|export| !export.cluster.is_empty());
         page.comment(&format!(
-            "Imported the cluster {} from {}: {} of {}, {}, and {} ({}).",
+            "Imported the cluster {} from {}: {} of {}{}, {}{}, and {} ({}).",
             draft.key,
             abbreviate_list(sources.map(|export| &export.file)),
             pluralize(draft.node_keys.len() as u64, "node"),
             quorum.version.title(),
+            mark(quorum.is_version_guessed),
             quorum.witness_title(),
+            mark(quorum.is_witness_guessed),
             pluralize(groups.len() as u64, "group"),
             abbreviate_list(groups.iter().map(|group| &group.key)),
         ));
@@ -168,7 +171,8 @@ impl<'a> Draft<'a> {
             list("Files not read", true, unread),
             list("Not understood", true, reported(NotUnderstood)),
             list("Warnings", true, [reported(Warning), self.warnings.clone()].concat()),
-            list("Guessed", true, tables::guesses_in(&self.tables)),
+            list("Guessed", true, tables::describe_guesses(&self.tables)),
+            list("Output that would settle guesses", false, tables::missing_commands(&self.tables)),
             list("Skipped", false, self.skipped.clone()),
         ];
         lists.retain(|list| list.count > 0);

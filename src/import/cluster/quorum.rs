@@ -15,6 +15,7 @@ pub(super) struct Quorum {
     pub version: Version,
     pub is_version_guessed: bool,
     witness: Option<WitnessKind>,
+    pub is_witness_guessed: bool,
     /// The key of the witness's host, unless that is a node or there is none.
     pub witness_host: Option<String>,
     /// The key of each node's site. All are `None` unless the cluster has several sites.
@@ -113,6 +114,7 @@ impl Draft<'_> {
             version,
             is_version_guessed,
             witness: witness.kind,
+            is_witness_guessed: witness.is_guessed,
             witness_host,
             sites,
             main_node,
@@ -135,7 +137,7 @@ impl Draft<'_> {
         let mut new_host = None;
         let (key, value) = match (witness.kind, node) {
             (None, _) => {
-                self.cluster.comment("The cluster has no witness.");
+                self.cluster.comment("no witness");
                 self.cluster.guessed_if(witness.is_guessed, guesses::WITNESS);
                 return None;
             }
@@ -205,7 +207,7 @@ impl Draft<'_> {
         }
         if nodes.iter().any(|node| node.number(NodeWeight).is_none()) && version > Version::W2008R2
         {
-            self.cluster.comment("Every other node may vote.").guessed(guesses::VOTES);
+            self.cluster.assume("no other node has the weight 0", guesses::VOTES);
         }
 
         // Evicted nodes leave gaps in the IDs, but a scenario numbers its nodes from 1.
@@ -257,8 +259,8 @@ impl Draft<'_> {
         if lacks(SameSubnetThreshold)
             || self.networks.homes().len() > 1 && lacks(CrossSubnetThreshold)
         {
-            self.cluster.comment("The other thresholds are the version's defaults.");
-            self.cluster.guessed(guesses::HEARTBEATS);
+            self.cluster
+                .assume("the version's defaults for the other thresholds", guesses::HEARTBEATS);
         }
 
         // Each resource has these two, but a scenario has one value for all.

@@ -12,7 +12,7 @@ use super::{Draft, guesses};
 use crate::facts::Property::{self, *};
 use crate::facts::{ClusterObject, Keyword, ObjectName, PropertyValue, ResourceType};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, unique_in_order};
+use winstorm_base::{Prefix, SimDuration, unique_in_order};
 use winstorm_language::document::{quoted_key, quoted_list};
 
 /// The guessed times that applications take to start.
@@ -86,7 +86,14 @@ impl Draft<'_> {
         let resources = Vec::from_iter(group.resources.iter().filter(is_address));
         let mut known = Vec::new();
         for resource in &resources {
-            let address = address_of(resource);
+            // The name of a resource may have the address of its network, and not its own.
+            let is_network = |address| {
+                self.networks
+                    .subnets
+                    .iter()
+                    .any(|subnet| subnet.prefix.map(Prefix::network) == Some(address))
+            };
+            let address = address_of(resource).filter(|&address| !is_network(address));
             let subnet = address.and_then(|address| self.networks.containing(address));
             let placed = address.zip(subnet.filter(|&subnet| self.networks.node_count(subnet) > 0));
             known.push(placed.map(|(address, subnet)| GroupAddress {

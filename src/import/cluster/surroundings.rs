@@ -58,17 +58,11 @@ impl Draft<'_> {
         table
     }
 
-    /// Puts a file share beside the main node, as is common, and a cloud witness behind the router.
+    /// Puts a file share in the site of the main node, as is common, and a cloud witness behind the router.
     fn add_witness_host(&mut self, quorum: &Quorum, office: usize) {
         let Some(key) = &quorum.witness_host else { return };
-        let has_homes = self.networks.homes().len() > 1;
-        let subnet = if quorum.has_cloud_witness() {
-            self.networks.add_guessed("internet")
-        } else if has_homes {
-            self.networks.home(quorum.main_node)
-        } else {
-            office
-        };
+        let subnet =
+            if quorum.has_cloud_witness() { self.networks.add_guessed("internet") } else { office };
         let mut table = self.host(key, subnet, guesses::WITNESS_PLACE);
         let site =
             quorum.sites[quorum.main_node].clone().or(self.guessed_site(quorum, quorum.main_node));
@@ -86,33 +80,23 @@ impl Draft<'_> {
         is_guessed.then(|| self.networks.subnets[self.networks.home(node)].key.clone())
     }
 
+    /// Writes one template for all nodes, so that each guess is in one place, and a table for each node
+    /// with what differs.
     fn add_nodes(&mut self, quorum: &Quorum, resolver: &Resolver) {
-        let mut tables = Vec::new();
-        for (node, key) in self.node_keys.iter().enumerate() {
-            let mut table = Table::new(format!("host.{}", quoted_key(key)));
-            for (index, adapter) in self.networks.adapters[node].iter().enumerate() {
-                let subnet = &self.networks.subnets[adapter.subnet].key;
-                if index == 0 {
-                    table.string("on", subnet).string("address", adapter.address);
-                } else {
-                    table.string(&format!("also_on.{}", quoted_key(subnet)), adapter.address);
-                }
-                table.guessed_if(adapter.is_guessed, guesses::ADAPTERS);
-            }
-            if let Some(site) = self.guessed_site(quorum, node) {
-                table.string("site", site).guessed(guesses::SITES);
-            }
-            tables.push(table);
+        let mut shared = Table::new(match &self.node_keys[..] {
+            [only] => format!("host.{}", quoted_key(only)),
+            keys => format!("host.\"{{{}}}\"", keys.join(",")),
+        });
+        shared.string("on", &self.networks.subnets[self.networks.home(0)].key);
+        // Hosts without an address get theirs before those of single nodes are read, and might take them.
+        // Such hosts are beside the nodes only if all nodes have the same home.
+        let has_one_home = self.networks.homes().len() == 1;
+        if has_one_home {
+            let adapters = self.networks.adapters.iter().map(|adapters| adapters[0]);
+            shared.set("address", quoted_list(adapters.clone().map(|adapter| adapter.address)));
+            shared
+                .guessed_if(adapters.clone().any(|adapter| adapter.is_guessed), guesses::ADAPTERS);
         }
-
-        // One template holds what the nodes share, so that each guess is in one place.
-        if tables.len() > 1 {
-            let mut template = Table::new(format!("host.\"{{{}}}\"", self.node_keys.join(",")));
-            template.comment("The table of each node has its own subnets and addresses.");
-            template.string("on", &self.networks.subnets[self.networks.home(0)].key);
-            tables.insert(0, template);
-        }
-        let shared = &mut tables[0];
         shared
             .set("profile", quorum.version.profile())
             .guessed_if(quorum.is_version_guessed, guesses::VERSION);
@@ -120,7 +104,27 @@ impl Draft<'_> {
             shared.string(&format!("service.{}.starts_in", quoted_key(service)), starts_in);
             shared.guessed(guesses::START_TIME);
         }
-        resolver.write(shared);
+        resolver.write(&mut shared);
+
+        let mut tables = vec![shared];
+        for (node, key) in self.node_keys.iter().enumerate() {
+            if self.node_keys.len() > 1 {
+                tables.push(Table::new(format!("host.{}", quoted_key(key))));
+            }
+            let table = tables.last_mut().expect("the template comes first");
+            for (index, adapter) in self.networks.adapters[node].iter().enumerate() {
+                let subnet = &self.networks.subnets[adapter.subnet].key;
+                match index {
+                    0 if has_one_home => continue,
+                    0 => table.string("on", subnet).string("address", adapter.address),
+                    _ => table.string(&format!("also_on.{}", quoted_key(subnet)), adapter.address),
+                };
+                table.guessed_if(adapter.is_guessed, guesses::ADAPTERS);
+            }
+            if let Some(site) = self.guessed_site(quorum, node) {
+                table.string("site", site).guessed(guesses::SITES);
+            }
+        }
         self.tables.extend(tables);
     }
 
@@ -156,16 +160,25 @@ impl Draft<'_> {
             let node_count = self.networks.node_count(index);
             let prefix = subnet.prefix.expect("every subnet has a prefix by now");
             // A guessed subnet without nodes was added for the clients or the witness.
-            let guess = if node_count == 0 { guesses::ROUTERS } else { guesses::SUBNETS };
+            let guess = if node_count == 0 { guesses::OTHER_SUBNETS } else { guesses::SUBNETS };
             table.string(&quoted_key(&subnet.key), prefix).guessed_if(subnet.is_guessed, guess);
             // A private network that reaches only some nodes is of use only if it is routed.
             if !subnet.is_internal || (1..self.node_keys.len()).contains(&node_count) {
-                routed.push(&subnet.key);
+                routed.push(index);
             }
         }
         if routed.len() > 1 {
             let mut router = Table::new("router.core".into());
-            router.set("on", quoted_list(routed)).guessed(guesses::ROUTERS);
+            let keys = routed.iter().map(|&subnet| &self.networks.subnets[subnet].key);
+            router.set("on", quoted_list(keys)).guessed(guesses::ROUTERS);
+            // A node may have the first address, which the router would take.
+            for subnet in routed {
+                if self.networks.node_count(subnet) > 0 {
+                    let key =
+                        format!("addresses.{}", quoted_key(&self.networks.subnets[subnet].key));
+                    router.string(&key, self.networks.free_address(subnet));
+                }
+            }
             self.tables.push(router);
         }
         self.tables.push(table);

@@ -43,6 +43,11 @@ impl Table {
         self
     }
 
+    /// Notes that the table leaves keys at their defaults, as `text` describes, and that this is a guess.
+    pub(super) fn assume(&mut self, text: &str, guess: Guess) {
+        self.comment(text).guessed(guess);
+    }
+
     /// Marks the line that was added last as a guess.
     pub(super) fn guessed(&mut self, guess: Guess) {
         self.guessed_if(true, guess);
@@ -74,22 +79,47 @@ pub(super) fn write(tables: &[Table], page: &mut TomlWriter) {
             }
             page.line(format_args!("\n[{}]", table.path));
             for line in &table.lines {
-                page.line(&line.text);
-                page.mark_guessed(line.guess.map(|guess| guess.what));
+                match (line.text.strip_prefix("# "), line.guess) {
+                    (Some(comment), Some(_)) => page.line(format_args!("# guessed: {comment}")),
+                    (_, guess) => {
+                        page.line(&line.text);
+                        page.mark_guessed(guess.map(|guess| guess.what));
+                    }
+                }
             }
         }
     }
 }
 
-/// Describes the guesses in `tables`, in one sentence for each way to settle them.
-pub(super) fn guesses_in(tables: &[Table]) -> Vec<String> {
-    let mut by_command: SortedMap<Option<&str>, Vec<&str>> = SortedMap::new();
-    for guess in unique_in_order(tables.iter().flat_map(Table::guesses)) {
-        by_command.entry(guess.command).or_default().push(guess.what);
+/// Returns the distinct guesses in `tables`.
+fn guesses_in(tables: &[Table]) -> Vec<Guess> {
+    unique_in_order(tables.iter().flat_map(Table::guesses))
+}
+
+/// Names the guesses in `tables`: first those that no export shows, and then those that these exports lack.
+pub(super) fn describe_guesses(tables: &[Table]) -> Vec<String> {
+    let guesses = guesses_in(tables);
+    let mut sentences = Vec::new();
+    for (is_exported, start) in [(false, "no export shows"), (true, "the collector would show")] {
+        let alike = guesses.iter().filter(|guess| guess.command.is_some() == is_exported);
+        let unknown = Vec::from_iter(alike.map(|guess| guess.what));
+        if !unknown.is_empty() {
+            sentences.push(format!("{start}: {}", unknown.join("; ")));
+        }
     }
-    let describe = |(command, unknown): (Option<&str>, Vec<&str>)| match command {
-        Some(command) => format!("{}: add the output of `{command}`", unknown.join("; ")),
-        None => format!("no export shows: {}", unknown.join("; ")),
-    };
-    by_command.into_iter().map(describe).collect()
+    sentences
+}
+
+/// Lists the commands that would settle the guesses in `tables`, each with what it shows.
+pub(super) fn missing_commands(tables: &[Table]) -> Vec<String> {
+    let mut by_command: SortedMap<&str, Vec<&str>> = SortedMap::new();
+    for guess in guesses_in(tables) {
+        if let Some(command) = guess.command {
+            by_command.entry(command).or_default().push(guess.what);
+        }
+    }
+    by_command
+        .iter()
+        .map(|(command, unknown)| format!("`{command}`: {}", unknown.join("; ")))
+        .collect()
 }

@@ -4,6 +4,7 @@
 mod anonymous;
 mod audit;
 mod captures;
+mod clusters;
 mod command;
 mod evidence;
 mod folders;

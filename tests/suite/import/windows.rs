@@ -26,7 +26,7 @@ fn the_collector_is_printed_in_ascii_with_its_caveat() {
 #[ignore = "needs pwsh"]
 fn what_the_collector_gathers_is_imported() {
     let folder = temp_dir();
-    run_pwsh("stand_ins.ps1", folder.path(), &[arg(folder.path())]);
+    run_pwsh("stand_ins.ps1", COLLECTOR, folder.path(), &[arg(folder.path())]);
     let site = folder.path().join("site");
     let files = contents(&site);
     assert_eq!(

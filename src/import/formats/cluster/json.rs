@@ -22,7 +22,8 @@ struct CollectedFile {
 
 pub(super) fn is_collected(text: &str) -> bool {
     let header = String::from_iter(text.chars().take(HEADER_LEN));
-    header.contains('{') && header.contains("\"WinstormCluster\"")
+    header.trim_start_matches('\u{FEFF}').trim_start().starts_with('{')
+        && header.contains("\"WinstormCluster\"")
 }
 
 /// Returns the listings in `text`, and reports failed commands and a damaged file.

@@ -68,20 +68,21 @@ pub(super) fn read(text: &str, export: &mut Export) -> bool {
     for listing in &paste.listings {
         objects::read(listing, &mut attempt);
     }
-    for &line in &paste.failures {
-        warn_at(&mut attempt, line, FAILED);
-    }
-    for &line in &paste.other_lines {
-        warn_at(&mut attempt, line, "the line is not part of a list or table".into());
-    }
     let objects = attempt.cluster.iter().flat_map(|listing| &listing.objects);
     let values: usize = objects.map(|object| 1 + object.facts.len()).sum();
     let evidence = values + paste.failures.len();
-    let is_paste = evidence > 0 && paste.other_lines.len() <= evidence * OTHER_LINES_PER_VALUE;
-    if is_paste {
-        *export = attempt;
+    if evidence == 0 || paste.other_lines.len() > evidence * OTHER_LINES_PER_VALUE {
+        return false;
     }
-    is_paste
+
+    *export = attempt;
+    for &line in &paste.failures {
+        warn_at(export, line, FAILED);
+    }
+    for &line in &paste.other_lines {
+        warn_at(export, line, "the line is not part of a list or table".into());
+    }
+    true
 }
 
 /// Returns `true` if `text` is a log that `Get-ClusterLog` has written, or a part of one.

@@ -11,6 +11,9 @@ const FILLER: char = '\0';
 /// The number of lines to which a heading may be wrapped.
 const HEADING_LINES_MAX: usize = 32;
 
+/// The number of properties after which a list is taken to begin another object. A cluster has about 100.
+const PROPERTIES_MAX: usize = 500;
+
 /// The parts of a paste. Lines are numbered from 1.
 #[derive(Default)]
 pub(super) struct Paste {
@@ -148,7 +151,7 @@ impl<'a> Parser<'a> {
                     cell.append(line.trim());
                 }
                 (Some((heading, text)), _) => {
-                    if row.cell(heading).is_some() {
+                    if row.cell(heading).is_some() || row.cells.len() == PROPERTIES_MAX {
                         break;
                     }
                     let line = self.line_number();

@@ -79,6 +79,8 @@ const RESOURCE_TYPES: &[(&str, ResourceType)] = &[
 /// Returns the value of `property`, or `None` if `text` says nothing about it.
 pub(super) fn parse_value(property: Property, text: &str) -> LineResult<Option<PropertyValue>> {
     use Property::*;
+    // A value without spaces has one wherever its line was wrapped.
+    let word = &text.replace(' ', "");
     let value = match property {
         QuorumResource | PreferredSite if text.is_empty() => PropertyValue::Names(Vec::new()),
         DependencyExpression => PropertyValue::Dependencies(parse_dependencies(text)?),
@@ -87,7 +89,7 @@ pub(super) fn parse_value(property: Property, text: &str) -> LineResult<Option<P
 
         Cluster | OwnerNode | OwnerGroup | Node | Network | QuorumResource | PreferredSite
         | ParentName => PropertyValue::Names(vec![parse_name(text)?]),
-        Domain | DnsName => PropertyValue::Names(vec![parse_name(&whole(text)?.replace(' ', ""))?]),
+        Domain | DnsName => PropertyValue::Names(vec![parse_name(whole(word)?)?]),
         Checkpoint => PropertyValue::Names(vec![parse_name(whole(text)?)?]),
         SharePath => PropertyValue::Names(vec![parse_server(text)?]),
         // A node lists its fault domains as `{Site:East, Rack:, Chassis:}`.
@@ -111,12 +113,12 @@ pub(super) fn parse_value(property: Property, text: &str) -> LineResult<Option<P
         },
 
         Address if text.contains(':') => return Ok(None),
-        Address => PropertyValue::Address(address(whole(text)?)?),
+        Address => PropertyValue::Address(address(whole(word)?)?),
         SubnetMask | AddressMask => {
-            PropertyValue::Number(address(whole(text)?)?.to_bits().leading_ones())
+            PropertyValue::Number(address(whole(word)?)?.to_bits().leading_ones())
         }
         _ => {
-            PropertyValue::Number(parse_number(text, if property == Role { ROLES } else { FLAGS })?)
+            PropertyValue::Number(parse_number(word, if property == Role { ROLES } else { FLAGS })?)
         }
     };
     Ok(Some(value))

@@ -8,7 +8,7 @@ use winstorm_dns::DnsSoftware;
 use winstorm_import::ImportedScenario;
 use winstorm_import::facts::ClientFact;
 use winstorm_import::facts::ExportWarningKind::{Guessed, NotUnderstood};
-use winstorm_import::formats::read;
+use winstorm_import::formats::{COLLECTOR, read};
 use winstorm_import_fixtures::windows::{computers, parse, reasons, run_pwsh};
 use winstorm_test_support::assert_contains;
 use winstorm_test_support::files::{read_file, temp_dir};
@@ -353,6 +353,6 @@ fn the_collector_calls_only_commands_that_read() {
         r#"netsh wins server "\\$Server" show database 'servers={}'"#,
     ];
     let allowed = readers.split(' ').chain(local.split(' ')).chain(with_arguments);
-    let calls = run_pwsh("calls.ps1", temp_dir().path(), &[]);
+    let calls = run_pwsh("calls.ps1", COLLECTOR, temp_dir().path(), &[]);
     assert_eq!(SortedSet::from_iter(calls.lines()), SortedSet::from_iter(allowed));
 }
