@@ -28,8 +28,9 @@ const SHOWN_PATH_LEN_MAX: usize = 12;
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt \
                         --out ours.toml\n  winstorm import --collector cluster > collect-cluster.ps1\n  \
-                        winstorm import cluster.json --out cluster.toml\n\nIf sources disagree, live servers take precedence, \
-                        then files in the order given, then captures.\n\nExit codes: 0 the \
+                        winstorm import cluster.json --out cluster.toml\n\nIf sources disagree, \
+                        live servers take precedence, then files in the order given, then \
+                        captures.\n\nExit codes: 0 the \
                         scenario was written; 2 usage error, or no file could be read; 4 a server \
                         did not respond or refused the connection.")]
 pub(super) struct ImportArguments {
