@@ -2,7 +2,7 @@
 
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
-use crate::support::program::{expect_code, imported, output_of};
+use crate::support::program::{CommandExt, expect_code, imported, output_of, winstorm};
 use winstorm_base::SortedSet;
 use winstorm_import::formats::CLUSTER_COLLECTOR;
 use winstorm_import_fixtures::windows::run_pwsh;
@@ -14,8 +14,10 @@ const HYPER_V: &str = "tests/suite/data/clusters/hyper-v.txt";
 /// Imports a paste, and returns the scenario followed by the summary.
 #[track_caller]
 fn import_text(code: i32, text: &str, options: &[&str]) -> String {
-    let (_folder, file) = temp_file("paste.txt", text);
-    output_of(code, &[&["import", arg(&file)], options].concat()).replace(arg(&file), "paste.txt")
+    let (folder, _file) = temp_file("paste.txt", text);
+    // The length of an absolute path would decide where the comments wrap.
+    let mut command = winstorm(&[&["import", "paste.txt"], options].concat());
+    command.current_dir(folder.path()).finish().expect_code(code).text()
 }
 
 /// Imports a paste, and runs it for six minutes with a power cut of `node` and the expectation `more`.
