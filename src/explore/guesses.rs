@@ -8,6 +8,7 @@
 
 mod parameters;
 
+pub(crate) use parameters::guess_caveat;
 pub use parameters::weigh_parameters;
 
 use crate::results::impact::NAMED_MAX;

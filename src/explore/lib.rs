@@ -47,7 +47,7 @@ pub use results::investigation::Investigation;
 pub use results::state::state;
 pub use run::{InternalOptions, RunOptions, first_difference, run, run_keeping_world};
 pub use runner::{TrialCounts, TrialError, TrialRunner};
-pub use search::{Search, SearchError, SearchOptions, is_documented};
+pub use search::{Search, SearchError, SearchOptions, SurvivalStudy, is_documented};
 pub use shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,
 };

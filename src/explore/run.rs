@@ -102,7 +102,8 @@ impl<'a> RunOptions<'a> {
 pub struct InternalOptions<'a> {
     /// See [`Course::counted`].
     pub(crate) counted: Vec<WaitingEntry>,
-    /// Whether the tracers have seen the events before the snapshot, so that the run may resume.
+    /// Whether the tracers or the investigation have seen the events before the snapshot, or do not need
+    /// them, so that the run may resume.
     pub(crate) has_traced_past: bool,
     /// Inspects the run after each event.
     pub(crate) monitor: Option<&'a mut dyn EventMonitor>,

@@ -20,6 +20,7 @@ mod sections;
 mod share;
 mod shell;
 mod style;
+mod survival;
 mod sweep;
 
 pub use charts::chart::Chart;
@@ -53,6 +54,7 @@ pub use share::{
 };
 pub use shell::unescape_arguments;
 pub use style::Style;
+pub use survival::SurvivalReport;
 pub use sweep::{
     Comparison, ReadError, RowWriter, Threshold, are_parts, compare_sweeps, is_measured,
     printed_name, read_sweep, resume_rows, sweep_files, sweep_json, sweep_text, without_occurrence,

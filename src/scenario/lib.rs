@@ -89,6 +89,9 @@ pub use plan::world_plan::{
 };
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
+pub use plugin::resilience::{
+    FindRecoveries, Maintenance, Procedure, Remedy, Resilience, TimedStep,
+};
 pub use plugin::setup::{
     Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,
     KeywordMatch, ReadPass, Reported, Setup, WorldBuilder,

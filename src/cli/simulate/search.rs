@@ -11,6 +11,8 @@
 //! The output files are written under the folder's lock. Only afterward may the blocks be removed
 //! or marked as merged, because [`show_folder`] trusts the files of a merged folder.
 
+mod survival;
+
 use super::memory::{available, ensure_fits, jobs};
 use super::run_selection::RunSelection;
 use super::share::{ROUNDS_MAX, faulty_disk, remove_damaged, run_blocks, share_failure};
@@ -53,15 +55,17 @@ pub(crate) struct SearchArguments {
     #[command(flatten)]
     run: RunSelection,
     /// The largest number of added faults in one run. With 2, pairs are derived from what the runs
-    /// with a single fault depended on.
+    /// with a single fault depended on. A survival table tries every pair at once and in turn, and
+    /// every failure while a node is down for patching.
     #[arg(long, value_name = "1|2", default_value_t = 1, value_parser = value_parser!(u8).range(1..=2))]
     depth: u8,
     /// Try every point at which a fault can occur, instead of a few of each class of similar points.
     #[arg(long)]
     exhaustive: bool,
-    /// Only try the permanent failure of each server, router, link, switch, power supply, shared
-    /// disk, disk cable and cluster network, and rank them by what the clients lose.
-    #[arg(long, conflicts_with_all = ["depth", "outage"])]
+    /// Only try the permanent failure of each server, router, link, switch, power supply, site,
+    /// shared disk, disk cable and cluster network, and rank them by what the clients lose. For a
+    /// scenario with a cluster, the result is a survival table, with advice that was simulated.
+    #[arg(long, conflicts_with = "outage")]
     single_points: bool,
     /// How long a short outage lasts, in simulated time [default: 30s].
     #[arg(long, value_name = "TIME", value_parser = parse_interval)]
@@ -156,6 +160,12 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     print_warnings(&plan.plan.notes);
     ensure_fits(plan.plan.memory())?;
     ensure_output_apart_from(if is_shared { "--share" } else { "--out" }, &dir, &plan.plan.files)?;
+    if arguments.single_points && !plan.plan.failover_sets().is_empty() {
+        return survival::main(arguments, &plan, &|| started.elapsed());
+    }
+    if arguments.single_points && arguments.depth > 1 {
+        return Err(usage_error!("--single-points tries pairs only in a scenario with a cluster"));
+    }
 
     let signals = Signals::listen();
     let search = match prepare(&plan, arguments.search_options(), available()?, &signals) {

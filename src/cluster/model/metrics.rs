@@ -220,6 +220,9 @@ impl Measurement<'_> {
             is_built_in: self.group_name(group) == CLUSTER_GROUP_NAME,
             virtual_servers,
             not_simulated: self.plan.not_simulated[usize::from(group.id.0)].clone(),
+            first_served: group.first_served,
+            served_by: group.state().server().map(|node| self.plan.host(node)),
+            ran_twice: self.observed.overlap.is_some_and(|overlap| overlap.group == group.id),
             outages: group.service_outages(),
         }
     }

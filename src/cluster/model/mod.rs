@@ -26,6 +26,7 @@ mod questions;
 mod registry;
 mod repairs;
 mod replica_condition;
+mod resilience;
 mod resources;
 mod scenario;
 mod service;
@@ -155,6 +156,7 @@ pub static CLUSTER: Plugin = Plugin {
         lane: history::lane,
         topology: topology::topology,
         assumptions: plan::assumptions,
+        resilience: resilience::resilience,
         exports: history::exports,
         ..Reporting::EMPTY
     },

@@ -5,6 +5,7 @@
 //! the owner of the quorum or of a group, are resolved during the run; see
 //! [`Selection`](winstorm_scenario::Selection).
 
+use super::lowering::refs::group_key;
 use crate::{
     ClusterConfig, ClusterProfile, ClusterVersion, NodeId, ResourceConfig, ResourceId,
     ResourceKind, StartSwitches,
@@ -133,6 +134,14 @@ impl ClusterPlan {
     /// Returns the path of one of the cluster's keys in the scenario.
     pub(super) fn path_of(&self, key: &str) -> String {
         format!("cluster.{}.{key}", quoted_key(&self.name))
+    }
+
+    /// Returns the path of the table of a resource, or `None` if a step creates the resource.
+    pub(super) fn path_of_resource(&self, id: ResourceId) -> Option<String> {
+        let resource = self.config.resources.get(usize::from(id.0))?;
+        let group = quoted_key(group_key(&self.config.groups[usize::from(resource.group.0)].name));
+        let name = quoted_key(resource.name.rsplit('/').next()?);
+        Some(self.path_of(&format!("group.{group}.resource.{name}")))
     }
 
     /// Returns the WINS resource, if any. A cluster has at most one.

@@ -195,7 +195,7 @@ fn pull_cable(plan: &Plan, host: HostId) -> String {
 }
 
 /// Returns the TOML string by which a scenario refers to the disk or group `name` of `cluster`.
-fn reference(plan: &Plan, cluster: &ClusterPlan, name: &str) -> String {
+pub(super) fn reference(plan: &Plan, cluster: &ClusterPlan, name: &str) -> String {
     match plan.clusters().len() {
         1 => quoted(name),
         _ => quoted(&format!("{}/{name}", cluster.name)),

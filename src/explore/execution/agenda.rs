@@ -63,16 +63,21 @@ impl Agenda {
         kernel: &mut Kernel,
     ) -> Vec<RngStreamPool> {
         let mut position = 0;
-        draw_starts(plan, actors, streams, &mut |Start { time, cause, host, payload }| {
-            let event = Event { time, id: reserve_id(cause, kernel), target: host, payload };
-            if time < horizon {
-                kernel.schedule_reserved(event);
-            } else {
-                self.later_starts.push(LaterStart { position, event });
-            }
-            self.last_start = self.last_start.max(time);
-            position += 1;
-        })
+        draw_starts(
+            plan,
+            &actors.workload_actors,
+            streams,
+            &mut |Start { time, cause, host, payload }| {
+                let event = Event { time, id: reserve_id(cause, kernel), target: host, payload };
+                if time < horizon {
+                    kernel.schedule_reserved(event);
+                } else {
+                    self.later_starts.push(LaterStart { position, event });
+                }
+                self.last_start = self.last_start.max(time);
+                position += 1;
+            },
+        )
     }
 
     /// Gives the starts that are not queued the times that they have under the fork of `streams`.
@@ -81,7 +86,7 @@ impl Agenda {
             return;
         }
         let mut times = Vec::new();
-        draw_starts(plan, actors, streams, &mut |start| times.push(start.time));
+        draw_starts(plan, &actors.workload_actors, streams, &mut |start| times.push(start.time));
         for later in &mut self.later_starts {
             later.event.time = times[later.position];
         }
@@ -157,6 +162,17 @@ impl Agenda {
     }
 }
 
+/// Returns the latest time at which a host of `plan` first boots or joins a workload.
+pub(crate) fn last_start(plan: &Plan) -> SimTime {
+    // The actors have no influence on the times.
+    let workload_actors = vec![ActorId(0); plan.workloads.len()];
+    let mut last = SimTime::ZERO;
+    draw_starts(plan, &workload_actors, &RngFactory::new(plan.seed), &mut |start| {
+        last = last.max(start.time);
+    });
+    last
+}
+
 fn reserve_id(cause: ActorId, kernel: &mut Kernel) -> EventId {
     let id = EventId::new(cause, kernel.next_sequence(cause));
     kernel.reserve_ids(id, 1);
@@ -166,7 +182,7 @@ fn reserve_id(cause: ActorId, kernel: &mut Kernel) -> EventId {
 /// Passes every start to `take`, and returns the random number streams of each workload's hosts.
 fn draw_starts(
     plan: &Plan,
-    actors: &PlanActors,
+    workload_actors: &[ActorId],
     streams: &RngFactory,
     take: &mut dyn FnMut(Start),
 ) -> Vec<RngStreamPool> {
@@ -187,7 +203,7 @@ fn draw_starts(
         let mut pool = streams.pool(workload.hosts.iter().map(path));
         // A workload without work only boots its hosts.
         let payload = if workload.work.is_some() { kind::WORK | index as u32 } else { kind::BOOT };
-        let cause = actors.workload_actors[index];
+        let cause = workload_actors[index];
         for (place, host) in workload.hosts.iter().enumerate() {
             let time = pool.draw(place, |stream| stream.draw_future_time(&workload.first));
             take(Start { time, cause, host: ActorId(host.0), payload });

@@ -1,6 +1,6 @@
 //! Builds a world from a plan, and performs the faults, steps and workloads in it.
 
-mod agenda;
+pub(crate) mod agenda;
 mod branch;
 pub(crate) mod driver;
 pub(crate) mod early_end;

@@ -5,14 +5,10 @@ use crate::run::RunOptions;
 use crate::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
 use winstorm_base::figures::duration;
-use winstorm_base::{SimTime, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::metrics::studies::survival::differ_materially;
 use winstorm_scenario::metrics::{Metric, RunResult, Verdict};
 use winstorm_scenario::{ParameterAlternative, Plan};
-
-/// The least difference between two durations that is worth a caveat, in seconds.
-const MATERIAL_SECONDS: f64 = 5.0;
-/// The same, as a share of the longer duration.
-const MATERIAL_SHARE: f64 = 0.25;
 
 /// Repeats the run of `plan` for each of [`RunResult::alternatives`], and gives a caveat to each verdict
 /// and metric of `result` that comes out differently.
@@ -74,7 +70,7 @@ impl Marks<'_> {
                     Verdict::Inconclusive => "inconclusive",
                     Verdict::Fail => "fails",
                 };
-                own.add_caveat(&caveat(outcome, alternative));
+                own.add_caveat(&guess_caveat(outcome, alternative));
                 self.keys.insert(alternative.key);
             }
         }
@@ -94,7 +90,7 @@ impl Marks<'_> {
                 }
                 Some(metric) => duration(metric.max),
             };
-            let caveat = caveat(&outcome, alternative);
+            let caveat = guess_caveat(&outcome, alternative);
             let is_news = self.keys.insert(alternative.key);
             if own.is_some() {
                 self.result.metric_caveats.entry(name.clone()).or_insert(caveat);
@@ -107,12 +103,15 @@ impl Marks<'_> {
     }
 }
 
-fn caveat(outcome: &str, alternative: &ParameterAlternative) -> String {
+/// Returns the caveat that `alternative` leads to `outcome`, without a final period.
+pub(crate) fn guess_caveat(outcome: &str, alternative: &ParameterAlternative) -> String {
     format!("{outcome} if {}; `{}` is a guess", alternative.condition, alternative.key)
 }
 
 /// Compares the longest durations of two metrics. An absent metric has had nothing to measure.
 fn differs_materially(first: Option<&Metric>, second: Option<&Metric>) -> bool {
-    let [first, second] = [first, second].map(|metric| metric.map_or(0.0, |metric| metric.max));
-    (first - second).abs() >= MATERIAL_SECONDS.max(first.max(second) * MATERIAL_SHARE)
+    let longest = |metric: Option<&Metric>| {
+        SimDuration::from_nanos(metric.map_or(0, |metric| (metric.max * 1e9) as u64))
+    };
+    differ_materially(longest(first), longest(second))
 }

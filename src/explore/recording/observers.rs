@@ -94,9 +94,11 @@ impl RunObservers {
         }
     }
 
-    /// Copies the observers that `recorded` asks for, unless an investigation is among them.
+    /// Copies the observers that `recorded` asks for, unless an investigation watches the lookups. The copy
+    /// has no investigation.
     pub(crate) fn try_clone(&self, recorded: Recorded) -> Option<RunObservers> {
-        self.investigation.is_none().then(|| RunObservers {
+        let is_watched = self.investigation.as_deref().is_some_and(Investigation::watches_lookups);
+        (!is_watched).then(|| RunObservers {
             plan: self.plan.clone(),
             histories: self.histories.clone(),
             investigation: None,

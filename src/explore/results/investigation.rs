@@ -1,6 +1,7 @@
 //! The questions that are put to the histories during and after a run, and the answers.
 
 use super::affected_lookups::AffectedLookups;
+use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::Findings;
@@ -26,6 +27,10 @@ pub struct Investigation {
     pub(crate) last_questions: Option<Box<dyn FnOnce(&mut Inquiry<'_>) + Send>>,
     /// The answers to `last_questions`.
     pub(crate) at_end: Findings,
+    /// Further questions for the end of the run, each of which gets an inquiry of its own.
+    pub(crate) questions: Vec<Box<dyn Any + Send>>,
+    /// The answers to `questions`, in order.
+    pub(crate) answers: Vec<Findings>,
 }
 
 impl Investigation {
@@ -39,6 +44,11 @@ impl Investigation {
     /// Creates an investigation of the lookups that `select` chooses, if any.
     pub(crate) fn new(select: Option<LookupSelector>) -> Investigation {
         Investigation { select, ..Investigation::default() }
+    }
+
+    /// Returns `true` if the investigation must see the lookups of the whole run.
+    pub(crate) fn watches_lookups(&self) -> bool {
+        self.select.is_some() || self.affected.is_some()
     }
 
     pub(crate) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
@@ -75,6 +85,11 @@ impl Investigation {
     pub(crate) fn end(&mut self, now: SimTime, view: &View<'_>, faults: &[Occurrence]) {
         if let Some(ask) = self.last_questions.take() {
             self.at_end = inquire(now, view, faults, ask);
+        }
+        for question in std::mem::take(&mut self.questions) {
+            self.answers.push(inquire(now, view, faults, |inquiry| {
+                inquiry.ask(&*question);
+            }));
         }
     }
 }

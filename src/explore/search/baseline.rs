@@ -9,7 +9,7 @@ use crate::runner::{TrialError, TrialRunner};
 use crate::shrink::{NodeForm, ScenarioNode, fault_entry, inline, time_form, toml_of};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::Keys;
 use winstorm_language::document::override_value;
 use winstorm_language::grammar::Kind;
@@ -38,6 +38,14 @@ pub enum SearchError {
     /// Nothing in the scenario can fail.
     #[error("there is nothing to search: the scenario has no server, link or router{0}")]
     NoPoints(&'static str),
+    /// A survival table has no service to judge.
+    #[error(
+        "no group of a cluster comes online, even without a failure; `winstorm run` shows more"
+    )]
+    NothingServes,
+    /// The overrides of a plugin cause this error in the scenario.
+    #[error("{0}")]
+    InvalidOverrides(String),
     /// The seed cannot be written into the scenario files of the findings.
     #[error("a search needs a seed of at most {}", i64::MAX)]
     SeedTooLarge,
@@ -174,11 +182,6 @@ impl Document {
     /// that lasts for the whole run describes the network, and is kept. `plan` is the plan of this
     /// scenario.
     pub(super) fn without_faults(&self, plan: &Plan) -> Option<Document> {
-        let is_event = |fault: &FaultPlan| {
-            !matches!(fault.schedule, FaultSchedule::At(SimTime::ZERO))
-                || fault.trigger.is_some()
-                || fault.lasts.is_some()
-        };
         let events = plan.faults.iter().enumerate().filter(|(_, fault)| is_event(fault));
         let list = self.scenario.index_of(ScenarioKeys::FAULT)?;
         let paths = Vec::from_iter(events.map(|(index, _)| [list, index]));
@@ -189,6 +192,49 @@ impl Document {
             scenario.cut(&paths);
         });
         Some(quiet.without_invalid_expectations(&mut Vec::new()))
+    }
+
+    /// Returns only the network, hosts and workloads of this scenario, with a new `duration` and no other
+    /// expectation than the invariants. As in [`Document::without_faults`], a fault that lasts for the whole
+    /// run is kept. `plan` is the plan of this scenario.
+    pub(super) fn without_events(&self, plan: &Plan, duration: SimDuration) -> Document {
+        use ScenarioKeys as Keys;
+        self.changed("", |scenario| {
+            if let Some(faults) = scenario.get_mut(Keys::FAULT) {
+                let mut is_kept =
+                    plan.faults.iter().map(|fault| plan.swarm.is_none() && !is_event(fault));
+                faults.children.retain(|_| is_kept.next() == Some(true));
+            }
+            scenario.unset(&[Keys::STEP, Keys::EXPECT, Keys::PROBE, Keys::SWARM, Keys::IMPACT]);
+            scenario.set(Keys::DURATION, time_form(duration.0));
+            append(scenario, Keys::EXPECT, ALL_INVARIANTS);
+        })
+    }
+
+    /// Returns this scenario with the `path=value` `overrides`.
+    pub(super) fn with_overrides(&self, overrides: &[String]) -> Result<Document, SearchError> {
+        let loaded = self.loader.load(&self.text(&[]), overrides, &[]).map_err(|errors| {
+            let first = errors.sorted().first().map(|error| error.message.clone());
+            SearchError::InvalidOverrides(first.unwrap_or_default())
+        })?;
+        let scenario =
+            ScenarioNode::from_document(self.loader.plugins.vocabulary(), &loaded.document());
+        Ok(Document::new(&self.description, scenario, self.loader.clone()))
+    }
+
+    /// Returns this scenario with a duration that ends at `end`, or later if it would otherwise be invalid
+    /// with the faults `added`. A workload may name a later time.
+    pub(super) fn ending_at(&self, end: SimTime, added: &[AddedFault]) -> Document {
+        let lasting = |duration: SimDuration| {
+            self.changed(&self.description, |scenario| {
+                scenario.set(ScenarioKeys::DURATION, time_form(duration.0));
+            })
+        };
+        let mut duration = end.since(SimTime::ZERO);
+        while lasting(duration).load(added).is_err() && duration < SimDuration::MAX / 2 {
+            duration = duration * 2;
+        }
+        lasting(duration)
     }
 
     /// Returns this scenario with the assumed lookups `workload`, given as an inline table.
@@ -241,10 +287,22 @@ impl Document {
         files: &[PathBuf],
         rename: &mut dyn FnMut(&Path) -> String,
     ) -> ScenarioNode {
-        let mut scenario = self.with_faults(&reproduction.faults);
+        let mut scenario = self.relocated(&reproduction.faults, files, rename);
         if let Some(list) = scenario.index_of(ScenarioKeys::EXPECT) {
             scenario.cut(&Vec::from_iter(reproduction.excused.iter().map(|&index| [list, index])));
         }
+        scenario
+    }
+
+    /// Returns the scenario with the faults `added`, for another folder. `rename` gives the new name of each
+    /// of the `files` that the scenario reads.
+    pub(super) fn relocated(
+        &self,
+        added: &[AddedFault],
+        files: &[PathBuf],
+        rename: &mut dyn FnMut(&Path) -> String,
+    ) -> ScenarioNode {
+        let mut scenario = self.with_faults(added);
         scenario.rename_files(&self.loader.path, files, rename);
         scenario
     }
@@ -293,6 +351,13 @@ impl Document {
         }
         with(valid)
     }
+}
+
+/// Returns `false` for a fault that lasts for the whole run.
+fn is_event(fault: &FaultPlan) -> bool {
+    !matches!(fault.schedule, FaultSchedule::At(SimTime::ZERO))
+        || fault.trigger.is_some()
+        || fault.lasts.is_some()
 }
 
 /// Returns an entry for each fault that occurred in a run of the swarm `scenario`.

@@ -175,7 +175,10 @@ impl Search {
             let Recorder { classes: mut recorded, lookups, last_boot, .. } =
                 search.add_baseline(document, Scope::All, runner)?;
             let index = search.baselines.len() - 1;
-            search.ensure_passes(index, runner)?;
+            // The permanent failures leave out the scenario's faults, which may be what fails it.
+            if !options.only_single_points {
+                search.ensure_passes(index, runner)?;
+            }
             search.note_unchecked(index);
             let quarter_of_lookups = lookups.items.get(lookups.items.len() / 4).copied();
             first_startup.get_or_insert(Startup { quarter_of_lookups, last_boot });

@@ -12,9 +12,11 @@ mod lineage;
 mod outages;
 mod point;
 mod recorder;
+mod survival;
 mod trial;
 mod verdict;
 
 pub use baseline::SearchError;
 pub use jobs::{Search, SearchOptions};
+pub use survival::SurvivalStudy;
 pub use verdict::is_documented;

@@ -4,7 +4,7 @@ use super::classes::{Actor, Circumstance, ClassKey, Classes};
 use super::point::{Part, Point, PointFault, equipment};
 use crate::servers::serving_hosts;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
-use winstorm_scenario::{PerformsLookups, Plan, ServiceRole};
+use winstorm_scenario::{FailureDomainKind, PerformsLookups, Plan, ServiceRole};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, RouterId};
 
@@ -43,9 +43,9 @@ pub(super) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
     !matches!(carrier, Carrier::Router(router) if plan.routers[router.index()].implied)
 }
 
-/// Returns the servers, routers, links and other hardware of `plan`, each with the part that
+/// Returns the servers, routers, links, sites and other hardware of `plan`, each with the part that
 /// stands for its class. All the hosts that are an [`Actor::Peer`] share one class.
-fn parts(plan: &Plan) -> Vec<(Part, Part)> {
+pub(super) fn parts(plan: &Plan) -> Vec<(Part, Part)> {
     let mut all = Vec::new();
     let mut first_peer = None;
     for (host, actor) in plan.host_refs().zip(actors(plan)) {
@@ -60,7 +60,13 @@ fn parts(plan: &Plan) -> Vec<(Part, Part)> {
     let links = (0..plan.links.len() as u32).map(LinkId).map(Carrier::Link);
     let carriers =
         routers.chain(links).filter(|&carrier| can_fail(carrier, plan)).map(Part::Carrier);
-    let domains = (0..plan.failure_domains.iter().count()).map(Part::Domain);
+    let mut domains = Vec::new();
+    for (index, domain) in plan.failure_domains.iter().enumerate() {
+        domains.push(Part::Domain(index));
+        if domain.kind == FailureDomainKind::Site && domain.hosts.len() < plan.host_count() {
+            domains.push(Part::SiteConnection(index));
+        }
+    }
     let equipment = (0..equipment(plan).len()).map(Part::Equipment);
     all.extend(carriers.chain(domains).chain(equipment).map(|part| (part, part)));
     all

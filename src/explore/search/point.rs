@@ -3,8 +3,8 @@
 use super::baseline::Document;
 use crate::execution::schedule::WaitingEntry;
 use crate::shrink::exactly;
-use winstorm_base::{SimDuration, SimTime};
-use winstorm_language::document::quoted;
+use winstorm_base::{SimDuration, SimTime, unique_in_order};
+use winstorm_language::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::Equipment;
 use winstorm_scenario::metrics::studies::search::AddedFault;
 use winstorm_scenario::{Boots, EntryRef, FailureDomain, Plan, amounts, ordinal};
@@ -68,8 +68,10 @@ pub(super) enum Part {
     /// The power and the disk of a server.
     Disk(HostId),
     Carrier(Carrier),
-    /// The switch or power supply at this position in the plan's failure domains.
+    /// The switch, power supply or site at this position in the plan's failure domains.
     Domain(usize),
+    /// The connection between the site at that position and all other hosts.
+    SiteConnection(usize),
     /// The processor of a server, which is paused.
     Processor(HostId),
     /// The hardware at this position in [`equipment`].
@@ -232,6 +234,7 @@ impl Part {
                 let domain = domain(plan, index);
                 (domain.kind.noun(), domain.name.into())
             }
+            Part::SiteConnection(index) => ("connection of site", domain(plan, index).name.into()),
             Part::Server(host) | Part::Cable(host) | Part::Disk(host) | Part::Processor(host) => {
                 ("server", plan.name_of(host).into())
             }
@@ -265,6 +268,11 @@ impl Part {
             Part::Domain(index) => {
                 (domain(plan, index).fault_text(), format!("{kind} {name} fails"))
             }
+            Part::SiteConnection(index) => {
+                let site = quoted(&format!("site {name}"));
+                let others = quoted_list(hosts_outside(domain(plan, index), plan));
+                (format!("partition = [{site}, {others}]"), format!("site {name} is cut off"))
+            }
             Part::Disk(_) => (format!("wipe = {value}"), format!("{name} loses its disk")),
             Part::Carrier(_) => {
                 (format!("{kind}_down = {value}"), format!("{kind} {name} goes down"))
@@ -278,6 +286,19 @@ pub(super) fn equipment(plan: &Plan) -> Vec<Equipment> {
     plan.plugins.iter().flat_map(|plugin| (plugin.reporting.topology)(plan).equipment).collect()
 }
 
-fn domain(plan: &Plan, index: usize) -> FailureDomain<'_> {
+/// Returns the selectors of all hosts that are not in `site`: the other sites, and the hosts without one.
+fn hosts_outside(site: FailureDomain<'_>, plan: &Plan) -> Vec<String> {
+    let mut selectors = Vec::new();
+    for host in plan.host_refs().take(plan.host_count()) {
+        match plan.failure_domains.site_of(host) {
+            Some(name) if name == site.name => {}
+            Some(name) => selectors.push(format!("site {name}")),
+            None => selectors.push(plan.name_of(host).into()),
+        }
+    }
+    unique_in_order(selectors.into_iter())
+}
+
+pub(super) fn domain(plan: &Plan, index: usize) -> FailureDomain<'_> {
     plan.failure_domains.iter().nth(index).expect("the index comes from the same scenario")
 }

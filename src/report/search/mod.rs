@@ -11,4 +11,5 @@ mod text;
 pub(crate) use files::SAVED_REPORT;
 pub use files::{search_files, search_json};
 pub use result::{OutcomeKind, ReproductionFile, SearchReport};
+pub(crate) use text::lookups_section;
 pub use text::{EarlyFailure, SearchExtras, search_text};

@@ -183,7 +183,7 @@ impl SearchReport {
     }
 
     /// Returns the single points of failure, the worst first.
-    pub(super) fn single_points(&self) -> Vec<&SinglePoint> {
+    pub(crate) fn single_points(&self) -> Vec<&SinglePoint> {
         sorted_by_key(&self.results.single_points, |point| (Reverse(point.severity()), point.job))
     }
 

@@ -145,6 +145,12 @@ fn document(
     out
 }
 
+/// Appends the single points of failure to a survival table.
+pub(crate) fn lookups_section(out: &mut Document, report: &SearchReport, limits: Limits) {
+    out.section_with("lookups", &single_points::conditions(report));
+    points(out, report, limits);
+}
+
 fn reproductions(
     out: &mut Document,
     report: &SearchReport,

@@ -245,6 +245,17 @@ pub struct FailedInvariant(pub &'static str);
 /// must not be.
 pub struct UnexpectedEvent(pub u32, pub Vec<HostId>);
 
+/// The question why a [clustered service](crate::metrics::ClusteredService) is down, or else why its
+/// longest outage that ended after `since` took so long.
+pub struct UnavailableService {
+    /// The name of the cluster in the scenario.
+    pub cluster: String,
+    /// The name of the service in the scenario.
+    pub name: String,
+    /// The time before which outages are of no interest.
+    pub since: SimTime,
+}
+
 /// The question why a host is not running or has no usable address. There is no cause if it runs
 /// and has one.
 pub struct HostUnavailable(pub HostId);

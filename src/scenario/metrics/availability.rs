@@ -21,6 +21,12 @@ pub struct ClusteredService {
     /// What the real service depends on, but the simulation lacks, such as `Storage Spaces Direct`.
     /// Unless the list is empty, the service may be out although `outages` says otherwise.
     pub not_simulated: Vec<String>,
+    /// The time at which clients could first use the service, or `None` if they never could.
+    pub first_served: Option<SimTime>,
+    /// The node on which clients can use the service at the end of the run, if there is one.
+    pub served_by: Option<HostId>,
+    /// Whether the service was the first of its cluster to run on two nodes at once.
+    pub ran_twice: bool,
     /// The outages in order. Only the last one may be open.
     pub outages: Vec<ServiceOutage>,
 }

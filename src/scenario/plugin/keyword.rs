@@ -4,6 +4,7 @@
 //! the completeness tests are all driven by the lists of keywords.
 
 use super::assumption::Assumption;
+use super::resilience::Resilience;
 use super::setup::Setup;
 use crate::lower::PlanBuilder;
 use crate::metrics::definition::MetricDefinition;
@@ -164,6 +165,8 @@ pub struct Reporting {
     pub topology: fn(&Plan) -> Topology,
     /// Returns the guesses that the plugin makes about the hosts of a plan.
     pub assumptions: fn(&Plan) -> Vec<Assumption>,
+    /// Returns what a survival table needs to know about the plugin's services in a plan.
+    pub resilience: fn(&Plan) -> Resilience,
     /// Identifies the external programs that the plugin runs for a plan. Given the world after a run,
     /// includes those that they have started.
     pub programs: fn(&Plan, Option<&World>) -> Vec<ProgramIdentity>,
@@ -186,6 +189,7 @@ impl Reporting {
         lane: |_, _, _| (),
         topology: |_| Topology::default(),
         assumptions: |_| Vec::new(),
+        resilience: |_| Resilience::default(),
         programs: |_, _| Vec::new(),
         exports: |_, _| Vec::new(),
     };

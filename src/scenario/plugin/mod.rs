@@ -4,4 +4,5 @@ pub(crate) mod assumption;
 pub(crate) mod conflicts;
 pub(crate) mod keyword;
 pub(crate) mod list;
+pub(crate) mod resilience;
 pub(crate) mod setup;

@@ -213,9 +213,7 @@ impl<'a, 'i> Case<'a, 'i> {
         value: impl Display,
         remedy: impl Display,
     ) -> Option<Suspect> {
-        let config = self.plan.config.resources.get(usize::from(id.0))?;
-        let name = quoted_key(config.name.rsplit('/').next()?);
-        Some(self.group_key(config.group, &format!("resource.{name}.{key}"), value, remedy))
+        Some(Suspect::new(format!("{}.{key}", self.plan.path_of_resource(id)?), value, remedy))
     }
 
     /// Returns a suspect for a key that a resource inherits from its cluster unless it sets it.

@@ -20,6 +20,7 @@ mod replicas;
 
 use super::current::{at_owner, name_of, resource};
 use super::history::{NodeEventKind, ObservedCluster, Outage};
+use super::lowering::refs::group_key;
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{ClusterCheck, OwnerlessGroup, Subject};
 use super::resources::program_of;
@@ -82,6 +83,8 @@ impl Case<'_, '_> {
             self.group_online(group, Some(self.node_of(*host)?))
         } else if let Some(&OwnerlessGroup { cluster, group }) = question.downcast_ref() {
             if cluster == self.cluster { self.group_offline(group, None) } else { None }
+        } else if let Some(service) = question.downcast_ref() {
+            self.unavailable_service(service)
         } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
             hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
@@ -146,6 +149,20 @@ impl Case<'_, '_> {
             (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)
             | (Subject::OneOwner | Subject::Checkpoint(_), false) => None,
         }
+    }
+
+    fn unavailable_service(&mut self, service: &UnavailableService) -> Option<Reported> {
+        if service.cluster != self.plan.name {
+            return None;
+        }
+        let mut groups = (0..).map(GroupId).zip(&self.plan.config.groups);
+        let (group, _) = groups.find(|(_, config)| group_key(&config.name) == service.name)?;
+        let history = self.observed.group(group);
+        if history.open_outage().is_some() {
+            return self.group_online(group, None);
+        }
+        let outage = *history.longest_outage((service.since, self.now))?;
+        self.outage(outage, None).or_else(|| self.trigger(outage))
     }
 
     /// Returns the outage that made a `downtime` condition fail.

@@ -7,4 +7,5 @@ pub mod search;
 pub(crate) mod setting_labels;
 pub mod single_points;
 pub(crate) mod some_run;
+pub mod survival;
 pub mod sweep;

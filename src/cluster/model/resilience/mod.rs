@@ -1,0 +1,145 @@
+//! The clusters' part in a survival table: their timeouts, how a node is patched, what an operator does
+//! about a group that stays down ([`recovery`]), and the usual changes of configuration ([`remedies`]).
+
+mod recovery;
+mod remedies;
+
+use super::plan::{ClusterPlan, ClusterPlanExt};
+use crate::membership::HeartbeatTiming;
+use crate::{ClusterVersion, HostRecord, ResourceKind};
+use winstorm_base::SimDuration;
+use winstorm_language::document::quoted;
+use winstorm_scenario::{Maintenance, Plan, Resilience, TimedStep};
+use winstorm_sim::HostId;
+
+/// The time that a node gets to hand over its groups before it is shut down.
+const DRAIN_TIME: SimDuration = SimDuration::from_mins(1);
+
+/// The time that is added to the timeouts for the messages and restarts between them.
+const REACTION_MARGIN: SimDuration = SimDuration::from_secs(15);
+
+/// The causes that permanent failures lead to.
+const REASONS: &[(&str, &str)] = &[
+    (
+        "cluster.odd-vote",
+        "The cluster stops: with no witness to break a tie, the lost half had the deciding vote.",
+    ),
+    (
+        "cluster.too-few-votes",
+        "The cluster stops: the nodes that are left have no majority of the votes.",
+    ),
+    (
+        "cluster.fixed-votes",
+        "The cluster stops: the nodes that are left have no majority of the fixed votes.",
+    ),
+    ("cluster.no-majority", "The cluster stops: the nodes that are left are no majority."),
+    (
+        "cluster.waiting-for-voters",
+        "The cluster stops, and cannot form again without more of its last voters.",
+    ),
+    ("cluster.witness-unreachable", "The nodes need the vote of the witness, and cannot reach it."),
+    ("cluster.witness-failed", "The nodes need the vote of the witness, which has failed."),
+    ("cluster.witness-taken", "The other side of the split wins the witness."),
+    (
+        "cluster.behind-witness",
+        "The witness refuses the node that is left, whose database is out of date.",
+    ),
+    ("cluster.quorum-disk", "The cluster stops, because no node can use the quorum disk."),
+    ("cluster.pruned", "The cluster removes nodes that cannot reach all other members."),
+    ("cluster.owner-unreachable", "The group stays on a node that its clients cannot reach."),
+    (
+        "cluster.interface-failed",
+        "The group's address fails on a node that reaches no other from its subnet.",
+    ),
+    ("cluster.adapter-down", "The group's address fails, because its network is disconnected."),
+    ("cluster.disk-failed", "The group cannot use its disk."),
+    (
+        "cluster.manual-failover",
+        "The replicas that are left are not set up for automatic failover.",
+    ),
+    ("cluster.replica-not-synchronized", "No replica that is left is known to be synchronized."),
+    ("cluster.not-possible-owner", "No node that is left is a possible owner of the group."),
+    (
+        "cluster.slow-detection",
+        "The group fails over; most of the time goes to noticing missed heartbeats.",
+    ),
+    (
+        "cluster.slow-regroup",
+        "The group fails over; most of the time goes to agreeing on the members.",
+    ),
+    (
+        "cluster.slow-arbitration",
+        "The group fails over; most of the time goes to deciding who has quorum.",
+    ),
+    ("cluster.slow-start", "Most of the time goes to starting the group's resources."),
+    (
+        "cluster.slow-resource",
+        "Most of the time goes to starting or stopping the group's resources.",
+    ),
+];
+
+/// Returns what the clusters of `plan` contribute to its survival table.
+pub(super) fn resilience(plan: &Plan) -> Resilience {
+    let mut all = Resilience {
+        recoveries: Some(recovery::recoveries),
+        reasons: REASONS,
+        ..Resilience::default()
+    };
+    for cluster in plan.clusters() {
+        let mut kinds = cluster.config.resources.iter().map(|resource| &resource.kind);
+        if kinds.all(|kind| matches!(kind, ResourceKind::Witness(_))) {
+            let resource = cluster.path_of("group.assumed.resource.application");
+            let keys = r#"{ type = "generic-application", command = "assumed.exe" }"#;
+            all.assumed_services.push(format!("{resource}={keys}"));
+        }
+        all.reaction_time = all.reaction_time.max(reaction_time(cluster));
+        all.client_delay = all.client_delay.max(longest_ttl(cluster));
+        all.maintenance.extend(cluster.hosts.iter().map(|&host| maintenance(plan, cluster, host)));
+        all.remedies.extend(remedies::remedies(plan, cluster));
+    }
+    all
+}
+
+/// Returns the longest time from a failure to the cluster's last reaction. A lost node is first missed,
+/// and the others may then compete for the witness. A failed resource shows at its next poll. A replica
+/// is of use only once it has caught up.
+fn reaction_time(cluster: &ClusterPlan) -> SimDuration {
+    let config = &cluster.config;
+    let profile = &config.profile;
+    let removals = config.node_ids().map(|node| HeartbeatTiming::removal_time(config, node));
+    let removal = removals.max().unwrap_or(SimDuration::ZERO);
+
+    let mut wait = profile.arbitration_max.max(profile.quorum_arbitration_time_max);
+    for resource in &config.resources {
+        wait = wait.max(resource.is_alive.unwrap_or(profile.is_alive));
+        if let Some(group) = resource.availability_group() {
+            wait = wait.max(group.synchronizes_in);
+        }
+    }
+    removal + wait + REACTION_MARGIN
+}
+
+/// Returns the longest time for which a client can keep an old address of one of the cluster's names.
+fn longest_ttl(cluster: &ClusterPlan) -> SimDuration {
+    let mut seconds = 0;
+    for resource in &cluster.config.resources {
+        if let ResourceKind::NetworkName { dns, .. } = resource.kind {
+            seconds = seconds.max(dns.unwrap_or(HostRecord::DEFAULT).ttl);
+        }
+    }
+    SimDuration::from_secs(seconds.into())
+}
+
+fn maintenance(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Maintenance {
+    let node = quoted(plan.name_of(host));
+    let hand_over = if cluster.config.profile.version >= ClusterVersion::W2012 {
+        format!("pause_node = {{ node = {node}, drain = true }}")
+    } else {
+        format!("stop_cluster_service = {node}")
+    };
+    let steps = vec![
+        TimedStep { after: SimDuration::ZERO, keys: hand_over },
+        TimedStep { after: DRAIN_TIME, keys: format!("shut_down = {node}") },
+    ];
+    Maintenance { host, steps }
+}

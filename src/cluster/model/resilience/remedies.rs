@@ -1,0 +1,274 @@
+//! The changes that administrators usually make to a failover cluster that survives too little: its
+//! witness, its preferred site, its thresholds, and the DNS settings of its names.
+//!
+//! A remedy is only a candidate. The survival table simulates it, and reports what it does.
+
+use crate::membership::{HeartbeatTiming, RouteScope};
+use crate::model::grammar::{ClusterKeys, PropertyKeys, VotingKeys};
+use crate::model::plan::{ClusterPlan, ClusterPlanExt};
+use crate::{ClusterProfile, ClusterVersion, ResourceId, ResourceKind};
+use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, unique_in_order};
+use winstorm_language::document::{quoted, quoted_key, quoted_list};
+use winstorm_scenario::{Plan, Remedy};
+use winstorm_sim::HostId;
+use winstorm_sim::net::SubnetId;
+
+/// The lowest heartbeat threshold that is proposed, which was the default up to Server 2012 R2.
+const THRESHOLD_MIN: u32 = 5;
+
+/// The time to live that is proposed for names that change their address, in seconds.
+const SHORT_TTL: u32 = 60;
+
+/// The /24 networks that RFC 5737 reserves for documentation. The first free one is the third site's.
+const SPARE_NETWORKS: [Ipv4Addr; 3] =
+    [Ipv4Addr::new(192, 0, 2, 0), Ipv4Addr::new(198, 51, 100, 0), Ipv4Addr::new(203, 0, 113, 0)];
+
+/// Returns the remedies that apply to `cluster`. A server cluster has none of these settings.
+pub(super) fn remedies(plan: &Plan, cluster: &ClusterPlan) -> Vec<Remedy> {
+    if !cluster.config.is_failover_cluster() {
+        return Vec::new();
+    }
+    let sites = cluster.hosts.iter().filter_map(|&host| plan.failure_domains.site_of(host));
+    let mut advisor =
+        Advisor { plan, cluster, sites: unique_in_order(sites), remedies: Vec::new() };
+    advisor.witnesses();
+    advisor.preferred_sites();
+    advisor.thresholds();
+    advisor.host_records();
+    advisor.remedies
+}
+
+struct Advisor<'a> {
+    plan: &'a Plan,
+    cluster: &'a ClusterPlan,
+    /// The sites that have nodes.
+    sites: Vec<&'a str>,
+    remedies: Vec<Remedy>,
+}
+
+impl Advisor<'_> {
+    /// Proposes a file share witness on a new server: apart from the nodes, and in each of their sites.
+    fn witnesses(&mut self) {
+        if self.cluster.hosts.len() < 2 || self.has_independent_witness() {
+            return;
+        }
+        let has_witness = self.cluster.config.witness_kind().is_some();
+        let verb = if has_witness { "move the witness to" } else { "add a file share witness in" };
+        let first_subnet = &self.plan.subnets[self.subnet_of(self.cluster.hosts[0]).index()].name;
+        let third = self.unused_name("third-site");
+        let third_site = (self.sites.len() > 1).then_some(&third[..]);
+        if let Some(network) = self.third_network(&third) {
+            let overrides = [network, self.new_witness(&third, third_site)].concat();
+            self.add(format!("{verb} a third site, with a link to each of the others"), overrides);
+        } else if third_site.is_some() {
+            self.add(format!("{verb} a third site"), self.new_witness(first_subnet, third_site));
+        } else {
+            let verb = if has_witness { verb } else { "add a file share witness on" };
+            self.add(format!("{verb} a server of its own"), self.new_witness(first_subnet, None));
+        }
+
+        if self.sites.len() < 2 {
+            return;
+        }
+        let current = self.cluster.witness.and_then(|host| self.plan.failure_domains.site_of(host));
+        for site in self.sites.clone() {
+            if current != Some(site) {
+                let subnet =
+                    &self.plan.subnets[self.subnet_of(self.nodes_in(site)[0]).index()].name;
+                self.add(format!("{verb} site {site}"), self.new_witness(subnet, Some(site)));
+            }
+        }
+    }
+
+    /// Returns whether the cluster has a witness that no failure takes out together with only some nodes.
+    fn has_independent_witness(&self) -> bool {
+        let nodes = &self.cluster.hosts;
+        let subnets = self.node_subnets();
+        let Some(witness) = self.cluster.witness else {
+            let is_spread = self.sites.len() > 1 || subnets.len() > 1;
+            return self.cluster.config.witness_disk().is_some() && !is_spread;
+        };
+        let shares_domain = self.plan.failure_domains.iter().any(|domain| {
+            let members = nodes.iter().filter(|node| domain.hosts.contains(node)).count();
+            domain.hosts.contains(&witness) && (1..nodes.len()).contains(&members)
+        });
+        let shares_subnet = subnets.len() > 1 && subnets.contains(&self.subnet_of(witness));
+        !(nodes.contains(&witness) || shares_domain || shares_subnet)
+    }
+
+    /// Returns the overrides that add the subnet `name`, with a link to the router of each subnet of the
+    /// nodes. Returns `None` if the nodes share one subnet, or no addresses are free.
+    fn third_network(&self, name: &str) -> Option<Vec<String>> {
+        let subnets = self.node_subnets();
+        if subnets.len() < 2 {
+            return None;
+        }
+        let mut prefixes =
+            SPARE_NETWORKS.into_iter().filter_map(|network| Prefix::new(network, 24));
+        let prefix = prefixes.find(|&prefix| {
+            self.plan.subnets.iter().all(|subnet| !subnet.prefix.overlaps(prefix))
+        })?;
+
+        let mut ends = Vec::new();
+        for subnet in subnets {
+            let mut routers = self.plan.routers.iter();
+            let router =
+                routers.find(|router| router.attached.iter().any(|(on, _)| *on == subnet))?;
+            // A scenario can refer to a router that a link has implied only by its subnet.
+            let subnet = &self.plan.subnets[subnet.index()];
+            ends.push(if router.implied { &subnet.name } else { &router.name });
+        }
+        let mut overrides = vec![format!("subnet.{name}={}/24", prefix.network())];
+        for end in unique_in_order(ends.into_iter()) {
+            let link = quoted_key(&format!("{name}-to-{end}"));
+            overrides.push(format!("link.{link}.joins={}", quoted_list([name, end])));
+        }
+        Some(overrides)
+    }
+
+    /// Returns the overrides that replace any witness by a share on a new server.
+    fn new_witness(&self, subnet: &str, site: Option<&str>) -> Vec<String> {
+        let host = self.unused_name("new-witness");
+        let mut overrides = vec![
+            format!("host.{host}.on={}", quoted(subnet)),
+            format!("host.{host}.profile=w2022"),
+        ];
+        overrides.extend(site.map(|site| format!("host.{host}.site={}", quoted(site))));
+        for key in [VotingKeys::DISK_WITNESS, VotingKeys::CLOUD_WITNESS, ClusterKeys::QUORUM] {
+            let path = self.cluster.path_of(key);
+            if self.plan.source.get(&path).is_some() {
+                overrides.push(format!("{path}="));
+            }
+        }
+        overrides.push(format!("{}={host}", self.cluster.path_of(VotingKeys::FILE_SHARE_WITNESS)));
+        overrides
+    }
+
+    /// Proposes each site as the preferred one. A cluster that does not know its sites is told them.
+    fn preferred_sites(&mut self) {
+        let config = &self.cluster.config;
+        if self.sites.len() < 2 || config.profile.version < ClusterVersion::W2016 {
+            return;
+        }
+        let mut assignments = Vec::new();
+        for &site in &self.sites {
+            if config.nodes.iter().all(|node| node.site.as_deref() != Some(site)) {
+                let path =
+                    self.cluster.path_of(&format!("{}.{}", VotingKeys::SITES, quoted_key(site)));
+                let nodes = self.nodes_in(site).into_iter().map(|host| self.plan.name_of(host));
+                assignments.push(format!("{path}={}", quoted_list(nodes)));
+            }
+        }
+        let path = self.cluster.path_of(VotingKeys::PREFERRED_SITE);
+        let current = self.plan.source.get(&path).and_then(|item| item.text());
+        for site in self.sites.clone() {
+            if current != Some(site) {
+                let mut overrides = assignments.clone();
+                overrides.push(format!("{path}={}", quoted(site)));
+                self.add(format!("make {site} the preferred site"), overrides);
+            }
+        }
+    }
+
+    fn thresholds(&mut self) {
+        let mut overrides = Vec::new();
+        for timing in HeartbeatTiming::of_all_routes(&self.cluster.config) {
+            let key = match timing.scope {
+                RouteScope::SameSubnet => ClusterProfile::SAME_SUBNET_THRESHOLD,
+                RouteScope::CrossSubnet => ClusterProfile::CROSS_SUBNET_THRESHOLD,
+                RouteScope::CrossSite => ClusterProfile::CROSS_SITE_THRESHOLD,
+            };
+            let lower = THRESHOLD_MIN.max(timing.threshold / 2);
+            if lower < timing.threshold {
+                overrides.push(format!("{}={lower}", self.cluster.path_of(key)));
+            }
+        }
+        let overrides = unique_in_order(overrides.into_iter());
+        if let Some(remedy) = self.add("lower the heartbeat thresholds".into(), overrides) {
+            remedy.drawback = Some(
+                "Shorter interruptions of the network then cause a failover, and the lease of an \
+                 availability group may have to be shortened too.",
+            );
+        }
+    }
+
+    /// Proposes the two ways in which clients can find a name that has moved to another subnet.
+    fn host_records(&mut self) {
+        let mut short_lived = Vec::new();
+        let mut all_addresses = Vec::new();
+        for (id, resource) in (0..).map(ResourceId).zip(&self.cluster.config.resources) {
+            let ResourceKind::NetworkName { dns: Some(record), .. } = resource.kind else {
+                continue;
+            };
+            let Some(table) = self.cluster.path_of_resource(id) else { continue };
+            // The cluster's own name has no table in the scenario.
+            if self.plan.source.get(&table).is_none()
+                || self.cluster.alternative_addresses(id).is_empty()
+            {
+                continue;
+            }
+            let registers_all = format!("{table}.{}", PropertyKeys::REGISTER_ALL_PROVIDERS_IP);
+            if record.registers_all {
+                short_lived.push(format!("{registers_all}=false"));
+            } else {
+                all_addresses.push(format!("{registers_all}=true"));
+            }
+            if record.ttl > SHORT_TTL {
+                short_lived.push(format!("{table}.{}={SHORT_TTL}s", PropertyKeys::HOST_RECORD_TTL));
+            }
+        }
+        let description = format!("register only the online address, with a TTL of {SHORT_TTL} s");
+        if let Some(remedy) = self.add(description, short_lived) {
+            remedy.drawback = Some("Clients then query DNS more often.");
+        }
+        let description = "register all addresses in DNS (RegisterAllProvidersIP)";
+        if let Some(remedy) = self.add(description.into(), all_addresses) {
+            remedy.is_partial = true;
+            remedy.drawback = Some(
+                "A client that tries one address at a time may then wait for a dead one whenever it \
+                 connects.",
+            );
+        }
+    }
+
+    /// Adds a remedy, unless it has no `overrides`.
+    fn add(&mut self, description: String, overrides: Vec<String>) -> Option<&mut Remedy> {
+        if overrides.is_empty() {
+            return None;
+        }
+        let description = match self.plan.clusters().len() {
+            1 => description,
+            _ => format!("in cluster {}, {description}", self.cluster.name),
+        };
+        self.remedies.push(Remedy { description, overrides, drawback: None, is_partial: false });
+        self.remedies.last_mut()
+    }
+
+    /// Returns `name`, with a number if a host, subnet or site of the scenario has that name.
+    fn unused_name(&self, name: &str) -> String {
+        let is_used = |name: &str| {
+            self.plan.host(name).is_some()
+                || self.plan.subnets.iter().any(|subnet| subnet.name == name)
+                || self.plan.failure_domains.iter().any(|domain| domain.name == name)
+        };
+        let mut candidates =
+            [name.to_string()].into_iter().chain((2..).map(|n| format!("{name}-{n}")));
+        candidates.find(|name| !is_used(name)).expect("a scenario has finitely many names")
+    }
+
+    fn nodes_in(&self, site: &str) -> Vec<HostId> {
+        let mut nodes = self.cluster.hosts.clone();
+        nodes.retain(|&host| self.plan.failure_domains.site_of(host) == Some(site));
+        nodes
+    }
+
+    /// Returns the subnets of the nodes' primary adapters.
+    fn node_subnets(&self) -> Vec<SubnetId> {
+        unique_in_order(self.cluster.hosts.iter().map(|&host| self.subnet_of(host)))
+    }
+
+    fn subnet_of(&self, host: HostId) -> SubnetId {
+        self.plan.hosts[host.index()].subnet
+    }
+}

@@ -1,0 +1,265 @@
+//! Runs one stage of a case, and reads its outcome from the result, the final world and the investigators.
+
+use super::bench::{JudgedKind, Setting};
+use crate::results::investigation::Investigation;
+use crate::run::RunOptions;
+use crate::runner::{TrialError, TrialRunner};
+use std::sync::Arc;
+use winstorm_base::{ActorId, SimTime, SortedMap, unique_in_order};
+use winstorm_scenario::metrics::studies::survival::{Outage, Outcome, Reason, Survival};
+use winstorm_scenario::metrics::{
+    Cause, ClientOutage, ClusteredService, OutagePhase, RunResult, Violation,
+};
+use winstorm_scenario::observation::serving::endpoint;
+use winstorm_scenario::{ParameterAlternative, Plan, Procedure, UnavailableService};
+use winstorm_sim::{HostId, World};
+
+/// The state of a case at the end of a stage.
+pub(super) struct Observation {
+    /// The outcome if the run ended now. No operator has been considered.
+    pub outcome: Outcome,
+    pub ended: SimTime,
+    /// The last time at which a service or client came back, or a fault or step occurred.
+    pub last_change: SimTime,
+    /// Whether some client is out although its service runs and can be reached.
+    pub awaits_clients: bool,
+    /// What an operator could do about the services that are down.
+    pub procedures: Vec<Procedure>,
+    pub alternatives: Vec<ParameterAlternative>,
+}
+
+/// For each client host that is running, the nodes that faults separate it from.
+type RunningClients = SortedMap<HostId, Vec<HostId>>;
+
+/// The longest outage of one kind of client.
+struct ClientState {
+    outage: Outage,
+    /// The index in [`Setting::services`].
+    service: usize,
+    /// The cause of the time that the clients add to the outage of their service.
+    reason: Option<Reason>,
+    is_awaited: bool,
+}
+
+/// Runs `plan` with `options`, which must have an end. Only the outages that last beyond `since` count.
+pub(super) fn observe(
+    plan: &Arc<Plan>,
+    setting: &Setting,
+    since: SimTime,
+    options: RunOptions<'_>,
+    runner: &TrialRunner<'_>,
+) -> Result<Observation, TrialError> {
+    let ended = options.until.expect("a stage has an end");
+    let mut investigation = Investigation::default();
+    for service in &setting.services {
+        let (cluster, name) = (service.cluster.clone(), service.name.clone());
+        investigation.questions.push(Box::new(UnavailableService { cluster, name, since }));
+    }
+    let mut running = RunningClients::new();
+    let mut procedures = Vec::new();
+    let mut at_end = |world: &World| {
+        running = running_clients(plan, setting, world, ended);
+        for find in &setting.recoveries {
+            procedures.extend(find(plan, world, &setting.services));
+        }
+    };
+    let options = RunOptions {
+        investigation: Some(&mut investigation),
+        at_end: Some(&mut at_end),
+        ..options.shortened()
+    };
+    let result = runner.run("", plan, options)?;
+
+    let mut services = Vec::new();
+    for judged in &setting.services {
+        let is_same =
+            |own: &&ClusteredService| own.cluster == judged.cluster && own.name == judged.name;
+        services.push(result.services.iter().find(is_same).expect("no override removes a service"));
+    }
+    let outages = Vec::from_iter(services.iter().map(|service| service_outage(service, since)));
+    let mut clients = Vec::new();
+    for judged in &setting.clients {
+        let node = services[judged.service].served_by;
+        clients.push(client_state(judged, node, since, &running, plan, &result));
+    }
+
+    let verdict = if outages.contains(&Outage::Endless) {
+        Survival::StaysDown
+    } else if clients.iter().any(|state| state.outage == Outage::Endless) {
+        Survival::ClientsStayOut
+    } else {
+        Survival::Survives
+    };
+    // The clients are the reason only where they make the longest outage materially longer.
+    let worst =
+        (0..outages.len()).rev().max_by_key(|&index| outages[index]).expect("there is a service");
+    let mut reason = service_reason(&investigation.answers[worst].causes, setting, plan);
+    if let Some(state) = clients.iter().rev().max_by_key(|state| state.outage)
+        && state.outage.exceeds(outages[worst].max(outages[state.service]))
+    {
+        let details = reason.map(|reason| reason.details).unwrap_or_default();
+        reason = state.reason.clone().map(|reason| Reason { details, ..reason });
+    }
+
+    let violations = result.expectations.iter().filter_map(|result| result.violation.as_ref());
+    let violations = Vec::from_iter(violations.filter(|violation| violation.invariant.is_some()));
+    let mut caveats = unique_in_order(violations.iter().map(|violation| describe(violation)));
+    if result.services.iter().any(|service| service.ran_twice) {
+        caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
+    }
+    let outcome = Outcome {
+        verdict,
+        services: outages,
+        clients: clients.iter().map(|state| state.outage).collect(),
+        reason,
+        operator: Vec::new(),
+        caveats,
+        has_bug: violations.iter().any(|violation| violation.excuse.is_none()),
+    };
+    Ok(Observation {
+        outcome,
+        ended,
+        last_change: last_recovery(&services, &result),
+        awaits_clients: clients.iter().any(|state| state.is_awaited),
+        procedures,
+        alternatives: result.alternatives,
+    })
+}
+
+fn running_clients(plan: &Plan, setting: &Setting, world: &World, now: SimTime) -> RunningClients {
+    let mut running = RunningClients::new();
+    for judged in &setting.clients {
+        for &client in hosts_of(judged, plan) {
+            if !world.host(client).is_running() {
+                continue;
+            }
+            let is_cut_off = |&node: &HostId| {
+                world.adapters(node).all(|(_, subnet, _)| {
+                    world.net.is_severed((subnet, ActorId(node.0)), endpoint(client, world), now)
+                })
+            };
+            let nodes = plan.failover_sets().iter().flat_map(|set| set.hosts.iter().copied());
+            running.insert(client, nodes.filter(is_cut_off).collect());
+        }
+    }
+    running
+}
+
+fn hosts_of<'a>(judged: &JudgedKind, plan: &'a Plan) -> &'a [HostId] {
+    let entry = plan.workloads.iter().find(|entry| entry.name == judged.kind.workload);
+    &entry.expect("a kind of client has a workload").workload.hosts
+}
+
+fn service_outage(service: &ClusteredService, since: SimTime) -> Outage {
+    if service.served_by.is_none() {
+        return Outage::Endless;
+    }
+    let mut longest = Outage::None;
+    for outage in &service.outages {
+        if let Some(until) = outage.until.filter(|&until| until > since) {
+            longest = longest.max(Outage::Ended { duration_ns: until.since(outage.from).nanos() });
+        }
+    }
+    longest
+}
+
+/// Returns the state of the clients `judged`, whose service runs on `node` if it runs at all.
+fn client_state(
+    judged: &JudgedKind,
+    node: Option<HostId>,
+    since: SimTime,
+    running: &RunningClients,
+    plan: &Plan,
+    result: &RunResult,
+) -> ClientState {
+    let mut state = ClientState {
+        outage: Outage::None,
+        service: judged.service,
+        reason: None,
+        is_awaited: false,
+    };
+    if !hosts_of(judged, plan).iter().any(|host| running.contains_key(host)) {
+        return ClientState { outage: Outage::HostsLost, ..state };
+    }
+    let kind = result.clients.iter().find(|kind| kind.workload == judged.kind.workload);
+    for outage in &kind.expect("no override removes a workload").outages {
+        // A client that has failed itself misses nothing.
+        let Some(out_of_reach) = running.get(&outage.host) else { continue };
+        let is_cut_off = node.is_some_and(|node| out_of_reach.contains(&node));
+        let length = if outage.is_open {
+            state.is_awaited |= node.is_some() && !is_cut_off;
+            Outage::Endless
+        } else if outage.from + outage.length() > since {
+            Outage::Ended { duration_ns: outage.length().nanos() }
+        } else {
+            continue;
+        };
+        if length > state.outage {
+            state.outage = length;
+            state.reason = Some(client_reason(outage, is_cut_off));
+        }
+    }
+    state
+}
+
+fn client_reason(outage: &ClientOutage, is_cut_off: bool) -> Reason {
+    let time_of = |phase: OutagePhase| outage.phases[phase as usize];
+    let is_name = time_of(OutagePhase::NameResolution) > time_of(OutagePhase::Reconnection);
+    let (code, brief) = if is_cut_off {
+        ("clients.cut-off", "The service runs, but some clients are cut off from its node.")
+    } else if is_name && outage.is_open {
+        (
+            "clients.no-address",
+            "The service runs, but name resolution gives clients no working address.",
+        )
+    } else if is_name {
+        (
+            "clients.old-address",
+            "Clients lose the most time to a name that still has its old address.",
+        )
+    } else if outage.is_open {
+        (
+            "clients.no-connection",
+            "The service runs, but clients do not manage to connect to it again.",
+        )
+    } else {
+        (
+            "clients.reconnection",
+            "Clients lose the most time to noticing the failure and reconnecting.",
+        )
+    };
+    Reason { code, brief: brief.into(), details: Vec::new() }
+}
+
+/// Returns the first of `causes` for which a plugin has a brief sentence, or else the first of all.
+fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Reason> {
+    let mut details = unique_in_order(causes.iter().map(|cause| cause.summary.clone()));
+    for text in &mut details {
+        plan.code_page.decode_escapes(text);
+    }
+    for cause in causes {
+        if let Some(&(code, brief)) = setting.reasons.iter().find(|(code, _)| *code == cause.code) {
+            return Some(Reason { code, brief: brief.into(), details });
+        }
+    }
+    Some(Reason { code: causes.first()?.code, brief: details.first()?.clone(), details })
+}
+
+/// Returns a sentence about a violated invariant that is the same for all like violations.
+fn describe(violation: &Violation) -> String {
+    let name = violation.code();
+    match &violation.excuse {
+        Some(excuse) => format!("The invariant `{name}` is violated ({excuse})."),
+        None => format!("The invariant `{name}` is violated, which may be a bug in winstorm."),
+    }
+}
+
+/// Returns the last time at which one of `services`, or any client, came back.
+fn last_recovery(services: &[&ClusteredService], result: &RunResult) -> SimTime {
+    let of_services =
+        services.iter().flat_map(|service| &service.outages).filter_map(|outage| outage.until);
+    let of_clients = result.clients.iter().flat_map(|kind| &kind.outages);
+    let of_clients =
+        of_clients.filter(|outage| !outage.is_open).map(|outage| outage.from + outage.length());
+    of_services.chain(of_clients).max().unwrap_or(SimTime::ZERO)
+}
