@@ -44,7 +44,7 @@ pub use explain::{
 };
 pub use investigation::inquiry::{
     CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, LeaseOption,
-    MissingAddress, MissingName, UnavailableService, UnexpectedEvent, Unreachable,
+    MissingAddress, MissingName, ServiceDowntime, UnavailableService, UnexpectedEvent, Unreachable,
 };
 pub use loading::load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
 pub use loading::source::{FileSource, InputFile, ScenarioSource};
@@ -90,7 +90,7 @@ pub use plan::world_plan::{
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
 pub use plugin::resilience::{
-    FindRecoveries, Maintenance, Procedure, Remedy, Resilience, TimedStep,
+    Adjustment, FindRecoveries, Maintenance, Procedure, Remedy, Resilience, TimedStep,
 };
 pub use plugin::setup::{
     Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,

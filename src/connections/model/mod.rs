@@ -8,6 +8,7 @@ mod metrics;
 mod packets;
 mod plan;
 mod programs;
+mod resilience;
 mod setup;
 
 use crate::PORT;
@@ -32,6 +33,7 @@ pub static CONNECTIONS: Plugin = Plugin {
     reporting: Reporting {
         ranks: &[("connections.", Rank::First(5))],
         packets: packets::FORMAT,
+        resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("connections")

@@ -70,21 +70,27 @@ pub(super) fn document(report: &SurvivalReport, limits: Limits) -> Document {
 /// Returns the answer in a few sentences, the most important first.
 pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
     let is_fatal = |result: &&CaseResult| result.outcome.verdict != Survival::Survives;
-    let singles = Vec::from_iter(cases_in(table, Section::Singles));
+    let (patched, singles): (Vec<_>, Vec<_>) = cases_in(table, Section::Singles)
+        .partition(|result| table.failures[result.case.first()].is_patching);
     let all = pluralize(singles.len() as u64, "single failure");
     let fatal = singles.iter().copied().filter(is_fatal);
     let titles = Vec::from_iter(fatal.map(|result| &table.failures[result.case.first()].title));
     let mut statements = vec![match titles.len() {
         0 => format!("all {all} are survived{}", reservation(table)),
-        count => format!("{count} of {all} are not survived: {}", abbreviate_list(titles)),
+        count => format!("not survived: {count} of {all} ({})", abbreviate_list(titles)),
     }];
+    let fatal = patched.into_iter().filter(is_fatal);
+    let nodes = abbreviate_list(fatal.map(|result| &table.failures[result.case.first()].name));
+    if !nodes.is_empty() {
+        statements.push(format!("not survived either: a drain and shutdown of {nodes}"));
+    }
 
     let worse = Vec::from_iter(cases_in(table, Section::WorsePairs));
     let pairs = worse.len() + cases_in(table, Section::OtherPairs).count();
     if pairs > 0 {
         let fatal = grouped(worse.iter().copied().filter(is_fatal).count() as u64);
         statements.push(format!(
-            "{} of {} are worse than either failure alone, and {fatal} of those are not survived",
+            "worse than either failure alone: {} of {}, of which {fatal} not survived",
             grouped(worse.len() as u64),
             pluralize(pairs as u64, "pair"),
         ));

@@ -247,7 +247,7 @@ pub struct UnexpectedEvent(pub u32, pub Vec<HostId>);
 
 /// The question why a [clustered service](crate::metrics::ClusteredService) is down, or else why its
 /// longest outage that ended after `since` took so long.
-pub struct UnavailableService {
+pub struct ServiceDowntime {
     /// The name of the cluster in the scenario.
     pub cluster: String,
     /// The name of the service in the scenario.

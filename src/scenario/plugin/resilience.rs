@@ -10,13 +10,16 @@ use winstorm_sim::{HostId, World};
 /// A plugin's contribution to the survival table of one plan. The default value contributes nothing.
 #[derive(Default)]
 pub struct Resilience {
-    /// The `path=value` overrides that add a service to each cluster that has none to judge.
-    pub assumed_services: Vec<String>,
-    /// The longest time for which a failure can go without an effect, because of timeouts.
+    /// The changes without which the scenario could not be judged.
+    pub adjustments: Vec<Adjustment>,
+    /// The longest time for which a failure can go without an effect, because of this protocol's timers.
+    /// The times of all plugins add up.
     pub reaction_time: SimDuration,
     /// The longest time for which this protocol can keep clients from a service that is running again.
-    /// The delays of all plugins add up.
+    /// These delays add up too.
     pub client_delay: SimDuration,
+    /// Whether clients can work for all of that delay and only then fail, because a cache has expired.
+    pub clients_fail_late: bool,
     /// How each host that is patched in turn with its peers is taken down.
     pub maintenance: Vec<Maintenance>,
     /// Finds what an operator could do about the services that are down.
@@ -24,12 +27,21 @@ pub struct Resilience {
     /// The usual changes to the configuration that may make failures less harmful.
     pub remedies: Vec<Remedy>,
     /// Codes of [causes](crate::metrics::Cause::code), each with one sentence that names no host or time.
+    /// Of several causes of one outage, the one that is listed first is its reason.
     pub reasons: &'static [(&'static str, &'static str)],
 }
 
 /// Returns the procedures that might bring all of the given services back in the given world, the least
 /// drastic first. None of them repairs anything.
 pub type FindRecoveries = fn(&Plan, &World, &[ClusteredService]) -> Vec<Procedure>;
+
+/// A change that a survival table makes to the scenario.
+pub struct Adjustment {
+    /// The override, as `path=value`.
+    pub assignment: String,
+    /// A sentence that tells the user.
+    pub note: &'static str,
+}
 
 /// The way in which one host is taken down for patching.
 pub struct Maintenance {
@@ -66,6 +78,8 @@ pub struct Remedy {
     pub overrides: Vec<String>,
     /// A sentence about a cost of the change that no simulated failure shows.
     pub drawback: Option<&'static str>,
+    /// Whether only clients can notice the change, so that it is not tried if there are none.
+    pub is_for_clients: bool,
     /// Whether the change may need those of other plugins. All such remedies are also tried together.
     pub is_partial: bool,
 }

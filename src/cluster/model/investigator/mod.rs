@@ -34,7 +34,7 @@ use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
     Bounds, ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, MissingName,
-    UnavailableService, UnexpectedEvent,
+    ServiceDowntime, UnavailableService, UnexpectedEvent,
 };
 use winstorm_sim::same_program;
 
@@ -84,7 +84,7 @@ impl Case<'_, '_> {
         } else if let Some(&OwnerlessGroup { cluster, group }) = question.downcast_ref() {
             if cluster == self.cluster { self.group_offline(group, None) } else { None }
         } else if let Some(service) = question.downcast_ref() {
-            self.unavailable_service(service)
+            self.downtime(service)
         } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
             hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
@@ -151,7 +151,7 @@ impl Case<'_, '_> {
         }
     }
 
-    fn unavailable_service(&mut self, service: &UnavailableService) -> Option<Reported> {
+    fn downtime(&mut self, service: &ServiceDowntime) -> Option<Reported> {
         if service.cluster != self.plan.name {
             return None;
         }

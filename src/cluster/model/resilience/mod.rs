@@ -9,7 +9,7 @@ use crate::membership::HeartbeatTiming;
 use crate::{ClusterVersion, HostRecord, ResourceKind};
 use winstorm_base::SimDuration;
 use winstorm_language::document::quoted;
-use winstorm_scenario::{Maintenance, Plan, Resilience, TimedStep};
+use winstorm_scenario::{Adjustment, Maintenance, Plan, Resilience, TimedStep};
 use winstorm_sim::HostId;
 
 /// The time that a node gets to hand over its groups before it is shut down.
@@ -18,7 +18,7 @@ const DRAIN_TIME: SimDuration = SimDuration::from_mins(1);
 /// The time that is added to the timeouts for the messages and restarts between them.
 const REACTION_MARGIN: SimDuration = SimDuration::from_secs(15);
 
-/// The causes that permanent failures lead to.
+/// The causes that permanent failures lead to, those that tell the most first.
 const REASONS: &[(&str, &str)] = &[
     (
         "cluster.odd-vote",
@@ -76,7 +76,12 @@ const REASONS: &[(&str, &str)] = &[
         "cluster.slow-resource",
         "Most of the time goes to starting or stopping the group's resources.",
     ),
+    ("host.power-cut", NO_NODE),
+    ("host.shut-down", NO_NODE),
 ];
+
+/// The reason if the investigator finds nothing but the loss of nodes.
+const NO_NODE: &str = "The nodes that could run the group are down.";
 
 /// Returns what the clusters of `plan` contribute to its survival table.
 pub(super) fn resilience(plan: &Plan) -> Resilience {
@@ -90,7 +95,9 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
         if kinds.all(|kind| matches!(kind, ResourceKind::Witness(_))) {
             let resource = cluster.path_of("group.assumed.resource.application");
             let keys = r#"{ type = "generic-application", command = "assumed.exe" }"#;
-            all.assumed_services.push(format!("{resource}={keys}"));
+            let note =
+                "A cluster without resources is given the group `assumed`, with one application.";
+            all.adjustments.push(Adjustment { assignment: format!("{resource}={keys}"), note });
         }
         all.reaction_time = all.reaction_time.max(reaction_time(cluster));
         all.client_delay = all.client_delay.max(longest_ttl(cluster));

@@ -122,7 +122,7 @@ impl Advisor<'_> {
         let mut overrides = vec![format!("subnet.{name}={}/24", prefix.network())];
         for end in unique_in_order(ends.into_iter()) {
             let link = quoted_key(&format!("{name}-to-{end}"));
-            overrides.push(format!("link.{link}.joins={}", quoted_list([name, end])));
+            overrides.push(format!("link.{link}={{ joins = {} }}", quoted_list([name, end])));
         }
         Some(overrides)
     }
@@ -130,11 +130,9 @@ impl Advisor<'_> {
     /// Returns the overrides that replace any witness by a share on a new server.
     fn new_witness(&self, subnet: &str, site: Option<&str>) -> Vec<String> {
         let host = self.unused_name("new-witness");
-        let mut overrides = vec![
-            format!("host.{host}.on={}", quoted(subnet)),
-            format!("host.{host}.profile=w2022"),
-        ];
-        overrides.extend(site.map(|site| format!("host.{host}.site={}", quoted(site))));
+        let site = site.map(|site| format!(", site = {}", quoted(site))).unwrap_or_default();
+        let keys = format!("on = {}, profile = \"w2022\"{site}", quoted(subnet));
+        let mut overrides = vec![format!("host.{host}={{ {keys} }}")];
         for key in [VotingKeys::DISK_WITNESS, VotingKeys::CLOUD_WITNESS, ClusterKeys::QUORUM] {
             let path = self.cluster.path_of(key);
             if self.plan.source.get(&path).is_some() {
@@ -220,10 +218,12 @@ impl Advisor<'_> {
         }
         let description = format!("register only the online address, with a TTL of {SHORT_TTL} s");
         if let Some(remedy) = self.add(description, short_lived) {
+            remedy.is_for_clients = true;
             remedy.drawback = Some("Clients then query DNS more often.");
         }
         let description = "register all addresses in DNS (RegisterAllProvidersIP)";
         if let Some(remedy) = self.add(description.into(), all_addresses) {
+            remedy.is_for_clients = true;
             remedy.is_partial = true;
             remedy.drawback = Some(
                 "A client that tries one address at a time may then wait for a dead one whenever it \
@@ -241,7 +241,13 @@ impl Advisor<'_> {
             1 => description,
             _ => format!("in cluster {}, {description}", self.cluster.name),
         };
-        self.remedies.push(Remedy { description, overrides, drawback: None, is_partial: false });
+        self.remedies.push(Remedy {
+            description,
+            overrides,
+            drawback: None,
+            is_for_clients: false,
+            is_partial: false,
+        });
         self.remedies.last_mut()
     }
 

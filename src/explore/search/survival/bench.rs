@@ -13,9 +13,12 @@ use crate::runner::TrialRunner;
 use crate::search::baseline::{Document, SearchError};
 use crate::snapshots::Snapshots;
 use std::sync::Arc;
+use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
 use winstorm_scenario::metrics::studies::search::AddedFault;
-use winstorm_scenario::metrics::studies::survival::{Case, Outage, Outcome, Survival};
+use winstorm_scenario::metrics::studies::survival::{
+    Case, Outage, Outcome, Survival, differ_materially,
+};
 use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult};
 use winstorm_scenario::{FindRecoveries, ParameterAlternative, Plan, Resilience, SweepPlan};
 
@@ -49,6 +52,8 @@ pub(super) struct Setting {
     pub patience: SimDuration,
     /// How long clients get to come back after that fault or step.
     pub client_patience: SimDuration,
+    /// See [`Resilience::clients_fail_late`].
+    pub clients_fail_late: bool,
     /// The judged services, as they are before any failure.
     pub services: Vec<ClusteredService>,
     pub clients: Vec<JudgedKind>,
@@ -93,13 +98,11 @@ impl Bench {
     ) -> Result<Bench, SearchError> {
         let duration = loaded.plan.duration + EXTRA_DURATION;
         let mut document = Document::of(loaded, seed).without_events(&loaded.plan, duration);
-        let assumed = contributions(&loaded.plan).into_iter().flat_map(|all| all.assumed_services);
-        let assumed = Vec::from_iter(assumed);
-        if !assumed.is_empty() {
-            document = document.with_overrides(&assumed)?;
-            let note =
-                "A cluster without resources is given the group `assumed`, with one application.";
-            remarks.notes.push(note.into());
+        for adjustment in contributions(&loaded.plan).into_iter().flat_map(|all| all.adjustments) {
+            document = document.with_overrides(&[adjustment.assignment])?;
+            if !remarks.notes.iter().any(|note| note == adjustment.note) {
+                remarks.notes.push(adjustment.note.into());
+            }
         }
         let plan = Arc::new(document.load(&[])?);
         let setting = Setting::find(&plan, remarks, runner)?;
@@ -247,7 +250,9 @@ impl Bench {
             if seen.outcome.verdict == Survival::StaysDown || until < seen.last_change + STAGE_MIN {
                 deadline = deadline.max(last_entry + setting.patience);
             }
-            if wait == Wait::Clients && seen.awaits_clients {
+            let is_up = seen.outcome.services.iter().any(|&outage| outage != Outage::Endless);
+            if wait == Wait::Clients && (seen.awaits_clients || setting.clients_fail_late && is_up)
+            {
                 deadline = deadline.max(last_entry + setting.client_patience);
             }
             if deadline == until {
@@ -276,10 +281,11 @@ impl Setting {
         runner: &TrialRunner<'_>,
     ) -> Result<Setting, SearchError> {
         let plugins = contributions(plan);
-        let reaction_times = plugins.iter().map(|plugin| plugin.reaction_time);
-        let reaction_time = reaction_times.fold(STAGE_MIN, SimDuration::max).min(WAIT_MAX);
-        let client_delays = plugins.iter().map(|plugin| plugin.client_delay);
-        let client_delay = client_delays.fold(SimDuration::ZERO, |sum, delay| sum + delay);
+        let sum = |time: fn(&Resilience) -> SimDuration| {
+            plugins.iter().map(time).fold(SimDuration::ZERO, |sum, time| sum + time).min(WAIT_MAX)
+        };
+        let reaction_time = sum(|plugin| plugin.reaction_time).max(STAGE_MIN);
+        let client_delay = sum(|plugin| plugin.client_delay);
         let run_until = |until| {
             runner.run("", plan, RunOptions { until: Some(until), ..RunOptions::default() })
         };
@@ -311,7 +317,8 @@ impl Setting {
             fails_at,
             reaction_time,
             patience,
-            client_patience: patience + client_delay.min(WAIT_MAX),
+            client_patience: patience + client_delay,
+            clients_fail_late: plugins.iter().any(|plugin| plugin.clients_fail_late),
             services,
             clients,
             recoveries: plugins.iter().filter_map(|plugin| plugin.recoveries).collect(),
@@ -353,13 +360,27 @@ fn clients_to_judge(
     let mut judged = Vec::new();
     for kind in &healthy.clients {
         let name = &kind.workload;
-        match services.iter().position(|service| is_client_of(kind, service)) {
-            None => remarks.notes.push(format!("`{name}` uses none of these services, and is left out.")),
-            Some(_) if kind.outages.iter().any(|outage| outage.is_open) => remarks.warnings.push(format!(
-                "The clients of `{name}` get no answer even without a failure, and are left out."
-            )),
-            Some(service) => judged.push(JudgedKind { kind: kind.clone(), service }),
+        let Some(service) = services.iter().position(|service| is_client_of(kind, service)) else {
+            remarks.notes.push(format!("`{name}` uses none of these services, and is left out."));
+            continue;
+        };
+        if kind.outages.iter().any(|outage| outage.is_open && outage.length() >= STAGE_MIN) {
+            let warning =
+                format!("`{name}` gets no answer even without a failure, and is left out.");
+            remarks.warnings.push(warning);
+            continue;
         }
+        // A program that starts before its service has to wait for it.
+        let since = services[service].first_served.expect("a judged service has served");
+        if let Some(outage) = kind.longest_outage(since)
+            && differ_materially(outage.length(), SimDuration::ZERO)
+        {
+            let length = duration(outage.length().as_secs_f64());
+            remarks
+                .warnings
+                .push(format!("`{name}` waits {length} for an answer even without a failure."));
+        }
+        judged.push(JudgedKind { kind: kind.clone(), service });
     }
     judged
 }

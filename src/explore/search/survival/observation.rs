@@ -11,7 +11,7 @@ use winstorm_scenario::metrics::{
     Cause, ClientOutage, ClusteredService, OutagePhase, RunResult, Violation,
 };
 use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{ParameterAlternative, Plan, Procedure, UnavailableService};
+use winstorm_scenario::{ParameterAlternative, Plan, Procedure, ServiceDowntime};
 use winstorm_sim::{HostId, World};
 
 /// The state of a case at the end of a stage.
@@ -34,8 +34,6 @@ type RunningClients = SortedMap<HostId, Vec<HostId>>;
 /// The longest outage of one kind of client.
 struct ClientState {
     outage: Outage,
-    /// The index in [`Setting::services`].
-    service: usize,
     /// The cause of the time that the clients add to the outage of their service.
     reason: Option<Reason>,
     is_awaited: bool,
@@ -53,7 +51,7 @@ pub(super) fn observe(
     let mut investigation = Investigation::default();
     for service in &setting.services {
         let (cluster, name) = (service.cluster.clone(), service.name.clone());
-        investigation.questions.push(Box::new(UnavailableService { cluster, name, since }));
+        investigation.questions.push(Box::new(ServiceDowntime { cluster, name, since }));
     }
     let mut running = RunningClients::new();
     let mut procedures = Vec::new();
@@ -80,7 +78,13 @@ pub(super) fn observe(
     let mut clients = Vec::new();
     for judged in &setting.clients {
         let node = services[judged.service].served_by;
-        clients.push(client_state(judged, node, since, &running, plan, &result));
+        let kind = result.clients.iter().find(|kind| kind.workload == judged.kind.workload);
+        let own = &kind.expect("no override removes a workload").outages;
+        let mut state = client_state(own, node, since, &running, setting);
+        if !hosts_of(judged, plan).iter().any(|host| running.contains_key(host)) {
+            state.outage = Outage::HostsLost;
+        }
+        clients.push(state);
     }
 
     let verdict = if outages.contains(&Outage::Endless) {
@@ -95,7 +99,7 @@ pub(super) fn observe(
         (0..outages.len()).rev().max_by_key(|&index| outages[index]).expect("there is a service");
     let mut reason = service_reason(&investigation.answers[worst].causes, setting, plan);
     if let Some(state) = clients.iter().rev().max_by_key(|state| state.outage)
-        && state.outage.exceeds(outages[worst].max(outages[state.service]))
+        && state.outage.exceeds(outages[worst])
     {
         let details = reason.map(|reason| reason.details).unwrap_or_default();
         reason = state.reason.clone().map(|reason| Reason { details, ..reason });
@@ -163,51 +167,43 @@ fn service_outage(service: &ClusteredService, since: SimTime) -> Outage {
     longest
 }
 
-/// Returns the state of the clients `judged`, whose service runs on `node` if it runs at all.
+/// Returns the state of the clients with these `outages`, whose service runs on `node` if it runs at all.
 fn client_state(
-    judged: &JudgedKind,
+    outages: &[ClientOutage],
     node: Option<HostId>,
     since: SimTime,
     running: &RunningClients,
-    plan: &Plan,
-    result: &RunResult,
+    setting: &Setting,
 ) -> ClientState {
-    let mut state = ClientState {
-        outage: Outage::None,
-        service: judged.service,
-        reason: None,
-        is_awaited: false,
-    };
-    if !hosts_of(judged, plan).iter().any(|host| running.contains_key(host)) {
-        return ClientState { outage: Outage::HostsLost, ..state };
-    }
-    let kind = result.clients.iter().find(|kind| kind.workload == judged.kind.workload);
-    for outage in &kind.expect("no override removes a workload").outages {
+    let mut state = ClientState { outage: Outage::None, reason: None, is_awaited: false };
+    for outage in outages.iter().filter(|outage| outage.from + outage.length() > since) {
         // A client that has failed itself misses nothing.
         let Some(out_of_reach) = running.get(&outage.host) else { continue };
         let is_cut_off = node.is_some_and(|node| out_of_reach.contains(&node));
-        let length = if outage.is_open {
-            state.is_awaited |= node.is_some() && !is_cut_off;
+        let can_recover = node.is_some() && !is_cut_off;
+        state.is_awaited |= outage.is_open && can_recover;
+        // A client that is slow at every connect call is in a short outage whenever the run ends.
+        let is_passing = can_recover && outage.length() < setting.reaction_time;
+        let length = if outage.is_open && !is_passing {
             Outage::Endless
-        } else if outage.from + outage.length() > since {
-            Outage::Ended { duration_ns: outage.length().nanos() }
         } else {
-            continue;
+            Outage::Ended { duration_ns: outage.length().nanos() }
         };
         if length > state.outage {
             state.outage = length;
-            state.reason = Some(client_reason(outage, is_cut_off));
+            state.reason = Some(client_reason(outage, length, is_cut_off));
         }
     }
     state
 }
 
-fn client_reason(outage: &ClientOutage, is_cut_off: bool) -> Reason {
+fn client_reason(outage: &ClientOutage, length: Outage, is_cut_off: bool) -> Reason {
+    let is_endless = length == Outage::Endless;
     let time_of = |phase: OutagePhase| outage.phases[phase as usize];
     let is_name = time_of(OutagePhase::NameResolution) > time_of(OutagePhase::Reconnection);
     let (code, brief) = if is_cut_off {
         ("clients.cut-off", "The service runs, but some clients are cut off from its node.")
-    } else if is_name && outage.is_open {
+    } else if is_name && is_endless {
         (
             "clients.no-address",
             "The service runs, but name resolution gives clients no working address.",
@@ -217,7 +213,7 @@ fn client_reason(outage: &ClientOutage, is_cut_off: bool) -> Reason {
             "clients.old-address",
             "Clients lose the most time to a name that still has its old address.",
         )
-    } else if outage.is_open {
+    } else if is_endless {
         (
             "clients.no-connection",
             "The service runs, but clients do not manage to connect to it again.",
@@ -231,14 +227,14 @@ fn client_reason(outage: &ClientOutage, is_cut_off: bool) -> Reason {
     Reason { code, brief: brief.into(), details: Vec::new() }
 }
 
-/// Returns the first of `causes` for which a plugin has a brief sentence, or else the first of all.
+/// Returns the one of `causes` that the plugins list first among their reasons, or else the first cause.
 fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Reason> {
     let mut details = unique_in_order(causes.iter().map(|cause| cause.summary.clone()));
     for text in &mut details {
         plan.code_page.decode_escapes(text);
     }
-    for cause in causes {
-        if let Some(&(code, brief)) = setting.reasons.iter().find(|(code, _)| *code == cause.code) {
+    for &(code, brief) in &setting.reasons {
+        if causes.iter().any(|cause| cause.code == code) {
             return Some(Reason { code, brief: brief.into(), details });
         }
     }

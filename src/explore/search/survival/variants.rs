@@ -111,6 +111,7 @@ pub(super) fn try_remedies(
 fn remedies(bench: &Bench) -> Vec<Remedy> {
     let mut all =
         Vec::from_iter(contributions(&bench.plan).into_iter().flat_map(|all| all.remedies));
+    all.retain(|remedy| !remedy.is_for_clients || !bench.setting.clients.is_empty());
     let partial = Vec::from_iter(all.iter().filter(|remedy| remedy.is_partial));
     if partial.len() > 1 {
         let descriptions = Vec::from_iter(partial.iter().map(|remedy| &remedy.description[..]));
@@ -118,6 +119,7 @@ fn remedies(bench: &Bench) -> Vec<Remedy> {
             description: descriptions.join(", and "),
             overrides: partial.iter().flat_map(|remedy| remedy.overrides.clone()).collect(),
             drawback: partial.iter().find_map(|remedy| remedy.drawback),
+            is_for_clients: partial.iter().all(|remedy| remedy.is_for_clients),
             is_partial: false,
         });
     }
