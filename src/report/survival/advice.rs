@@ -31,7 +31,7 @@ pub(super) fn append(out: &mut Document, report: &SurvivalReport, limits: Limits
     out.more(helpful.len(), shown, ", which --verbose and the report show");
     if !useless.is_empty() {
         let descriptions = Vec::from_iter(useless.iter().map(|advice| &advice.description[..]));
-        out.paragraph(format!("of no help: {}", descriptions.join("; ")));
+        out.paragraph(format!("no clear gain: {}", descriptions.join("; ")));
     }
 }
 

@@ -7,6 +7,7 @@ mod search;
 mod search_command;
 mod share;
 mod shrink;
+mod survival;
 mod swarms;
 mod sweep;
 mod sweep_statistics;

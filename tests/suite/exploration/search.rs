@@ -5,6 +5,7 @@ use crate::support::files::read_file;
 use std::path::Path;
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner};
+use winstorm_report::{SearchReport, search_files};
 use winstorm_scenario::load_text;
 use winstorm_scenario::metrics::studies::search::{PointKind, Reproduction, SearchResults};
 
@@ -380,6 +381,31 @@ fn relays_and_all_potential_browsers_are_single_points() {
         planned(&format!("{dhcp}\nhost.relay = {{ on = 'south', dhcp_relay = ['dhcp'] }}")),
         2 + 2
     );
+}
+
+#[test]
+fn the_failover_of_a_cluster_group_is_an_effect() {
+    let options = SearchOptions { only_single_points: true, ..DEFAULT };
+    let scenario = read_file("scenarios/cluster/failover.toml");
+    let (scenario, _) = scenario.split_once("[[fault]]").expect("a fault");
+    let search = prepare(scenario, &["duration=20min"], options).unwrap();
+    let outline = search.outline().clone();
+    let mut report =
+        SearchReport::new(String::new(), Vec::new(), outline, search.baseline_results());
+    for job in 0..report.jobs() {
+        report.add(job, search.run_job(job, &TrialRunner::default()).unwrap());
+    }
+
+    let points = &report.results.single_points;
+    let services = |name| &points.iter().find(|point| point.name == name).unwrap().services;
+    let mut losses = services("node-1").first.iter();
+    let group = losses.find(|loss| loss.title == "Group \"files\" offline").expect("a failover");
+    assert!(!group.is_lower_bound);
+    assert!((1..120).contains(&SimDuration(group.duration_ns).secs()));
+    assert_eq!(services("node-2").count, 0);
+    let files = search_files(&report);
+    let (_, chart) = files.iter().find(|(name, _)| name == "charts/single-points.svg").unwrap();
+    assert!(String::from_utf8_lossy(chart).contains("longest interruption"));
 }
 
 #[test]

@@ -332,6 +332,9 @@ fn a_scenario_that_already_fails_is_not_searched() {
     here.paste(0, printed(&failed, "why"));
     here.paste(0, printed(&here.run(1, "search down.toml --out hosts"), "why"));
     assert_eq!(here.json(1, "search down.toml")["fails_already"]["violated"], "lookups succeed");
+    // The permanent failures leave out the fault that fails the scenario.
+    let summary = here.json(0, "search down.toml --single-points");
+    assert_eq!(point(&summary, "line")["lookups"]["hosts_cut_off"], 2);
 }
 
 #[test]
@@ -491,22 +494,4 @@ fn guessed_lookups_are_labeled_and_missing_lookups_are_not_zero() {
     let own = here.run(0, &format!("{search} {sets} --out own"));
     assert_contains(&own.stdout, &["not measured: power supply rack"]);
     assert_contains(&read_file(here.dir.join("own/single-points.csv")), &["supply,rack,,,,,,0,"]);
-}
-
-#[test]
-fn the_failover_of_a_cluster_group_is_an_effect() {
-    let here = Workspace::new();
-    let scenario = read_file("scenarios/cluster/failover.toml");
-    here.write("cluster.toml", scenario.split_once("[[fault]]").expect("a fault").0);
-    let summary = here.json(0, "search cluster.toml --single-points --set duration=20min");
-    let services = point(&summary, "node-1")["services"]["first"].as_array().expect("a list");
-    let group = services
-        .iter()
-        .find(|service| service["title"] == "Group \"files\" offline")
-        .expect("a failover");
-    assert_eq!(group["is_lower_bound"], false);
-    assert!((1..120).contains(&(group["duration_ns"].as_u64().expect("a time") / 1_000_000_000)));
-    assert_eq!(point(&summary, "node-2")["services"]["count"], 0);
-    let chart = read_file(here.dir.join("out/cluster-search/charts/single-points.svg"));
-    assert_contains(&chart, &["longest interruption"]);
 }

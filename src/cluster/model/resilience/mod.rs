@@ -46,13 +46,13 @@ const REASONS: &[(&str, &str)] = &[
     ),
     ("cluster.quorum-disk", "The cluster stops, because no node can use the quorum disk."),
     ("cluster.pruned", "The cluster removes nodes that cannot reach all other members."),
-    ("cluster.owner-unreachable", "The group stays on a node that its clients cannot reach."),
+    ("cluster.owner-unreachable", "Clients cannot reach the node that has the group."),
     (
         "cluster.interface-failed",
         "The group's address fails on a node that reaches no other from its subnet.",
     ),
     ("cluster.adapter-down", "The group's address fails, because its network is disconnected."),
-    ("cluster.disk-failed", "The group cannot use its disk."),
+    ("cluster.disk-failed", "The node that has the group cannot use its disk."),
     (
         "cluster.manual-failover",
         "The replicas that are left are not set up for automatic failover.",
@@ -71,17 +71,20 @@ const REASONS: &[(&str, &str)] = &[
         "cluster.slow-arbitration",
         "The group fails over; most of the time goes to deciding who has quorum.",
     ),
+    ("cluster.service-halted", "The cluster service halts on a node that cannot go on."),
     ("cluster.slow-start", "Most of the time goes to starting the group's resources."),
     (
         "cluster.slow-resource",
         "Most of the time goes to starting or stopping the group's resources.",
     ),
-    ("host.power-cut", NO_NODE),
-    ("host.shut-down", NO_NODE),
+    ("cluster.heartbeats-lost", NO_CONTACT),
+    ("network.disconnected", NO_CONTACT),
+    ("network.link-down", NO_CONTACT),
+    ("network.partition", NO_CONTACT),
+    ("network.router-down", NO_CONTACT),
 ];
 
-/// The reason if the investigator finds nothing but the loss of nodes.
-const NO_NODE: &str = "The nodes that could run the group are down.";
+const NO_CONTACT: &str = "The nodes lose contact with each other.";
 
 /// Returns what the clusters of `plan` contribute to its survival table.
 pub(super) fn resilience(plan: &Plan) -> Resilience {
@@ -107,23 +110,22 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
     all
 }
 
-/// Returns the longest time from a failure to the cluster's last reaction. A lost node is first missed,
-/// and the others may then compete for the witness. A failed resource shows at its next poll. A replica
-/// is of use only once it has caught up.
+/// Returns the longest time from a failure to the cluster's last reaction. A lost node shows when its
+/// heartbeats are missed, and a failed resource or witness at its next poll. The nodes may then compete
+/// for the witness, and a replica is of use only once it has caught up.
 fn reaction_time(cluster: &ClusterPlan) -> SimDuration {
     let config = &cluster.config;
     let profile = &config.profile;
     let removals = config.node_ids().map(|node| HeartbeatTiming::removal_time(config, node));
-    let removal = removals.max().unwrap_or(SimDuration::ZERO);
-
-    let mut wait = profile.arbitration_max.max(profile.quorum_arbitration_time_max);
+    let mut detection = removals.max().unwrap_or(SimDuration::ZERO);
+    let mut consequences = profile.arbitration_max.max(profile.quorum_arbitration_time_max);
     for resource in &config.resources {
-        wait = wait.max(resource.is_alive.unwrap_or(profile.is_alive));
+        detection = detection.max(resource.is_alive.unwrap_or(profile.is_alive));
         if let Some(group) = resource.availability_group() {
-            wait = wait.max(group.synchronizes_in);
+            consequences = consequences.max(group.synchronizes_in);
         }
     }
-    removal + wait + REACTION_MARGIN
+    detection + consequences + REACTION_MARGIN
 }
 
 /// Returns the longest time for which a client can keep an old address of one of the cluster's names.

@@ -4,7 +4,7 @@
 //! settled, and the next stage resumes from a snapshot of that moment. Most cases need one stage.
 
 use super::failures::{PlannedFailure, failures, step_entries};
-use super::observation::{Observation, observe};
+use super::observation::{Observation, invariant_violations, observe};
 use super::{Remarks, next_minute};
 use crate::execution::agenda::last_start;
 use crate::results::investigation::Investigation;
@@ -19,7 +19,7 @@ use winstorm_scenario::metrics::studies::search::AddedFault;
 use winstorm_scenario::metrics::studies::survival::{
     Case, Outage, Outcome, Survival, differ_materially,
 };
-use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult};
+use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult, Violation};
 use winstorm_scenario::{FindRecoveries, ParameterAlternative, Plan, Resilience, SweepPlan};
 
 /// The longest time for which a run waits for a reaction, or for clients, whatever the timeouts are.
@@ -57,6 +57,8 @@ pub(super) struct Setting {
     /// The judged services, as they are before any failure.
     pub services: Vec<ClusteredService>,
     pub clients: Vec<JudgedKind>,
+    /// The invariants that are violated even without a failure.
+    pub known_violations: Vec<&'static str>,
     pub recoveries: Vec<FindRecoveries>,
     /// See [`Resilience::reasons`].
     pub reasons: Vec<(&'static str, &'static str)>,
@@ -188,7 +190,7 @@ impl Bench {
             outcome.has_bug |= helped.outcome.has_bug;
             for caveat in helped.outcome.caveats {
                 if !outcome.caveats.contains(&caveat) {
-                    outcome.caveats.push(format!("The operator's action has a price. {caveat}"));
+                    outcome.caveats.push(format!("After the operator has acted: {caveat}"));
                 }
             }
             return Ok(Trial { entries, ended: helped.ended, ..trial });
@@ -309,6 +311,12 @@ impl Setting {
             return Err(SearchError::NothingServes);
         }
         let clients = clients_to_judge(&healthy, &services, remarks);
+        let known_violations = unique_in_order(invariant_violations(&healthy).map(Violation::code));
+        for name in &known_violations {
+            remarks
+                .warnings
+                .push(format!("The invariant `{name}` is violated even without a failure."));
+        }
         // A cluster may halt, restart and form again, and its services must then start as they first did.
         let start_time = all_served.since(SimTime::ZERO).min(START_MAX);
         let patience =
@@ -321,6 +329,7 @@ impl Setting {
             clients_fail_late: plugins.iter().any(|plugin| plugin.clients_fail_late),
             services,
             clients,
+            known_violations,
             recoveries: plugins.iter().filter_map(|plugin| plugin.recoveries).collect(),
             reasons: plugins.iter().flat_map(|plugin| plugin.reasons).copied().collect(),
         })

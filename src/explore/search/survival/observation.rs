@@ -105,8 +105,8 @@ pub(super) fn observe(
         reason = state.reason.clone().map(|reason| Reason { details, ..reason });
     }
 
-    let violations = result.expectations.iter().filter_map(|result| result.violation.as_ref());
-    let violations = Vec::from_iter(violations.filter(|violation| violation.invariant.is_some()));
+    let mut violations = Vec::from_iter(invariant_violations(&result));
+    violations.retain(|violation| !setting.known_violations.contains(&violation.code()));
     let mut caveats = unique_in_order(violations.iter().map(|violation| describe(violation)));
     if result.services.iter().any(|service| service.ran_twice) {
         caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
@@ -128,6 +128,12 @@ pub(super) fn observe(
         procedures,
         alternatives: result.alternatives,
     })
+}
+
+/// Returns the violations of invariants in `result`.
+pub(super) fn invariant_violations(result: &RunResult) -> impl Iterator<Item = &Violation> {
+    let all = result.expectations.iter().filter_map(|result| result.violation.as_ref());
+    all.filter(|violation| violation.invariant.is_some())
 }
 
 fn running_clients(plan: &Plan, setting: &Setting, world: &World, now: SimTime) -> RunningClients {
@@ -211,7 +217,7 @@ fn client_reason(outage: &ClientOutage, length: Outage, is_cut_off: bool) -> Rea
     } else if is_name {
         (
             "clients.old-address",
-            "Clients lose the most time to a name that still has its old address.",
+            "Clients keep the name's old address, which can last for up to its whole TTL.",
         )
     } else if is_endless {
         (
@@ -238,7 +244,14 @@ fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Re
             return Some(Reason { code, brief: brief.into(), details });
         }
     }
-    Some(Reason { code: causes.first()?.code, brief: details.first()?.clone(), details })
+    // That a host is off is the failure itself, and the reason only if there is no other.
+    let Some(cause) = causes.iter().find(|cause| !cause.code.starts_with("host.")) else {
+        let brief = "The nodes that could run the service are down.".into();
+        return (!causes.is_empty()).then_some(Reason { code: "host.down", brief, details });
+    };
+    let mut brief = cause.summary.clone();
+    plan.code_page.decode_escapes(&mut brief);
+    Some(Reason { code: cause.code, brief, details })
 }
 
 /// Returns a sentence about a violated invariant that is the same for all like violations.

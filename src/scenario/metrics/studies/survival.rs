@@ -273,13 +273,10 @@ impl Outcome {
     /// Returns the position among [`Outcome::outages`] of the longest outage that is materially longer
     /// than its counterpart in `other`.
     pub fn longer_outage(&self, other: &Outcome) -> Option<usize> {
-        let mut longest: Option<(usize, Outage)> = None;
-        for (index, (own, theirs)) in self.outages().zip(other.outages()).enumerate() {
-            if own.exceeds(theirs) && longest.is_none_or(|(_, known)| own > known) {
-                longest = Some((index, own));
-            }
-        }
-        longest.map(|(index, _)| index)
+        let pairs = self.outages().zip(other.outages()).enumerate();
+        let longer = pairs.filter(|(_, (own, theirs))| own.exceeds(*theirs));
+        // Of several endless outages, the one with the longest counterpart tells what is left of it.
+        longer.max_by_key(|&(_, outages)| outages).map(|(index, _)| index)
     }
 
     /// Returns whether no outage differs materially from its counterpart in `other`.

@@ -1,0 +1,269 @@
+//! Tests the survival table that `winstorm search --single-points` makes for a cluster.
+
+use crate::support::assert_contains;
+use crate::support::files::read_file;
+use crate::support::workspace::Workspace;
+use serde_json::Value;
+
+/// The JSON summary of a table.
+struct Table(Value);
+
+impl Table {
+    fn of(here: &Workspace, arguments: &str) -> Table {
+        let line = format!("search {arguments} --single-points --format json");
+        Table(serde_json::from_str(&here.run(0, &line).stdout).expect("JSON"))
+    }
+
+    fn cases(&self) -> impl Iterator<Item = &Value> {
+        list(&self.0["rows"]).iter().flat_map(|row| list(&row["cases"]))
+    }
+
+    /// Returns the titles of the failures of `case`.
+    fn failures(&self, case: &Value) -> Vec<&str> {
+        let indices = [&case["first"], &case["second"]].into_iter().filter_map(Value::as_u64);
+        indices.map(|index| text(&self.0["failures"][index as usize]["title"])).collect()
+    }
+
+    fn alone(&self, title: &str) -> &Value {
+        self.cases().find(|case| self.failures(case) == [title]).expect(title)
+    }
+
+    /// Returns each effect of the remedy that starts with `description`, as `change: case`.
+    fn effects(&self, description: &str) -> Vec<String> {
+        let mut all = list(&self.0["advice"]).iter();
+        let advice = all.find(|advice| text(&advice["description"]).starts_with(description));
+        let effects = list(&advice.expect(description)["effects"]).iter();
+        effects
+            .map(|effect| format!("{}: {}", text(&effect["change"]), text(&effect["case"])))
+            .collect()
+    }
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().expect("a list")
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().expect("a text")
+}
+
+fn with_scenario(text: &str) -> Workspace {
+    let here = Workspace::with(&[]);
+    here.write("case.toml", text);
+    here
+}
+
+/// Returns a cluster on one subnet. Its slow heartbeats and low threshold only save events and remedies.
+fn one_subnet(profile: &str, nodes: u32, has_witness: bool) -> Workspace {
+    let witness = if has_witness { "file_share_witness = 'files'" } else { "" };
+    with_scenario(&format!(
+        r#"title = "one subnet"
+duration = "1min"
+subnet.lan = "10.1.0.0/24"
+host."node-{{1..{nodes}}}" = {{ on = "lan", profile = "{profile}" }}
+host.files = {{ on = "lan", profile = "{profile}" }}
+[cluster.prod]
+nodes = "node-*"
+networks.lan = "all"
+same_subnet_delay = "2s"
+same_subnet_threshold = 5
+{witness}
+"#
+    ))
+}
+
+/// Returns the summary of a run of the scenario of the row at `index`.
+fn run_row(here: &Workspace, table: &Table, index: usize) -> Value {
+    let line = format!("run {} --format json", text(&table.0["row_files"][index]));
+    serde_json::from_str(&here.run(0, &line).stdout).expect("JSON")
+}
+
+const IDLE_NODE: &str = "scenarios/failover-cluster/idle-node-stops-cluster.toml";
+
+#[test]
+fn losing_the_idle_node_stops_the_cluster_and_the_first_advice_is_a_witness() {
+    let here = with_scenario(&read_file(IDLE_NODE));
+    let output = here.run(0, "search case.toml --single-points --depth 2").stdout;
+    let (table, _) = output.split_once("\nruns ").expect("a footer");
+    insta::assert_snapshot!(table);
+    assert_contains(
+        &here.read("out/case-search/report.html"),
+        &["class=\"matrix\"", "rows/2.toml"],
+    );
+}
+
+#[test]
+fn each_row_opens_as_a_scenario_with_the_same_outage() {
+    let here = with_scenario(&read_file(IDLE_NODE));
+    let table = Table::of(&here, "case.toml --depth 2");
+    let patience_ns = table.0["patience_ns"].as_f64().expect("a time");
+    let mut verdicts = Vec::new();
+    for (index, row) in list(&table.0["rows"]).iter().enumerate() {
+        let case = &row["cases"][0];
+        let summary = run_row(&here, &table, index);
+        let downtime = &summary["metrics"]["cluster.sql.downtime"];
+        let seconds = downtime["max"].as_f64();
+        let is_open = downtime["is_lower_bound"] == true;
+
+        let verdict = text(&case["verdict"]);
+        assert_eq!(is_open, verdict == "stays-down", "{case}");
+        match verdict {
+            "survives" => {
+                let expected = case["services"][0]["duration_ns"].as_f64();
+                assert_eq!(seconds.map(|seconds| (seconds * 1e9).round()), expected, "{case}");
+            }
+            _ => assert!(seconds.expect("an outage") * 1e9 > patience_ns / 2.0, "{case}"),
+        }
+        verdicts.push(verdict);
+    }
+    verdicts.sort();
+    verdicts.dedup();
+    assert_eq!(verdicts, ["needs-operator", "stays-down", "survives"]);
+}
+
+/// The source is "Understanding cluster and pool quorum" at learn.microsoft.com. Its columns are the loss
+/// of one node, of one and then another, and of two at once.
+#[test]
+fn the_losses_of_nodes_agree_with_microsofts_table() {
+    for (nodes, has_witness, expected) in [
+        (2, false, ["50/50", "no", "no"]),
+        (2, true, ["yes", "no", "no"]),
+        (3, false, ["yes", "50/50", "no"]),
+        (3, true, ["yes", "yes", "no"]),
+        (4, false, ["yes", "yes", "50/50"]),
+        (4, true, ["yes", "yes", "yes"]),
+    ] {
+        let table = Table::of(&one_subnet("w2019", nodes, has_witness), "case.toml --depth 2");
+        let found = ["alone", "in-turn", "at-once"].map(|timing| {
+            let is_of_nodes = |case: &&Value| {
+                case["timing"] == timing
+                    && table.failures(case).iter().all(|title| title.starts_with("node-"))
+            };
+            let cases = Vec::from_iter(table.cases().filter(is_of_nodes));
+            assert!(!cases.is_empty());
+            match cases.iter().filter(|case| case["verdict"] == "survives").count() {
+                0 => "no",
+                survived if survived == cases.len() => "yes",
+                survived if survived * 2 == cases.len() => "50/50",
+                _ => "other",
+            }
+        });
+        assert_eq!(found, expected, "{nodes} nodes, witness: {has_witness}");
+    }
+}
+
+#[test]
+fn fixed_votes_survive_exactly_while_a_majority_is_left() {
+    for nodes in [2, 3] {
+        let table = Table::of(&one_subnet("w2008r2", nodes, true), "case.toml --depth 2");
+        let votes = nodes as usize + 1;
+        let mut compared = 0;
+        for case in table.cases() {
+            let lost = table.failures(case);
+            if lost.contains(&"cluster network lan") {
+                continue;
+            }
+            let lost_nodes = lost.iter().filter(|title| title.contains("node-")).count();
+            let expected = if (votes - lost.len()) * 2 > votes {
+                "survives"
+            } else if lost_nodes < nodes as usize {
+                "needs-operator"
+            } else {
+                "stays-down"
+            };
+            assert_eq!(case["verdict"], expected, "{nodes} nodes lose {lost:?}");
+            compared += 1;
+        }
+        // Each voter alone, each pair at once and in both orders, and each node patched before each other.
+        assert_eq!(compared, votes + votes * (votes - 1) * 3 / 2 + nodes as usize * votes);
+    }
+}
+
+#[test]
+fn nothing_survives_without_a_caveat_if_it_is_not_all_simulated() {
+    let here = one_subnet("w2019", 2, true);
+    here.edit(
+        "case.toml",
+        "[cluster.prod]",
+        "[cluster.prod]\nnot_simulated = ['Storage Spaces Direct']",
+    );
+    let table = Table::of(&here, "case.toml --depth 2");
+    let survived = Vec::from_iter(table.cases().filter(|case| case["verdict"] == "survives"));
+    assert!(survived.len() >= 3);
+    for case in survived {
+        assert_contains(&case["caveats"].to_string(), &["Storage Spaces Direct"]);
+    }
+    let page = here.read("out/case-search/report.html");
+    assert_contains(&page, &[">survives [1]<", ">ok*<"]);
+    assert!(!page.contains(">survives<") && !page.contains(">ok<"));
+}
+
+/// One node in each of two sites, with the witness in the east, and a client in the office and in the east.
+const TWO_SITES: &str = r#"title = "two sites"
+duration = "1min"
+subnet = { east = "10.1.0.0/24", west = "10.2.0.0/24", office = "10.3.0.0/24" }
+router.core.on = ["east", "west", "office"]
+[host]
+a = { on = "east", profile = "w2022", dns = { servers = ["dc"], domain = "corp.example" } }
+b = { on = "west", profile = "w2022", dns = { servers = ["dc"], domain = "corp.example" } }
+files = { on = "east", profile = "w2022", site = "east" }
+dc = { on = "office", profile = "w2022", dns_server.zones = [{ name = "corp.example" }] }
+desk = { on = "office", profile = "w11", dns = { servers = ["dc"], domain = "corp.example" } }
+kiosk = { on = "west", profile = "w11", site = "west", dns = { servers = ["dc"], domain = "corp.example" } }
+[cluster.prod]
+nodes = ["a", "b"]
+sites = { east = "a", west = "b" }
+preferred_site = "east"
+networks = { east = "all", west = "all" }
+file_share_witness = "files"
+cross_site_delay = "4s"
+cross_site_threshold = 5
+[cluster.prod.group.sales.resource]
+ip-east = { type = "ip-address", address = "10.1.0.50" }
+ip-west = { type = "ip-address", address = "10.2.0.50" }
+name = { type = "network-name", name = "SALES", depends_on = ["ip-east or ip-west"] }
+[workload]
+office.connections = { hosts = "desk", to = "SALES", client = "windows-odbc", every = "5s" }
+west.connections = { hosts = "kiosk", to = "SALES", client = "windows-sql", every = "5s", until = "1min" }
+"#;
+
+#[test]
+fn clients_and_remedies_in_two_sites() {
+    let here = with_scenario(TWO_SITES);
+    let table = Table::of(&here, "case.toml");
+
+    // The run lasts for a minute, but the table waits for the TTL of 20 minutes.
+    let failover = table.alone("a");
+    let seconds = |outage: &Value| outage["duration_ns"].as_u64().expect("an end") / 1_000_000_000;
+    assert!((20..60).contains(&seconds(&failover["services"][0])), "{failover}");
+    assert!((15 * 60..20 * 60).contains(&seconds(&failover["clients"][0])), "{failover}");
+    assert_eq!(failover["reason"]["code"], "clients.old-address");
+
+    let lost = table.alone("site west");
+    assert_eq!([&lost["verdict"], &lost["clients"][1]["outage"]], ["survives", "hosts-lost"]);
+    assert_eq!(table.alone("site west cut off")["verdict"], "clients-stay-out");
+    assert_eq!(table.alone("site east")["operator"][0], "force quorum");
+    assert_eq!(table.alone("router core")["verdict"], "stays-down");
+
+    assert_contains(text(&table.0["advice"][0]["description"]), &["a third site"]);
+    let moved = table.effects("move the witness to site west").join("\n");
+    assert_contains(&moved, &["cures: site east\n", "worsens: site west\n"]);
+    assert_contains(&table.effects("register only").join("\n"), &["shortens: a (runs sales)"]);
+    // The option is of use only once DNS has both addresses.
+    assert_eq!(table.effects("set MultiSubnetFailover"), [""; 0]);
+}
+
+#[test]
+fn a_cluster_that_runs_nothing_is_not_said_to_survive() {
+    let here = one_subnet("w2019", 2, false);
+    let group = "group.idle = { online_at_start = false, resource.ag.type = 'availability-group' }";
+    here.edit("case.toml", "[cluster.prod]", &format!("[cluster.prod]\n{group}"));
+    insta::assert_snapshot!(
+        here.run(2, "search case.toml --single-points").stderr,
+        @"error: no group of a cluster comes online, even without a failure; `winstorm run` shows more"
+    );
+    insta::assert_snapshot!(
+        here.run(2, "search case.toml --single-points --budget 1s").stderr,
+        @"error: --budget does not apply to the survival table of a cluster"
+    );
+}
