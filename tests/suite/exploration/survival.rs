@@ -109,8 +109,10 @@ fn each_row_opens_as_a_scenario_with_the_same_outage() {
         assert_eq!(is_open, verdict == "stays-down", "{case}");
         match verdict {
             "survives" => {
-                let expected = case["services"][0]["duration_ns"].as_f64();
-                assert_eq!(seconds.map(|seconds| (seconds * 1e9).round()), expected, "{case}");
+                // Metrics are rounded to microseconds.
+                let expected =
+                    case["services"][0]["duration_ns"].as_f64().map(|ns| (ns / 1e3).round());
+                assert_eq!(seconds.map(|seconds| (seconds * 1e6).round()), expected, "{case}");
             }
             _ => assert!(seconds.expect("an outage") * 1e9 > patience_ns / 2.0, "{case}"),
         }
@@ -243,7 +245,8 @@ fn clients_and_remedies_in_two_sites() {
     assert_eq!([&lost["verdict"], &lost["clients"][1]["outage"]], ["survives", "hosts-lost"]);
     assert_eq!(table.alone("site west cut off")["verdict"], "clients-stay-out");
     assert_eq!(table.alone("site east")["operator"][0], "force quorum");
-    assert_eq!(table.alone("router core")["verdict"], "stays-down");
+    // Forced quorum in the west helps the kiosk there, but not the office.
+    assert_contains(&table.alone("router core")["caveats"].to_string(), &["still cut off"]);
 
     assert_contains(text(&table.0["advice"][0]["description"]), &["a third site"]);
     let moved = table.effects("move the witness to site west").join("\n");
@@ -256,7 +259,8 @@ fn clients_and_remedies_in_two_sites() {
 #[test]
 fn a_cluster_that_runs_nothing_is_not_said_to_survive() {
     let here = one_subnet("w2019", 2, false);
-    let group = "group.idle = { online_at_start = false, resource.ag.type = 'availability-group' }";
+    let group = "group.idle.online_at_start = false\n\
+                 group.idle.resource.app = { type = 'generic-application', command = 'app.exe' }";
     here.edit("case.toml", "[cluster.prod]", &format!("[cluster.prod]\n{group}"));
     insta::assert_snapshot!(
         here.run(2, "search case.toml --single-points").stderr,

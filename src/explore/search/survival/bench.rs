@@ -188,7 +188,11 @@ impl Bench {
             outcome.verdict = Survival::NeedsOperator;
             outcome.operator = unique_in_order(procedure.actions.into_iter());
             outcome.has_bug |= helped.outcome.has_bug;
-            for caveat in helped.outcome.caveats {
+            let mut caveats = helped.outcome.caveats;
+            if helped.has_cut_off_clients {
+                caveats.push("Some clients are still cut off from the service.".into());
+            }
+            for caveat in caveats {
                 if !outcome.caveats.contains(&caveat) {
                     outcome.caveats.push(format!("After the operator has acted: {caveat}"));
                 }

@@ -23,6 +23,8 @@ pub(super) struct Observation {
     pub last_change: SimTime,
     /// Whether some client is out although its service runs and can be reached.
     pub awaits_clients: bool,
+    /// Whether some client is out because faults separate it from its service, which runs.
+    pub has_cut_off_clients: bool,
     /// What an operator could do about the services that are down.
     pub procedures: Vec<Procedure>,
     pub alternatives: Vec<ParameterAlternative>,
@@ -37,6 +39,7 @@ struct ClientState {
     /// The cause of the time that the clients add to the outage of their service.
     reason: Option<Reason>,
     is_awaited: bool,
+    is_cut_off: bool,
 }
 
 /// Runs `plan` with `options`, which must have an end. Only the outages that last beyond `since` count.
@@ -125,6 +128,7 @@ pub(super) fn observe(
         ended,
         last_change: last_recovery(&services, &result),
         awaits_clients: clients.iter().any(|state| state.is_awaited),
+        has_cut_off_clients: clients.iter().any(|state| state.is_cut_off),
         procedures,
         alternatives: result.alternatives,
     })
@@ -181,13 +185,15 @@ fn client_state(
     running: &RunningClients,
     setting: &Setting,
 ) -> ClientState {
-    let mut state = ClientState { outage: Outage::None, reason: None, is_awaited: false };
+    let mut state =
+        ClientState { outage: Outage::None, reason: None, is_awaited: false, is_cut_off: false };
     for outage in outages.iter().filter(|outage| outage.from + outage.length() > since) {
         // A client that has failed itself misses nothing.
         let Some(out_of_reach) = running.get(&outage.host) else { continue };
         let is_cut_off = node.is_some_and(|node| out_of_reach.contains(&node));
         let can_recover = node.is_some() && !is_cut_off;
         state.is_awaited |= outage.is_open && can_recover;
+        state.is_cut_off |= outage.is_open && is_cut_off;
         // A client that is slow at every connect call is in a short outage whenever the run ends.
         let is_passing = can_recover && outage.length() < setting.reaction_time;
         let length = if outage.is_open && !is_passing {
