@@ -142,6 +142,12 @@ impl ResolverService {
         self.handle_input(input, cx);
     }
 
+    /// Forgets all cached answers, and on Linux those in Samba's name cache.
+    pub(super) fn flush_caches(&mut self, _: &mut HostContext<'_>) {
+        self.machine.state.cache = Default::default();
+        self.machine.state.smb_cache = Default::default();
+    }
+
     /// Stops sending and answering LLMNR queries, also after a restart.
     pub(super) fn disable_llmnr(&mut self, cx: &mut HostContext<'_>) {
         let subnets = self.subnets.clone();

@@ -49,6 +49,7 @@ pub static DNS: Plugin = Plugin {
         name_reader: state::name_reader,
         lane: state::lane,
         topology: state::topology,
+        resilience: steps::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("dns")

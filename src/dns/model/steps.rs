@@ -1,9 +1,13 @@
 //! The steps of the DNS plugin.
 
 use super::client::ResolverService;
+use super::plan::DnsPlanExt;
 use super::zones::SET_ZONE;
+use winstorm_base::SortedSet;
+use winstorm_language::document::quoted_list;
 use winstorm_language::grammar::{Kind, key};
-use winstorm_scenario::{Keyword, Step, keyword, unavailable_reason};
+use winstorm_scenario::{Keyword, Plan, Resilience, Step, keyword, unavailable_reason};
+use winstorm_sim::World;
 
 pub(super) static STEPS: &[Keyword<Step>] = &[
     SET_ZONE,
@@ -18,4 +22,31 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             }))
         },
     ),
+    keyword(
+        key("flush_dns", Kind::Hosts, "Empties the DNS caches of these hosts."),
+        "A user runs `ipconfig /flushdns`, so that the next lookup asks the server again.",
+        |builder, entry| {
+            let hosts = builder.host_set(&entry.node);
+            let description =
+                format!("the DNS cache of {} is flushed", builder.describer().hosts(&hosts));
+            let why_not = |host, world: &World| match world.host(host).service::<ResolverService>()
+            {
+                Some(_) => unavailable_reason(host, world),
+                None => Some("does not use DNS"),
+            };
+            Some(Step::at_each(&hosts, description, why_not, |host, context| {
+                context.world.with(host, context.sched, ResolverService::flush_caches);
+            }))
+        },
+    ),
 ];
+
+/// Prepares the clients for a survival table. A program that has kept its connection for long has no
+/// cached record, and fetches the old address again while its service is still failing over.
+pub(super) fn resilience(plan: &Plan) -> Resilience {
+    let hosts = plan.workloads.iter().flat_map(|entry| entry.workload.hosts.iter().copied());
+    let hosts = SortedSet::from_iter(hosts.filter(|&host| plan.resolver_of(host).is_some()));
+    let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
+    let client_steps = Vec::from_iter((!hosts.is_empty()).then(|| format!("flush_dns = {names}")));
+    Resilience { client_steps, ..Resilience::default() }
+}

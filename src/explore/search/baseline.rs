@@ -211,6 +211,11 @@ impl Document {
         })
     }
 
+    /// Returns this scenario with the faults and steps `added` as its own.
+    pub(super) fn with_entries(&self, added: &[AddedFault]) -> Document {
+        Document::new(&self.description, self.with_faults(added), self.loader.clone())
+    }
+
     /// Returns this scenario with the `path=value` `overrides`.
     pub(super) fn with_overrides(&self, overrides: &[String]) -> Result<Document, SearchError> {
         let loaded = self.loader.load(&self.text(&[]), overrides, &[]).map_err(|errors| {

@@ -151,7 +151,7 @@ impl<'a> RowWriter<'a> {
         all.retain(|(_, row)| row.section == section);
         let rows = all.iter().take(shown).map(|&(index, row)| self.row(index, row)).collect();
         out.table(columns, rows);
-        out.more(all.len(), shown, " rows, which --verbose and the report show");
+        out.more(all.len(), shown, ", which --verbose and the report show");
     }
 
     fn row(&mut self, index: usize, row: &'a SurvivalRow) -> Row {

@@ -20,6 +20,9 @@ pub struct Resilience {
     pub client_delay: SimDuration,
     /// Whether clients can work for all of that delay and only then fail, because a cache has expired.
     pub clients_fail_late: bool,
+    /// The steps, as keys and values in TOML, that make clients behave as if they had been running for
+    /// long. They are performed just before the first failure.
+    pub client_steps: Vec<String>,
     /// How each host that is patched in turn with its peers is taken down.
     pub maintenance: Vec<Maintenance>,
     /// Finds what an operator could do about the services that are down.

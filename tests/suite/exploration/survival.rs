@@ -234,11 +234,11 @@ fn clients_and_remedies_in_two_sites() {
     let here = with_scenario(TWO_SITES);
     let table = Table::of(&here, "case.toml");
 
-    // The run lasts for a minute, but the table waits for the TTL of 20 minutes.
+    // The scenario lasts for a minute, but the client fetches the old address, and keeps it for its TTL.
     let failover = table.alone("a");
     let seconds = |outage: &Value| outage["duration_ns"].as_u64().expect("an end") / 1_000_000_000;
     assert!((20..60).contains(&seconds(&failover["services"][0])), "{failover}");
-    assert!((15 * 60..20 * 60).contains(&seconds(&failover["clients"][0])), "{failover}");
+    assert!((20 * 60..22 * 60).contains(&seconds(&failover["clients"][0])), "{failover}");
     assert_eq!(failover["reason"]["code"], "clients.old-address");
 
     let lost = table.alone("site west");
@@ -249,8 +249,10 @@ fn clients_and_remedies_in_two_sites() {
     assert_contains(&table.alone("router core")["caveats"].to_string(), &["still cut off"]);
 
     assert_contains(text(&table.0["advice"][0]["description"]), &["a third site"]);
-    let moved = table.effects("move the witness to site west").join("\n");
-    assert_contains(&moved, &["cures: site east\n", "worsens: site west\n"]);
+    let moved = table.effects("move the witness to site west");
+    for effect in ["cures: site east", "worsens: site west"] {
+        assert!(moved.iter().any(|found| found == effect), "{moved:?}");
+    }
     assert_contains(&table.effects("register only").join("\n"), &["shortens: a (runs sales)"]);
     // The option is of use only once DNS has both addresses.
     assert_eq!(table.effects("set MultiSubnetFailover"), [""; 0]);

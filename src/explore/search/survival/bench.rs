@@ -20,7 +20,9 @@ use winstorm_scenario::metrics::studies::survival::{
     Case, Outage, Outcome, Survival, differ_materially,
 };
 use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult, Violation};
-use winstorm_scenario::{FindRecoveries, ParameterAlternative, Plan, Resilience, SweepPlan};
+use winstorm_scenario::{
+    FindRecoveries, ParameterAlternative, Plan, Resilience, SweepPlan, TimedStep,
+};
 
 /// The longest time for which a run waits for a reaction, or for clients, whatever the timeouts are.
 const WAIT_MAX: SimDuration = SimDuration::from_hours(6);
@@ -30,6 +32,8 @@ const EXTRA_DURATION: SimDuration = SimDuration::from_days(4);
 const START_MAX: SimDuration = SimDuration::from_mins(30);
 /// The shortest stage, and the time for which a service must have been back before a run ends.
 const STAGE_MIN: SimDuration = SimDuration::from_mins(1);
+/// The time from the [`Resilience::client_steps`] to the first failure.
+const CLIENT_STEPS_AHEAD: SimDuration = SimDuration::from_secs(1);
 /// The number of faults that a case adds at most.
 const FAULTS_MAX: u32 = 2;
 
@@ -108,6 +112,13 @@ impl Bench {
         }
         let plan = Arc::new(document.load(&[])?);
         let setting = Setting::find(&plan, remarks, runner)?;
+        if !setting.clients.is_empty() {
+            let steps = contributions(&plan).into_iter().flat_map(|all| all.client_steps);
+            let steps =
+                Vec::from_iter(steps.map(|keys| TimedStep { after: SimDuration::ZERO, keys }));
+            let at = SimTime(setting.fails_at.nanos() - CLIENT_STEPS_AHEAD.nanos());
+            document = document.with_entries(&step_entries(&steps, at));
+        }
         Bench::new(document, Arc::new(setting), runner)
     }
 
