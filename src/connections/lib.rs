@@ -9,8 +9,8 @@
 //! use winstorm_connections::{Client, ClientInput, ClientOutput, Driver, Usage};
 //!
 //! let second = SimDuration::from_secs(1);
-//! let usage =
-//!     Usage { every: second, retry_after: second, request_takes: SimDuration::ZERO, keeps_connection: true };
+//! let request_takes = SimDuration::ZERO;
+//! let usage = Usage { every: second, retry_after: second, request_takes, keeps_connection: true };
 //! let mut client = Client::new(Driver::Jtds.preset().behavior, usage);
 //! let now = Now { time: SimTime::ZERO, wall: WallTime(0) };
 //! let mut out = Outbox::default();

@@ -44,7 +44,7 @@ pub use explain::{
 };
 pub use investigation::inquiry::{
     CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, LeaseOption,
-    MissingAddress, MissingName, ServiceDowntime, UnavailableService, UnexpectedEvent, Unreachable,
+    MissingAddress, MissingName, ServiceSelector, UnavailableService, UnexpectedEvent, Unreachable,
 };
 pub use loading::load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
 pub use loading::source::{FileSource, InputFile, ScenarioSource};

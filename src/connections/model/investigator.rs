@@ -16,7 +16,8 @@ use winstorm_netbios::nbt::model::questions::CachedVirtualAddress;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::NOTICEABLE;
 use winstorm_scenario::{
-    FailedMetric, HostUnavailable, Inquiry, Port, UnavailableService, Unreachable, amounts,
+    FailedMetric, HostUnavailable, Inquiry, Port, ServiceSelector, UnavailableService, Unreachable,
+    amounts,
 };
 
 /// The request timeout that is suggested for a driver that is slow to notice a dead connection.
@@ -49,7 +50,8 @@ impl Case<'_> {
         let period = self.wait.period.clone();
         let is_service_out = match self.plan.server {
             Server::Clustered(server) => {
-                inquiry.ask(&UnavailableService { server, period: period.clone() }).is_some()
+                let service = ServiceSelector::Behind(server);
+                inquiry.ask(&UnavailableService { service, period: period.clone() }).is_some()
             }
             Server::Host(host) => inquiry.ask(&HostUnavailable(host)).is_some(),
         };

@@ -143,9 +143,8 @@ impl ResolverService {
     }
 
     /// Forgets all cached answers, and on Linux those in Samba's name cache.
-    pub(super) fn flush_caches(&mut self, _: &mut HostContext<'_>) {
-        self.machine.state.cache = Default::default();
-        self.machine.state.smb_cache = Default::default();
+    pub(super) fn flush_caches(&mut self, cx: &mut HostContext<'_>) {
+        self.handle_input(ResolverInput::Flush, cx);
     }
 
     /// Stops sending and answering LLMNR queries, also after a restart.

@@ -229,13 +229,27 @@ impl<'a> Inquiry<'a> {
 /// The question why the metric with this name is outside its limit.
 pub struct FailedMetric(pub String);
 
-/// The question why the service behind a clustered name could not be used during a period. There is no
-/// cause if it had no outage then.
+/// The question why a [clustered service](crate::metrics::ClusteredService) is still down at the end of a
+/// period, or else why its longest outage in that period took so long. There is no cause if it had no
+/// outage then.
 pub struct UnavailableService {
-    /// The name of the service.
-    pub server: crate::VirtualServerRef,
+    /// The service in question.
+    pub service: ServiceSelector,
     /// The period in question.
     pub period: std::ops::Range<SimTime>,
+}
+
+/// A way to name a [clustered service](crate::metrics::ClusteredService).
+pub enum ServiceSelector {
+    /// The service as the scenario names it.
+    Named {
+        /// The name of the cluster.
+        cluster: String,
+        /// The name of the service.
+        name: String,
+    },
+    /// The service that clients find under this name.
+    Behind(crate::VirtualServerRef),
 }
 
 /// The question why the invariant with this name was violated.
@@ -244,17 +258,6 @@ pub struct FailedInvariant(pub &'static str);
 /// The question why the event with this ID has just been logged on one of these hosts, although it
 /// must not be.
 pub struct UnexpectedEvent(pub u32, pub Vec<HostId>);
-
-/// The question why a [clustered service](crate::metrics::ClusteredService) is down, or else why its
-/// longest outage that ended after `since` took so long.
-pub struct ServiceDowntime {
-    /// The name of the cluster in the scenario.
-    pub cluster: String,
-    /// The name of the service in the scenario.
-    pub name: String,
-    /// The time before which outages are of no interest.
-    pub since: SimTime,
-}
 
 /// The question why a host is not running or has no usable address. There is no cause if it runs
 /// and has one.

@@ -34,7 +34,7 @@ use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
     Bounds, ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, MissingName,
-    ServiceDowntime, UnavailableService, UnexpectedEvent,
+    ServiceSelector, UnavailableService, UnexpectedEvent,
 };
 use winstorm_sim::same_program;
 
@@ -63,12 +63,8 @@ impl Case<'_, '_> {
             let (_, id, _) =
                 self.plan.network_names().find(|(own, ..)| own.base() == name.base())?;
             self.resource_offline(id)
-        } else if let Some(UnavailableService { server, period }) = question.downcast_ref() {
-            let name = self.inquiry.view.plan.virtual_servers()[server.index()].name;
-            let (_, id, _) = self.plan.network_names().find(|(own, ..)| *own == name)?;
-            let history = self.observed.group(self.plan.resource(id).group);
-            let outage = *history.longest_outage((period.start, period.end))?;
-            self.outage(self.explicable(outage), None)
+        } else if let Some(unavailable) = question.downcast_ref() {
+            self.service_outage(unavailable)
         } else if let Some(cached) = question.downcast_ref() {
             self.cached_address(cached)
         } else if let Some(&AddressWithoutNetbios(address)) = question.downcast_ref() {
@@ -83,8 +79,6 @@ impl Case<'_, '_> {
             self.group_online(group, Some(self.node_of(*host)?))
         } else if let Some(&OwnerlessGroup { cluster, group }) = question.downcast_ref() {
             if cluster == self.cluster { self.group_offline(group, None) } else { None }
-        } else if let Some(service) = question.downcast_ref() {
-            self.downtime(service)
         } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
             hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
@@ -151,18 +145,32 @@ impl Case<'_, '_> {
         }
     }
 
-    fn downtime(&mut self, service: &ServiceDowntime) -> Option<Reported> {
-        if service.cluster != self.plan.name {
-            return None;
-        }
-        let mut groups = (0..).map(GroupId).zip(&self.plan.config.groups);
-        let (group, _) = groups.find(|(_, config)| group_key(&config.name) == service.name)?;
+    fn service_outage(&mut self, question: &UnavailableService) -> Option<Reported> {
+        let UnavailableService { service, period } = question;
+        let group = self.selected_group(service)?;
         let history = self.observed.group(group);
-        if history.open_outage().is_some() {
+        if period.end >= self.now && history.open_outage().is_some() {
             return self.group_online(group, None);
         }
-        let outage = *history.longest_outage((service.since, self.now))?;
+        let outage = self.explicable(*history.longest_outage((period.start, period.end))?);
         self.outage(outage, None).or_else(|| self.trigger(outage))
+    }
+
+    /// Returns the group that `service` names, if it belongs to this cluster.
+    fn selected_group(&self, service: &ServiceSelector) -> Option<GroupId> {
+        match service {
+            ServiceSelector::Named { cluster, .. } if *cluster != self.plan.name => None,
+            ServiceSelector::Named { name, .. } => {
+                let mut groups = (0..).map(GroupId).zip(&self.plan.config.groups);
+                let (group, _) = groups.find(|(_, config)| group_key(&config.name) == *name)?;
+                Some(group)
+            }
+            ServiceSelector::Behind(server) => {
+                let name = self.inquiry.view.plan.virtual_servers()[server.index()].name;
+                let (_, resource, _) = self.plan.network_names().find(|(own, ..)| *own == name)?;
+                Some(self.plan.resource(resource).group)
+            }
+        }
     }
 
     /// Returns the outage that made a `downtime` condition fail.

@@ -11,7 +11,9 @@ use winstorm_scenario::metrics::{
     Cause, ClientOutage, ClusteredService, OutagePhase, RunResult, Violation,
 };
 use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{ParameterAlternative, Plan, Procedure, ServiceDowntime};
+use winstorm_scenario::{
+    ParameterAlternative, Plan, Procedure, ServiceSelector, UnavailableService,
+};
 use winstorm_sim::{HostId, World};
 
 /// The state of a case at the end of a stage.
@@ -54,7 +56,10 @@ pub(super) fn observe(
     let mut investigation = Investigation::default();
     for service in &setting.services {
         let (cluster, name) = (service.cluster.clone(), service.name.clone());
-        investigation.questions.push(Box::new(ServiceDowntime { cluster, name, since }));
+        let service = ServiceSelector::Named { cluster, name };
+        investigation
+            .questions
+            .push(Box::new(UnavailableService { service, period: since..ended }));
     }
     let mut running = RunningClients::new();
     let mut procedures = Vec::new();

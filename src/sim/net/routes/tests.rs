@@ -40,6 +40,8 @@ impl Model {
             relayed: false,
             addresses: Default::default(),
             full_below: 0,
+            arp: Default::default(),
+            tracking: crate::net::topology::ArpTracking::Nothing,
         });
         SubnetId(self.subnets.len() as u32 - 1)
     }

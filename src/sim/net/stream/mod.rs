@@ -5,9 +5,8 @@
 //! retransmission with exponential backoff and a retry limit, delayed acknowledgements, graceful
 //! close, keepalive and the reset of half-open connections. Other parameters give the timing of Linux.
 //!
-//! Not modelled: congestion control, urgent data, options and
-//! half-closed streams. When the peer closes, buffered data is still sent and the local side then
-//! closes too.
+//! Not modelled: congestion control, urgent data, options and half-closed streams. When the peer
+//! closes, buffered data is still sent and the local side then closes too.
 //!
 //! A host that crashes loses its stack. The peer finds out when its next segment is answered with a
 //! reset or, while the host is down, by timing out.
