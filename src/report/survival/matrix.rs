@@ -11,9 +11,10 @@ use winstorm_scenario::metrics::studies::survival::{
 /// The outcomes by the indices of their first and second failure.
 type Cells<'a> = SortedMap<(usize, usize), &'a Outcome>;
 
-const LEGEND: &str = "A time is the longest outage, and \"ok\" means none. \"op\" needs an operator, \"out\" \
-    means that clients stay out, and \"down\" stays down. The rows of the cases with * have a caveat. An empty \
-    cell was not tried, because one failure includes the other, or the first has already stopped everything.";
+const LEGEND: &str = "A time is the longest outage, and \"ok\" means none. \"op\" needs an operator, \
+    \"out\" means that clients stay out, and \"down\" stays down. A case with * has a caveat, which its row \
+    gives. An empty cell was not tried, because one failure includes the other, or the first has already \
+    stopped everything.";
 
 /// Appends the matrices, if pairs were tried.
 pub(super) fn append(out: &mut Document, table: &SurvivalTable) {

@@ -11,7 +11,7 @@ use crate::style::Paint;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::studies::survival::{
-    CaseResult, Outage, Section, Survival, SurvivalRow, SurvivalTable,
+    CaseResult, Change, Outage, Section, Survival, SurvivalRow, SurvivalTable,
 };
 
 /// The number of rows of pairs in the short summary. Single failures are never left out.
@@ -96,7 +96,12 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
         ));
     }
     if let Some(best) = table.advice.first().filter(|advice| advice.helps()) {
-        statements.push(format!("the best remedy that was tried: {}", best.description));
+        let mut text = format!("the best remedy that was tried: {}", best.description);
+        match best.effects_that(Change::Worsens).count() as u64 {
+            0 => {}
+            count => text += &format!(" (but it makes {} worse)", pluralize(count, "case")),
+        }
+        statements.push(text);
     }
     statements
 }

@@ -4,6 +4,7 @@ use crate::support::assert_contains;
 use crate::support::files::read_file;
 use crate::support::workspace::Workspace;
 use serde_json::Value;
+use winstorm_test_support::sized;
 
 /// The JSON summary of a table.
 struct Table(Value);
@@ -127,14 +128,15 @@ fn each_row_opens_as_a_scenario_with_the_same_outage() {
 /// of one node, of one and then another, and of two at once.
 #[test]
 fn the_losses_of_nodes_agree_with_microsofts_table() {
-    for (nodes, has_witness, expected) in [
+    let published = [
         (2, false, ["50/50", "no", "no"]),
         (2, true, ["yes", "no", "no"]),
         (3, false, ["yes", "50/50", "no"]),
         (3, true, ["yes", "yes", "no"]),
         (4, false, ["yes", "yes", "50/50"]),
         (4, true, ["yes", "yes", "yes"]),
-    ] {
+    ];
+    for (nodes, has_witness, expected) in published.into_iter().take(sized(6, 4)) {
         let table = Table::of(&one_subnet("w2019", nodes, has_witness), "case.toml --depth 2");
         let found = ["alone", "in-turn", "at-once"].map(|timing| {
             let is_of_nodes = |case: &&Value| {
@@ -156,7 +158,7 @@ fn the_losses_of_nodes_agree_with_microsofts_table() {
 
 #[test]
 fn fixed_votes_survive_exactly_while_a_majority_is_left() {
-    for nodes in [2, 3] {
+    for nodes in 2..=sized(3, 2) {
         let table = Table::of(&one_subnet("w2008r2", nodes, true), "case.toml --depth 2");
         let votes = nodes as usize + 1;
         let mut compared = 0;
@@ -240,6 +242,10 @@ fn clients_and_remedies_in_two_sites() {
     assert!((20..60).contains(&seconds(&failover["services"][0])), "{failover}");
     assert!((20 * 60..22 * 60).contains(&seconds(&failover["clients"][0])), "{failover}");
     assert_eq!(failover["reason"]["code"], "clients.old-address");
+    assert_contains(
+        &here.read("out/case-search/rows/1.toml"),
+        &[r#"flush_dns = ["desk", "kiosk"]"#],
+    );
 
     let lost = table.alone("site west");
     assert_eq!([&lost["verdict"], &lost["clients"][1]["outage"]], ["survives", "hosts-lost"]);
@@ -272,4 +278,12 @@ fn a_cluster_that_runs_nothing_is_not_said_to_survive() {
         here.run(2, "search case.toml --single-points --budget 1s").stderr,
         @"error: --budget does not apply to the survival table of a cluster"
     );
+}
+
+#[test]
+fn a_new_witness_does_not_become_a_node() {
+    let here = with_scenario(&read_file(IDLE_NODE).replace("node-", "new-"));
+    let table = Table::of(&here, "case.toml");
+    assert_contains(&table.0["advice"][0]["overrides"].to_string(), &["cluster.prod.nodes="]);
+    assert_eq!(table.effects("add a file share witness"), ["cures: new-2 (idle node)"]);
 }

@@ -17,6 +17,7 @@ const RUN: &[&str] = &[
     include_str!("../data/fault_effects_unfinished_commit.toml"),
     include_str!("../data/unfinished_intervals_apart.toml"),
     include_str!("each_of.rs"),
+    include_str!("../exploration/survival.rs"),
     include_str!("../figures/expectations.rs"),
     include_str!("../simulation/fault_effects.rs"),
     include_str!("../simulation/triggers.rs"),

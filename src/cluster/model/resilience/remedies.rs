@@ -9,7 +9,8 @@ use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use crate::{ClusterProfile, ClusterVersion, ResourceId, ResourceKind};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, unique_in_order};
-use winstorm_language::document::{quoted, quoted_key, quoted_list};
+use winstorm_language::document::{Item, quoted, quoted_key, quoted_list};
+use winstorm_language::expand;
 use winstorm_scenario::{Plan, Remedy};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -133,6 +134,14 @@ impl Advisor<'_> {
         let site = site.map(|site| format!(", site = {}", quoted(site))).unwrap_or_default();
         let keys = format!("on = {}, profile = \"w2022\"{site}", quoted(subnet));
         let mut overrides = vec![format!("host.{host}={{ {keys} }}")];
+        // A selector such as `new-*` or `site east` would make the new server a node.
+        let nodes = self.cluster.path_of(ClusterKeys::NODES);
+        let selectors = self.plan.source.get(&nodes).map_or(&[][..], Item::items);
+        let may_select = |text: &str| text.contains(' ') || expand::matches(text, &host);
+        if selectors.iter().filter_map(Item::text).any(may_select) {
+            let names = self.cluster.hosts.iter().map(|&node| self.plan.name_of(node));
+            overrides.push(format!("{nodes}={}", quoted_list(names)));
+        }
         for key in [VotingKeys::DISK_WITNESS, VotingKeys::CLOUD_WITNESS, ClusterKeys::QUORUM] {
             let path = self.cluster.path_of(key);
             if self.plan.source.get(&path).is_some() {
