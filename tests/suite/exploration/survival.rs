@@ -94,6 +94,20 @@ fn losing_the_idle_node_stops_the_cluster_and_the_first_advice_is_a_witness() {
 }
 
 #[test]
+fn an_import_of_two_nodes_without_a_witness_gets_the_same_answer() {
+    let here = Workspace::with(&[]);
+    here.write("paste.txt", &read_file("tests/suite/data/clusters/two-nodes.txt"));
+    here.run(0, "import paste.txt --out case.toml");
+    let table = Table::of(&here, "case.toml");
+
+    let is_about_node = |case: &&Value| table.failures(case)[0].starts_with("quay");
+    let first = table.cases().find(is_about_node).expect("a row about a node");
+    assert_eq!(table.failures(first), ["quay2 (idle node)"]);
+    assert_contains(text(&first["reason"]["sentence"]), &["The cluster stops"]);
+    assert_contains(text(&table.0["advice"][0]["description"]), &["add a file share witness"]);
+}
+
+#[test]
 fn each_row_opens_as_a_scenario_with_the_same_outage() {
     let here = with_scenario(&read_file(IDLE_NODE));
     let table = Table::of(&here, "case.toml --depth 2");

@@ -33,7 +33,8 @@ const PROGRAM_CHAPTER: &str = "docs/tutorial/9-own-server.md";
 /// Returns a temporary folder with the files of the checkout that pages refer to.
 fn checkout() -> TempDir {
     let folder = temp_dir();
-    for path in files_in(&["scenarios", "docs/retire", "examples/python-name-server"], &[""]) {
+    let folders = ["scenarios", "docs/retire", "docs/your-cluster", "examples/python-name-server"];
+    for path in files_in(&folders, &[""]) {
         let copy = folder.path().join(&path);
         fs::create_dir_all(copy.parent().expect("a parent")).expect("the folder is writable");
         fs::copy(path, copy).expect("the folder is writable");
@@ -192,6 +193,7 @@ fn generated_chapter_on_programs_works_in_a_checkout() {
 #[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
 fn generated_walkthroughs_show_what_their_commands_print() {
     check_pages(&files_in(&["docs/stories"], &[".md"]), &checkout());
+    check_pages(&["docs/your-cluster.md".into()], &checkout());
 }
 
 #[test]

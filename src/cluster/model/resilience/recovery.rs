@@ -82,7 +82,7 @@ impl Script {
     }
 
     fn wait(&mut self, time: SimDuration) {
-        self.now = self.now + time;
+        self.now += time;
     }
 }
 
