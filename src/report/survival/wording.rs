@@ -22,12 +22,12 @@ pub(super) fn verdict_paint(verdict: Survival) -> Paint {
     }
 }
 
-/// Returns the length of an outage for a cell. Simulated times are not accurate to less than a second.
+/// Returns the length of an outage for a cell, as the report of its run gives it.
 pub(super) fn outage_words(outage: Outage) -> String {
     match outage {
         Outage::HostsLost => "lost too".into(),
         Outage::None => "none".into(),
-        Outage::Ended { duration_ns } => duration(seconds(duration_ns).ceil()),
+        Outage::Ended { duration_ns } => duration(seconds(duration_ns)),
         Outage::Endless => "no end".into(),
     }
 }
