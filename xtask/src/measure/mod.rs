@@ -24,6 +24,7 @@ topics (see results/README.md):
   cluster-versions             the cost of an event in Server 2022 against Server 2003
   early-end bugs | SEED COUNT  the findings of searches with and without --run-to-end
   engines [ENGINE..]           one sweep on GNU parallel, HyperQueue and Slurm
+  failover-clients SEED        predicted outages against those of six real SQL Server clients
   failure                      the cost of a large run that fails, beside one that passes
   import [RECORDS]             an import from a live WINS server
   kernel | net | wins [ARG..]  the benchmark of that name
@@ -63,6 +64,12 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         ["cluster"] => swarms::cluster(sh, None)?,
         ["cluster", seeds] => swarms::cluster(sh, Some(seeds.parse()?))?,
         ["cluster-versions"] => cost::cluster_versions(sh)?,
+        ["failover-clients", ref args @ ..] => {
+            sh.set_var("WINSTORM", winstorm(sh, "release")?);
+            let folder = target_dir(sh).join("failover-clients");
+            cmd!(sh, "python3 -B xtask/measure/failover_clients --folder {folder} {args...}")
+                .run()?;
+        }
         ["failure"] => cost::failure(sh)?,
         ["import"] => cost::import(sh, 100_000)?,
         ["import", records] => cost::import(sh, records.parse()?)?,
