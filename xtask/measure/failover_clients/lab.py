@@ -99,7 +99,7 @@ def add_host(host, subnet, number):
 def start_dns(trial):
     """Starts the DNS server, and a caching resolver if the record will change. Returns the server."""
     addresses = trial.addresses if trial.layout == "two-records" else [EAST_ADDRESS]
-    server = DnsServer(DNS_SERVER, addresses, trial.ttl)
+    server = DnsServer(DNS_SERVER, addresses, trial.ttl, trial.round_robin)
     asked = DNS_SERVER
     if trial.layout == "one-record":
         # glibc has no cache, so the TTL would not matter without this resolver.

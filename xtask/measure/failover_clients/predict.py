@@ -13,6 +13,7 @@ from pathlib import Path
 
 from trials import EAST_ADDRESS, Outcome, Schedule
 
+OUTAGE = "connections.app.outage"
 SEEDS = range(1, 10)
 # By this second of the run, the group is online and its secondary replica is synchronized.
 CLIENT_STARTS = 140
@@ -36,20 +37,33 @@ def predict(trial, limit, folder):
     failure_at = CLIENT_STARTS + trial.warm_up
     file = folder / "scenario.toml"
     file.write_text(scenario(trial, failure_at, failure_at + limit))
-    was_connected = simulate(file, "--until", duration(failure_at))["connections.app.answers"]["max"] > 0
-
-    outcomes = []
-    for seed in SEEDS:
-        for seconds in SHORT_RUN, limit:
-            metrics = simulate(file, "--seed", str(seed), "--until", duration(failure_at + seconds))
-            metric = metrics["connections.app.outage"]
-            if not metric.get("is_lower_bound"):
-                break
-        # A program that was never connected has been out since it started, and not only since the failure.
-        outage = metric["max"] if was_connected else metric["max"] - trial.warm_up
-        outcomes.append(Outcome(was_connected, None if metric.get("is_lower_bound") else round(outage, 2)))
+    outcomes = [predict_seed(trial, file, seed, limit) for seed in SEEDS]
     outcomes.sort(key=lambda outcome: math.inf if outcome.outage is None else outcome.outage)
     return Prediction(read_schedule(trial, file, failure_at), outcomes)
+
+
+def predict_seed(trial, file, seed, limit):
+    def metrics_after(seconds):
+        until = CLIENT_STARTS + trial.warm_up + seconds
+        return simulate(file, "--seed", str(seed), "--until", duration(until))
+
+    before = metrics_after(0)
+    was_connected = before["connections.app.answers"]["max"] > 0
+    for seconds in SHORT_RUN, limit:
+        outages = metrics_after(seconds)[OUTAGE]
+        if not outages.get("is_lower_bound"):
+            break
+    else:
+        return Outcome(was_connected, None)
+
+    outage = outages["max"]
+    if not was_connected:
+        # This outage began when the program started, and not only at the failure.
+        outage -= trial.warm_up
+    elif outages["n"] == 2 and outages["max"] == before[OUTAGE]["max"]:
+        # A slow first connection is an outage too, and here the longer one.
+        outage = outages["min"]
+    return Outcome(was_connected, round(outage, 2))
 
 
 def simulate(file, *options):
@@ -123,7 +137,7 @@ on = ["east", "west", "office"]
 on = "office"
 profile = "w2022"
 boot = "00:00"
-dns_server.zones = [{{ name = "corp.example" }}]
+dns_server = {{ zones = [{{ name = "corp.example" }}], round_robin = {json.dumps(trial.round_robin)} }}
 
 [host.resolver]
 on = "office"

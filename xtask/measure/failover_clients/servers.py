@@ -128,11 +128,12 @@ def text(string):
 
 
 class DnsServer:
-    """Answers every query for A records with `addresses`, in their order, and others with no record."""
+    """Answers every query for A records with `addresses`, and other queries with no record."""
 
-    def __init__(self, address, addresses, ttl):
+    def __init__(self, address, addresses, ttl, round_robin):
         self.addresses = addresses
         self.ttl = ttl
+        self.round_robin = round_robin
         self.socket = socket.socket(type=socket.SOCK_DGRAM)
         self.socket.bind((address, 53))
         threading.Thread(target=self.serve, daemon=True).start()
@@ -147,3 +148,5 @@ class DnsServer:
             for address in addresses:
                 response += struct.pack(">HHHIH", 0xC00C, 1, 1, self.ttl, 4) + socket.inet_aton(address)
             self.socket.sendto(response, client)
+            if self.round_robin and addresses:
+                self.addresses = addresses[1:] + addresses[:1]

@@ -29,7 +29,8 @@ class Trial:
     layout: str
     gratuitous_arp: bool
     offline_addresses: str  # "silent" or "unreachable"
-    old_address_first: bool  # The order of two records.
+    old_address_first: bool  # The order of two records in the first answer.
+    round_robin: bool  # Whether two records change places after each answer, as on Windows.
     ttl: int
     heartbeat_threshold: int
     starts_in: int  # The time that the server takes to start once its name is online.
@@ -96,8 +97,7 @@ def draw(seed):
 
 
 def draw_trial(rng, name, client, layout, failure):
-    # Without the option, most drivers cannot use one of two records at all, which tests no timer.
-    chance_of_option = 0.75 if layout == "two-records" else 0.3
+    chance_of_option = 0.5 if layout == "two-records" else 0.3
     # A Linux client itself reports an address of its own subnet as unreachable.
     offline_addresses = ["unreachable"] if layout == "on-link" else ["silent", "unreachable"]
     return Trial(
@@ -109,6 +109,7 @@ def draw_trial(rng, name, client, layout, failure):
         gratuitous_arp=layout not in ("on-link", "routed") or rng.random() < 0.5,
         offline_addresses=rng.choice(offline_addresses),
         old_address_first=rng.random() < 0.5,
+        round_robin=layout == "two-records" and rng.random() < 0.7,
         ttl=rng.randint(1, 120),
         # These ranges give downtimes of 15 to 70 s after a power cut, and 5 to 70 s for a move.
         heartbeat_threshold=rng.randint(3, 35),
