@@ -15,6 +15,7 @@ import ctypes
 import math
 import os
 import shutil
+import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -56,6 +57,9 @@ def main():
 
     measurements = measure_all(trials, predictions, installed, folder)
     for row, prediction, measurement in zip(rows, predictions, measurements):
+        if measurement is None:
+            row.update(measured="not measured", median_agrees=False, any_seed_agrees=False, lag=None)
+            continue
         measured = measurement.outcome
         row["measured"] = measured
         row["median_agrees"] = prediction.median.agrees_with(measured)
@@ -89,10 +93,14 @@ def check_machine():
 
 
 def measure_all(trials, predictions, installed, folder):
-    """Runs all trials at the same time, and returns their measurements in the same order."""
+    """Runs all trials at the same time, and returns their measurements, or None for those that broke."""
 
     def measure(trial, prediction):
-        measurement = lab.measure(trial, prediction.schedule, LIMIT, installed, folder / trial.name)
+        try:
+            measurement = lab.measure(trial, prediction.schedule, LIMIT, installed, folder / trial.name)
+        except subprocess.CalledProcessError:
+            print(f"{trial.name}: not measured, because the lab failed", file=sys.stderr)
+            return None
         print(f"{trial.name}: predicted {prediction.median}, measured {measurement.outcome}", file=sys.stderr)
         return measurement
 
@@ -125,11 +133,14 @@ def write_csv(path, rows):
 def print_report(rows):
     right = sum(row["median_agrees"] for row in rows)
     by_any_seed = sum(row["any_seed_agrees"] for row in rows)
-    timed = [row for row in rows if row["measured"].outage is not None]
+    measured = [row for row in rows if row["lag"] is not None]
+    timed = [row for row in measured if row["measured"].outage is not None]
     print(f"{right} of {len(rows)} predictions are right; the target is {math.ceil(TARGET * len(rows))}.")
     print(f"Some seed is right for {by_any_seed}.")
     print(f"{len(timed)} outages ended, and {sum(row['median_agrees'] for row in timed)} of those are right.")
-    print(f"No step of a real failover was more than {max(row['lag'] for row in rows)} s late.\n")
+    if measured:
+        print(f"No step of a real failover was more than {max(row['lag'] for row in measured)} s late.")
+    print()
     print("| trial | failure | layout | downtime | predicted | measured | right |")
     print("|---|---|---|---:|---:|---:|---|")
     for row in rows:

@@ -46,7 +46,8 @@ def command(folder, trial):
     if trial.client == "tedious":
         return ["env", f"NODE_PATH={folder}/node/node_modules", "node", PROGRAMS / "client.cjs", *arguments]
     if trial.client == "jtds":
-        return ["java", "-cp", f"{folder}/java:{folder}/{JTDS_JAR}", "Client", NAME]
+        # The file of performance data is named after the process ID, which is the same in many trials.
+        return ["java", "-XX:-UsePerfData", "-cp", f"{folder}/java:{folder}/{JTDS_JAR}", "Client", NAME]
     if trial.client == "sqlclient":
         pwsh = ["env", "POWERSHELL_TELEMETRY_OPTOUT=1", folder / "pwsh/bin/pwsh", "-NoProfile"]
         return [*pwsh, PROGRAMS / "client.ps1", *arguments]

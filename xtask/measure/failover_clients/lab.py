@@ -7,7 +7,9 @@ The trial's folder gets a log of the client and the cluster, and a capture of th
 
 import contextlib
 import ctypes
+import fcntl
 import json
+import os
 import socket
 import struct
 import subprocess
@@ -25,6 +27,8 @@ SUBNETS = {"east": "10.1.0", "west": "10.2.0", "office": "10.3.0"}
 DNS_SERVER = "10.3.0.10"
 RESOLVER = "10.3.0.11"
 ETHERTYPE_ARP = 0x0806
+# From linux/if_tun.h.
+TUNSETIFF, IFF_TAP, IFF_NO_PI = 0x400454CA, 0x0002, 0x1000
 
 
 @dataclass
@@ -39,7 +43,7 @@ def measure(trial, schedule, limit, installed, folder):
     order = {"trial": asdict(trial), "schedule": asdict(schedule), "limit": limit}
     isolate = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
     # Timers must not slip because something else keeps the processors busy.
-    command = ["nice", "-n", "-10", *isolate, sys.executable, "-B", __file__, json.dumps(order), installed]
+    command = ["chrt", "--rr", "1", *isolate, sys.executable, "-B", __file__, json.dumps(order), installed]
     result = json.loads(subprocess.check_output(command, cwd=folder))
     return Measurement(Outcome(**result["outcome"]), result["lag"])
 
@@ -87,13 +91,39 @@ def build_network(trial):
 
 def add_host(host, subnet, number):
     run(f"ip netns add {host}")
-    run(f"ip link add {host} master {subnet} up type veth peer name eth0 netns {host}")
+    add_cable(host)
+    run(f"ip link set {host} master {subnet} up")
     with inside(host):
         run("sysctl -q net.ipv4.ip_forward=0 net.ipv6.conf.eth0.disable_ipv6=1")
         run("ip link set lo up")
         run("ip link set eth0 up")
         run(f"ip address add {SUBNETS[subnet]}.{number}/24 dev eth0")
         run(f"ip route add default via {SUBNETS[subnet]}.1")
+
+
+def add_cable(host):
+    """Joins a new interface `host` to a new eth0 of that host, by copying their frames.
+
+    A veth pair would pass on the kernel's note that a packet confirms its next hop. A client's traffic would
+    then keep the router's ARP entry for the server valid, which it cannot do across a real cable.
+    """
+
+    def open_tap(name):
+        tap = os.open("/dev/net/tun", os.O_RDWR)
+        fcntl.ioctl(tap, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TAP | IFF_NO_PI))
+        return tap
+
+    def copy(source, target):
+        while True:
+            frame = os.read(source, 65536)
+            with contextlib.suppress(OSError):  # The target is not up yet.
+                os.write(target, frame)
+
+    port = open_tap(host)
+    with inside(host):
+        adapter = open_tap("eth0")
+    threading.Thread(target=copy, args=(port, adapter), daemon=True).start()
+    threading.Thread(target=copy, args=(adapter, port), daemon=True).start()
 
 
 def start_dns(trial):
@@ -143,7 +173,7 @@ class Client:
     """The process of a real client. Times are in seconds after the failure."""
 
     def __init__(self, command, warm_up):
-        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": open("stderr.txt", "w")}
         with inside("client"):
             self.process = subprocess.Popen(command, text=True, **pipes)
         if self.process.stdout.readline() != "ready\n":
