@@ -3,7 +3,7 @@
 Usage: cargo xtask measure failover-clients SEED [TRIAL..]
 
 Draws 60 trials from SEED, writes all predictions to a file, and only then runs the real clients. That takes
-about 25 minutes, mostly of waiting. Naming trials, such as jtds-3, repeats only those. The script fails if
+up to 30 minutes, mostly of waiting. Naming trials, such as jtds-3, repeats only those. The script fails if
 fewer than 90 % of the predictions are right.
 
 Needs root, and Debian 12 with iproute2, dnsmasq, tcpdump, libltdl7, a JDK, npm and micromamba.
@@ -31,7 +31,7 @@ TARGET = 0.9
 # The seconds after a failure for which a client may stay out. Linux retransmits for about 15 minutes.
 LIMIT = 1200
 # The seconds between the starts of two trials, which gives each client the processor time to load.
-STAGGER = 1
+STAGGER = 3
 
 
 def main():

@@ -42,8 +42,7 @@ def measure(trial, schedule, limit, installed, folder):
     """Runs `trial` until its client has an answer, or for `limit` seconds after the failure."""
     order = {"trial": asdict(trial), "schedule": asdict(schedule), "limit": limit}
     isolate = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
-    # Timers must not slip because something else keeps the processors busy.
-    command = ["chrt", "--rr", "1", *isolate, sys.executable, "-B", __file__, json.dumps(order), installed]
+    command = [*isolate, sys.executable, "-B", __file__, json.dumps(order), installed]
     result = json.loads(subprocess.check_output(command, cwd=folder))
     return Measurement(Outcome(**result["outcome"]), result["lag"])
 
