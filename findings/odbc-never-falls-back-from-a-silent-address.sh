@@ -18,7 +18,8 @@ set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 python3 -m venv "$folder/env"
-"$folder/env/bin/pip" install --quiet --disable-pip-version-check mssql-python==1.19.0 mssql-python-odbc==18.6.2.2
+"$folder/env/bin/pip" install --quiet --disable-pip-version-check \
+    mssql-python==1.19.0 mssql-python-odbc==18.6.2.2
 printf '127.0.0.2 sales.example\n127.0.0.3 sales.example\n' > "$folder/hosts"
 mount --bind "$folder/hosts" /etc/hosts
 "$folder/env/bin/python" - <<'PYTHON'
