@@ -43,6 +43,8 @@ pub enum AddressOrder {
     InTurn,
     /// All at once.
     Parallel,
+    /// All at once, but each further round leaves out one more address from the front.
+    ParallelShrinking,
     /// The first in the first round, and all at once in later ones (`TransparentNetworkIPResolution`).
     /// [`Behavior::address_timeout`] applies only to the first round.
     FirstThenParallel,
@@ -53,6 +55,7 @@ enum_names! { AddressOrder {
     "last" => Last,
     "in-turn" => InTurn,
     "parallel" => Parallel,
+    "parallel-shrinking" => ParallelShrinking,
     "first-then-parallel" => FirstThenParallel,
 } }
 
@@ -67,7 +70,7 @@ pub enum Retries {
     TwicePerAddress,
     /// Rounds follow each other until the call times out, with pauses that double from 0.1 s up to 1 s.
     UntilTimeout,
-    /// Like `UntilTimeout`, but round *n* lasts *n* × 8 % of the call's timeout.
+    /// Like `UntilTimeout`, but round *n* is limited to *n* × 8 % of the call's timeout.
     GrowingRounds,
     /// An attempt of the first round lasts 8 % of the call's timeout, and twice as long in each further
     /// round. The driver checks the timeout only between rounds, as if a round had one attempt.

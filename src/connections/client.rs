@@ -313,6 +313,9 @@ impl Client {
         let untried = match self.order_in(&call) {
             AddressOrder::First => all.take(1).collect(),
             AddressOrder::Last => all.rev().take(1).collect(),
+            AddressOrder::ParallelShrinking => {
+                all.skip((call.round as usize - 1) % call.addresses.len().max(1)).collect()
+            }
             _ => all.collect(),
         };
         self.try_next(call, untried, now, out)
@@ -337,7 +340,7 @@ impl Client {
         if untried.is_empty() {
             return self.end_round(call, now, out);
         }
-        let count = if self.order_in(&call) == AddressOrder::Parallel { untried.len() } else { 1 };
+        let count = if self.order_in(&call) == AddressOrder::InTurn { 1 } else { untried.len() };
         let mut open = Vec::new();
         for address in untried.drain(..count) {
             let socket = self.new_operation();
@@ -351,8 +354,6 @@ impl Client {
     fn end_round(&mut self, call: Call, now: SimTime, out: &mut Out) -> State {
         let addresses = call.addresses.len() as u32;
         let pause = (ROUND_PAUSE_MIN * (1 << (call.round - 1).min(4))).min(ROUND_PAUSE_MAX);
-        // A round that has a length of its own lasts that long even if its attempts fail sooner.
-        let planned_end = now.max(call.round_started + call.attempt_timeout.unwrap_or_default());
         let until = match self.behavior.retries {
             Retries::OncePerAddress if call.round < addresses => now,
             Retries::TwicePerAddress if call.round < 2 * addresses => now,
@@ -361,9 +362,11 @@ impl Client {
             }
             // The fallback to parallel attempts begins as soon as the first one has timed out.
             Retries::UntilTimeout if call.last_failure == Failure::TimedOut => now,
-            Retries::UntilTimeout => now + pause,
-            Retries::GrowingRounds => planned_end + pause,
-            Retries::DoublingRounds => planned_end,
+            Retries::UntilTimeout | Retries::GrowingRounds => now + pause,
+            // Such a round lasts for its whole time even if its attempts fail sooner.
+            Retries::DoublingRounds => {
+                now.max(call.round_started + call.attempt_timeout.unwrap_or_default())
+            }
         };
         State::Connecting(Call { step: Step::Pausing { until }, ..call })
     }
@@ -475,9 +478,19 @@ mod tests {
     use crate::Driver;
     use winstorm_base::WallTime;
 
-    /// Returns the times in milliseconds at which the first connect call resolves the name. Its one address
-    /// refuses connections, or else is silent.
+    /// The lookups and attempts of a connect call, with their times in milliseconds.
+    #[derive(Default)]
+    struct Operations {
+        lookups: Vec<u64>,
+        attempts: Vec<(u64, Ipv4Addr)>,
+    }
+
     fn lookup_times(behavior: Behavior, refuses: bool) -> Vec<u64> {
+        first_call(behavior, &[Ipv4Addr::LOCALHOST], refuses).lookups
+    }
+
+    /// Makes a connect call to a name whose `addresses` refuse connections, or else are silent.
+    fn first_call(behavior: Behavior, addresses: &[Ipv4Addr], refuses: bool) -> Operations {
         let hour = SimDuration::from_hours(1);
         let usage =
             Usage { every: hour, retry_after: hour, request_takes: hour, keeps_connection: true };
@@ -485,16 +498,21 @@ mod tests {
         let at = |time| Now { time, wall: WallTime(0) };
         let mut out = Outbox::default();
         client.handle(ClientInput::Start(SimTime::ZERO), at(SimTime::ZERO), &mut out);
-        let mut times = Vec::new();
+        let mut operations = Operations::default();
         while let Some(now) = client.next_deadline().filter(|&now| now < SimTime::ZERO + hour) {
             client.on_deadline(at(now), &mut out);
-            while let Some(output) = out.items.pop() {
-                let input = match output {
+            let millis = now.nanos() / 1_000_000;
+            while !out.items.is_empty() {
+                let input = match out.items.remove(0) {
                     ClientOutput::Resolve(lookup) => {
-                        times.push(now.nanos() / 1_000_000);
-                        ClientInput::Resolved(lookup, &[Ipv4Addr::LOCALHOST])
+                        operations.lookups.push(millis);
+                        ClientInput::Resolved(lookup, addresses)
                     }
-                    ClientOutput::Connect(socket, _) if refuses => {
+                    ClientOutput::Connect(socket, address) => {
+                        operations.attempts.push((millis, address));
+                        if !refuses {
+                            continue;
+                        }
                         ClientInput::Failed(socket, Failure::Refused)
                     }
                     _ => continue,
@@ -502,20 +520,26 @@ mod tests {
                 client.handle(input, at(now), &mut out);
             }
         }
-        times
+        operations
+    }
+
+    #[test]
+    fn pymssql_leaves_the_first_address_out_of_its_second_round() {
+        let [first, second] = [1, 2].map(|host| Ipv4Addr::new(10, 0, 0, host));
+        let operations = first_call(Driver::Pymssql.preset().behavior, &[first, second], false);
+        assert_eq!(operations.attempts, [(0, first), (0, second), (60_000, second)]);
     }
 
     #[test]
     fn drivers_resolve_again_within_a_call_as_measured() {
         let sqlclient = Driver::SqlClient.preset();
         assert_eq!(lookup_times(sqlclient.behavior, false), [0]);
-        assert_eq!(
-            lookup_times(sqlclient.behavior, true)[..7],
-            [0, 100, 300, 700, 1500, 2500, 3500]
-        );
+        let parallel = sqlclient.multi_subnet_failover.unwrap();
+        assert_eq!(lookup_times(parallel, false), [0, 1300, 3900, 7900, 13_500]);
+        for behavior in [sqlclient.behavior, parallel] {
+            assert_eq!(lookup_times(behavior, true)[..7], [0, 100, 300, 700, 1500, 2500, 3500]);
+        }
         for refuses in [false, true] {
-            let parallel = sqlclient.multi_subnet_failover.unwrap();
-            assert_eq!(lookup_times(parallel, refuses), [0, 1300, 3900, 7900, 13_500]);
             assert_eq!(
                 lookup_times(Driver::PythonTds.preset().behavior, refuses),
                 [0, 1200, 3600, 8400]

@@ -155,8 +155,12 @@ impl Driver {
         match self {
             Driver::FreeTds => preset("FreeTDS", ConnectingMeasured("1.3.17"), FREETDS),
             Driver::Pymssql => {
-                let retries = Retries::OncePerAddress;
-                let behavior = Behavior { address_timeout: seconds(60), retries, ..FREETDS };
+                let behavior = Behavior {
+                    order: AddressOrder::ParallelShrinking,
+                    address_timeout: seconds(60),
+                    retries: Retries::OncePerAddress,
+                    ..FREETDS
+                };
                 preset("pymssql", Measured("2.4.8"), behavior)
             }
             Driver::PythonTds => {

@@ -136,6 +136,7 @@ impl Case<'_> {
             _ if !has_choice => return,
             AddressOrder::First => "tries only the first",
             AddressOrder::Last => "tries only the last",
+            AddressOrder::ParallelShrinking => "leaves out one more in each round",
             AddressOrder::InTurn => "tries them in turn",
             AddressOrder::FirstThenParallel => "tries the first alone",
         };

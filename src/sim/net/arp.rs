@@ -12,11 +12,11 @@ use winstorm_base::{ActorId, RngFactory, SimDuration, SimTime, SortedMap};
 /// Windows since Vista (KB 949589) apply these rules of IPv6 to ARP.
 const REACHABLE_MIN: SimDuration = SimDuration::from_secs(15);
 const REACHABLE_MAX: SimDuration = SimDuration::from_secs(45);
-/// The time from the first use of an entry that is no longer trusted until it is given up: a delay of
-/// 5 s and three probes, one second apart (RFC 4861 section 7.3.3).
-const PROBING_TAKES: SimDuration = SimDuration::from_secs(8);
-/// The mean time between two confirmations of an entry that only probes confirm.
-const PROBE_CYCLE: SimDuration = SimDuration::from_secs(35);
+/// The time from the first use of an entry that is no longer trusted until its first probe (RFC 4861
+/// section 7.3.3).
+const PROBE_DELAY: SimDuration = SimDuration::from_secs(5);
+/// The time after which unanswered probes have failed. There are three, one second apart.
+const PROBES_TAKE: SimDuration = SimDuration::from_secs(3);
 
 /// The rule by which a station gives up an ARP entry that has become wrong.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -96,12 +96,14 @@ struct Entry {
     holder: ActorId,
     /// Whether the address has moved without the station hearing of it.
     has_missed_move: bool,
+    /// Whether the last packet went to a host that no longer answered.
+    has_misled: bool,
     confirmed: SimTime,
     last_used: SimTime,
-    /// The time until which the entry is trusted. It is drawn only once the entry has become wrong.
-    trusted_until: Option<SimTime>,
-    /// The time at which the probes that are under way will have failed.
-    probed_until: Option<SimTime>,
+    /// The time for which the entry is trusted after each confirmation. It is drawn when it first matters.
+    trusted_for: Option<SimDuration>,
+    /// The time of the first probe, once the entry has been used without being trusted.
+    probed_from: Option<SimTime>,
 }
 
 impl ArpCaches {
@@ -116,7 +118,7 @@ impl ArpCaches {
         if let Some(entry) = self.entries.get_mut(&key) {
             match packet.holder {
                 Some(holder) if holder == entry.holder || !entry.has_missed_move => {
-                    entry.record_success(holder, packet, now);
+                    entry.record_success(holder, packet, now, streams);
                     return NextHop::Holder;
                 }
                 _ if entry.survives_use(packet, now, streams) => {
@@ -178,21 +180,48 @@ impl Entry {
         Entry {
             holder,
             has_missed_move: false,
+            has_misled: false,
             confirmed: now,
             last_used: now,
-            trusted_until: None,
-            probed_until: None,
+            trusted_for: None,
+            probed_from: None,
         }
     }
 
     /// Records a packet that reaches `holder`. An entry that was due has been renewed unnoticed.
-    fn record_success(&mut self, holder: ActorId, packet: ArpUse, now: SimTime) {
-        let is_renewed = match packet.aging {
-            ArpAging::Probing => packet.confirms || now >= self.confirmed + PROBE_CYCLE,
+    fn record_success(
+        &mut self,
+        holder: ActorId,
+        packet: ArpUse,
+        now: SimTime,
+        streams: &RngFactory,
+    ) {
+        let is_confirmed = match packet.aging {
+            ArpAging::Probing => packet.confirms,
             ArpAging::Timeouts { unused, used } => self.has_timed_out(unused, used, now),
         };
-        let confirmed = if is_renewed { now } else { self.confirmed };
-        *self = Entry { confirmed, ..Entry::new(holder, now) };
+        if is_confirmed {
+            self.confirm(now);
+        } else if packet.aging == ArpAging::Probing {
+            self.confirm_by_past_probe(now);
+            self.first_probe(packet.address, now, streams);
+        }
+        self.holder = holder;
+        self.has_missed_move = false;
+        self.has_misled = false;
+        self.last_used = now;
+    }
+
+    fn confirm(&mut self, time: SimTime) {
+        self.confirmed = time;
+        self.probed_from = None;
+    }
+
+    /// Counts a probe that has been sent since the last packet as answered.
+    fn confirm_by_past_probe(&mut self, now: SimTime) {
+        if let Some(probe) = self.probed_from.filter(|&probe| probe <= now) {
+            self.confirm(probe);
+        }
     }
 
     /// Records a packet that the entry sends the wrong way. Returns `false` if the entry has aged out.
@@ -202,13 +231,29 @@ impl Entry {
             self.last_used = now;
             return survives;
         }
+        if !self.has_misled {
+            // The holder may have left at any time since the last packet. Assume that it was late.
+            self.confirm_by_past_probe(now);
+            self.has_misled = true;
+        }
+        self.first_probe(packet.address, now, streams).is_none_or(|probe| now < probe + PROBES_TAKE)
+    }
+
+    /// Records a use of the entry for `address`, and returns the time at which it is first probed, or
+    /// `None` if it is still trusted.
+    fn first_probe(
+        &mut self,
+        address: Ipv4Addr,
+        now: SimTime,
+        streams: &RngFactory,
+    ) -> Option<SimTime> {
         let confirmed = self.confirmed;
-        let trusted_until = *self.trusted_until.get_or_insert_with(|| {
+        let trusted_for = *self.trusted_for.get_or_insert_with(|| {
             // Stations are left out of the path, because their numbers change when a host is added.
-            let path = format!("arp/{}/{}", packet.address, confirmed.nanos());
-            confirmed + streams.stream(&path).duration(REACHABLE_MIN, REACHABLE_MAX)
+            let path = format!("arp/{address}/{}", confirmed.nanos());
+            streams.stream(&path).duration(REACHABLE_MIN, REACHABLE_MAX)
         });
-        now < trusted_until || now < *self.probed_until.get_or_insert(now + PROBING_TAKES)
+        (now >= confirmed + trusted_for).then(|| *self.probed_from.get_or_insert(now + PROBE_DELAY))
     }
 
     fn has_timed_out(&self, unused: SimDuration, used: SimDuration, now: SimTime) -> bool {
