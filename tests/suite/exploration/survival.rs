@@ -102,7 +102,8 @@ fn an_import_of_two_nodes_without_a_witness_gets_the_same_answer() {
 
     let is_about_node = |case: &&Value| table.failures(case)[0].starts_with("quay");
     let first = table.cases().find(is_about_node).expect("a row about a node");
-    assert_eq!(table.failures(first), ["quay2 (idle node)"]);
+    let failure = &table.0["failures"][first["first"].as_u64().expect("an index") as usize];
+    assert_eq!([&failure["title"], &failure["role"]], ["quay2", "idle node"]);
     assert_contains(text(&first["reason"]["brief"]), &["The cluster stops"]);
     assert_contains(text(&table.0["advice"][0]["description"]), &["add a file share witness"]);
 }

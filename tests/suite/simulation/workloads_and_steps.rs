@@ -55,6 +55,25 @@ shut_down = 'ghost'
 // Workloads.
 
 #[test]
+fn a_program_sends_requests_at_its_pace_and_within_its_hours() {
+    let result = run(r#"
+title = "connections"
+duration = "10min"
+subnet.office = "10.0.0.0/24"
+host.dc = { on = "office", profile = "w2022", dns_server.zones = [{ name = "corp.example" }] }
+host."{files,desk}" = { on = "office", profile = "w2022", dns = { servers = ["dc"], domain = "corp.example" } }
+[workload.app.connections]
+hosts = "desk"
+to = "files"
+client = "windows-smb"
+every = "10s"
+from = "3min"
+until = "4min 55s"
+"#);
+    assert_eq!(figure(&result, "connections.app.answers"), 12.0);
+}
+
+#[test]
 fn people_browse_at_their_pace_and_within_their_hours() {
     let result = run(r#"
 title = "browsing"
