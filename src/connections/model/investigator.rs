@@ -145,7 +145,7 @@ impl Case<'_> {
             None => "An offline address delays it".into(),
         };
         let summary = format!(
-            "{} has {} addresses, and {} {tries}. {outcome}.",
+            "{} has {} addresses. {} {tries}. {outcome}.",
             self.plan.server_name.text(),
             answer.addresses.len(),
             self.subject(inquiry),

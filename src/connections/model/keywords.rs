@@ -131,6 +131,11 @@ fn read_plan(
 ) -> Option<ConnectionsPlan> {
     let hosts = keys.hosts.and_then(|node| builder.clients(node));
     let to = keys.to?;
+    if to.text().is_some_and(|name| name.contains('.') && builder.plan.host(name).is_none()) {
+        let hint = "write a name such as \"SALES\"; the client's host adds its own DNS domain";
+        builder.out.refuse(to.span, "expected a name without a domain", hint);
+        return None;
+    }
     let target = lookup_target(builder, to)?;
     let server = match (target.resource, target.host) {
         (Some(server), _) => Server::Clustered(server),

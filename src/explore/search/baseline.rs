@@ -38,11 +38,9 @@ pub enum SearchError {
     /// Nothing in the scenario can fail.
     #[error("there is nothing to search: the scenario has no server, link or router{0}")]
     NoPoints(&'static str),
-    /// A survival table has no service to judge.
-    #[error(
-        "no group of a cluster comes online, even without a failure; `winstorm run` shows more"
-    )]
-    NothingServes,
+    /// A survival table has no service to judge. The sentences say why the applications are down.
+    #[error("the cluster serves nothing. {}", .0.join(" "))]
+    NothingServes(Vec<String>),
     /// The overrides of a plugin cause this error in the scenario.
     #[error("{0}")]
     InvalidOverrides(String),
@@ -214,6 +212,13 @@ impl Document {
     /// Returns this scenario with the faults and steps `added` as its own.
     pub(super) fn with_entries(&self, added: &[AddedFault]) -> Document {
         Document::new(&self.description, self.with_faults(added), self.loader.clone())
+    }
+
+    /// Returns this scenario with another title.
+    pub(super) fn with_title(&self, title: &str) -> Document {
+        self.changed(&self.description, |scenario| {
+            scenario.set(ScenarioKeys::TITLE, NodeForm::Text(title.into()));
+        })
     }
 
     /// Returns this scenario with the `path=value` `overrides`.

@@ -12,7 +12,7 @@ use winstorm_base::{Prefix, SortedSet, unique_in_order};
 
 /// The values of a network's `Role`.
 const ROLE_UNUSED: u32 = 0;
-const ROLE_CLUSTER_ONLY: u32 = 1;
+pub(super) const ROLE_CLUSTER_ONLY: u32 = 1;
 /// The length of a prefix whose mask is unknown.
 const GUESSED_BITS: u8 = 24;
 /// The number of addresses at the start of a subnet that guessed addresses leave to routers.
@@ -70,6 +70,7 @@ impl Networks {
         }
         let mut interfaces = networks.read_interfaces(description);
         let is_complete = interfaces.iter().all(|own| networks.has_home(own));
+        networks.taken.extend(description.resources().filter_map(share_address));
         networks.place_addresses(description, &interfaces, is_complete);
         if !is_complete {
             networks.guess_interfaces(description, &mut interfaces);
@@ -143,7 +144,7 @@ impl Networks {
         self.subnets.len() - 1
     }
 
-    fn named(&self, name: &ObjectName) -> Option<usize> {
+    pub(super) fn named(&self, name: &ObjectName) -> Option<usize> {
         self.subnets.iter().position(|subnet| subnet.name.as_ref() == Some(name))
     }
 
@@ -302,6 +303,11 @@ impl Networks {
         }
         separate
     }
+}
+
+/// Returns the address of a file share witness whose path has one instead of a name.
+pub(super) fn share_address(resource: &ClusterObject) -> Option<Ipv4Addr> {
+    resource.name_in(Property::SharePath)?.0.parse().ok()
 }
 
 /// Returns the address of an IP Address resource. Windows and SQL Server put it in the resource's name.

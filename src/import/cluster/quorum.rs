@@ -1,11 +1,15 @@
 //! Writes the settings of the cluster as a whole: its version, heartbeats, votes, sites and witness.
 
 use super::description::Description;
+use super::groups::core_group;
 use super::names::Keys;
+use super::networks::{Adapter, ROLE_CLUSTER_ONLY, address_of, share_address};
+use super::resources::unknown_type;
 use super::{Draft, guesses};
 use crate::facts::Property::{self, *};
-use crate::facts::{ClusterObject, Keyword, ResourceType};
+use crate::facts::{ClusterObject, Keyword, ObjectName, ResourceType};
 use crate::text::page::toml_string;
+use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SortedMap, unique_in_order};
 use winstorm_language::document::{quoted_key, quoted_list};
@@ -18,6 +22,8 @@ pub(super) struct Quorum {
     pub is_witness_guessed: bool,
     /// The key of the witness's host, unless that is a node or there is none.
     pub witness_host: Option<String>,
+    /// The address of that host, if the path of the share has it.
+    pub witness_address: Option<Ipv4Addr>,
     /// The key of each node's site. All are `None` unless the cluster has several sites.
     pub sites: Vec<Option<String>>,
     /// The first node in the preferred site, or else the first node.
@@ -85,7 +91,7 @@ const SETTINGS: [(Property, &str, Unit, Version); 15] = [
 const UNCERTAIN_DEFAULTS: [(Property, u32); 2] =
     [(RequestReplyTimeout, 60), (WitnessRestartInterval, 15)];
 
-impl Draft<'_> {
+impl<'a> Draft<'a> {
     pub(super) fn add_quorum(&mut self) -> Quorum {
         let description = self.description;
         let witness = find_witness(description);
@@ -107,8 +113,9 @@ impl Draft<'_> {
         let preferred = self.add_sites(&sites);
         self.add_votes(version, &witness, &preferred);
         self.add_settings(version, has_sites);
-        self.add_not_simulated();
-        self.warn_of_failures(&witness);
+        let failed = self.warn_of_failures(&witness);
+        self.add_not_simulated(&witness, &failed);
+        self.warn_of_changed_roles();
         let main_node = preferred.first().copied().unwrap_or(0);
         Quorum {
             version,
@@ -116,6 +123,10 @@ impl Draft<'_> {
             witness: witness.kind,
             is_witness_guessed: witness.is_guessed,
             witness_host,
+            witness_address: witness
+                .resource
+                .and_then(share_address)
+                .filter(|_| !witness.is_clustered(description)),
             sites,
             main_node,
         }
@@ -130,10 +141,33 @@ impl Draft<'_> {
         }
     }
 
+    /// Warns of the networks that the export closes to clients, although a group has an address in them.
+    fn warn_of_changed_roles(&mut self) {
+        for network in &self.description.networks {
+            let subnet = self.networks.named(&network.name);
+            if network.number(Role) == Some(ROLE_CLUSTER_ONLY)
+                && subnet.is_some_and(|subnet| !self.networks.subnets[subnet].is_internal)
+            {
+                self.warnings.push(format!(
+                    "{}: the network {} is only for the cluster, but has an address resource; the scenario \
+                     opens it to clients, whereas Windows may not bring that address online",
+                    network.at, network.name.0
+                ));
+            }
+        }
+    }
+
     /// Returns the key of the host that must be added for the witness.
     fn add_witness(&mut self, witness: &Witness) -> Option<String> {
         let server = witness.resource.and_then(|resource| resource.name_in(SharePath));
+        let address = witness.resource.and_then(share_address);
+        let has_address =
+            |adapters: &Vec<Adapter>| adapters.iter().any(|own| Some(own.address) == address);
         let node = server.and_then(|name| self.description.node(name));
+        let node = node.or_else(|| self.networks.adapters.iter().position(has_address));
+        // A host must not take the name of one of the cluster's resources.
+        let server =
+            server.filter(|_| address.is_none() && !witness.is_clustered(self.description));
         let mut new_host = None;
         let (key, value) = match (witness.kind, node) {
             (None, _) => {
@@ -281,7 +315,8 @@ impl Draft<'_> {
         }
     }
 
-    fn add_not_simulated(&mut self) {
+    /// `failed` are the objects that do not work in the export, of which the user has been warned.
+    fn add_not_simulated(&mut self, witness: &Witness, failed: &[&ClusterObject]) {
         let description = self.description;
         let has_pool = description
             .resources()
@@ -298,35 +333,49 @@ impl Draft<'_> {
         if description.cluster.keyword(QuorumType) == Some(Keyword::DiskOnly) {
             missing.push("the disk-only quorum");
         }
+        if witness.is_clustered(description) {
+            missing.push("a witness share that the cluster itself provides");
+        }
+        let mut missing = Vec::from_iter(missing.into_iter().map(String::from));
+        if let Some(core) = core_group(description) {
+            missing.extend(unique_in_order(core.resources.iter().filter_map(unknown_type)));
+        }
         if !missing.is_empty() {
-            self.cluster.set("not_simulated", quoted_list(&missing));
             self.warnings.push(format!(
                 "not simulated, so every result has a caveat: {}",
                 missing.join(", ")
             ));
         }
+        if !failed.is_empty() {
+            let names = abbreviate_list(failed.iter().map(|object| &object.name.0));
+            missing.push(format!("what was down in the export ({names})"));
+        }
+        if !missing.is_empty() {
+            self.cluster.set("not_simulated", quoted_list(&missing));
+        }
     }
 
     /// Warns if the export shows a cluster in trouble, because the scenario starts with a healthy one.
-    fn warn_of_failures(&mut self, witness: &Witness) {
+    /// Returns the objects that do not work.
+    fn warn_of_failures(&mut self, witness: &Witness<'a>) -> Vec<&'a ClusterObject> {
         let description = self.description;
         let mut failed = Vec::new();
         for object in description.nodes.iter().chain(&description.networks).chain(witness.resource)
         {
             if object.state().is_some_and(|state| state != Keyword::Working) {
-                failed.push(format!("{} ({})", object.name.0, object.at));
+                failed.push(object);
             }
         }
         for object in description.groups.iter().map(|group| &group.object) {
             if object.state() == Some(Keyword::NotWorking) {
-                failed.push(format!("{} ({})", object.name.0, object.at));
+                failed.push(object);
             }
         }
         if !failed.is_empty() {
             self.warnings.push(format!(
                 "down, paused or failed in the export, but working in the scenario: {}; until that is \
                  repaired, the cluster survives less than the results say",
-                abbreviate_list(failed)
+                abbreviate_list(failed.iter().map(|object| format!("{} ({})", object.name.0, object.at)))
             ));
         }
         if description.cluster.number(FixQuorum).is_some_and(|flag| flag != 0) {
@@ -336,6 +385,20 @@ impl Draft<'_> {
                 description.cluster.at
             ));
         }
+        failed
+    }
+}
+
+impl Witness<'_> {
+    /// Returns whether the witness's share is on one of the cluster's own network names or addresses.
+    fn is_clustered(&self, description: &Description) -> bool {
+        let Some(share) = self.resource else { return false };
+        let server = share.name_in(SharePath).map(ObjectName::key);
+        let address = share_address(share);
+        description.resources().any(|resource| match resource.resource_type() {
+            Some(ResourceType::IpAddress) => address.is_some() && address_of(resource) == address,
+            _ => server.is_some() && resource.name_in(DnsName).map(ObjectName::key) == server,
+        })
     }
 }
 
@@ -488,8 +551,7 @@ fn find_witness(description: &Description) -> Witness<'_> {
         (_, Some(name)) if name.contains("disk") => guessed(Some(WitnessKind::Disk)),
         (_, Some(_)) => guessed(Some(WitnessKind::FileShare)),
         (_, None) => {
-            let core =
-                super::groups::core_group(description).map_or(&[][..], |group| &group.resources);
+            let core = core_group(description).map_or(&[][..], |group| &group.resources);
             let votes = description.nodes.iter().map(|node| node.number(DynamicWeight));
             // Without a witness, the votes of the nodes add up to an odd number.
             let is_even = votes.sum::<Option<u32>>().is_some_and(|votes| votes % 2 == 0);

@@ -420,22 +420,34 @@ fn not_simulated(group: &Group) -> Vec<String> {
         |wanted| group.resources.iter().any(|resource| resource.resource_type() == Some(wanted));
     let mut missing = Vec::new();
     for resource in &group.resources {
-        let what = match (resource.resource_type(), resource.name_in(Property::ResourceType)) {
-            (Some(VirtualMachine), _) => "virtual machines".into(),
-            (Some(ScaleOutFileServer), _) => "Cluster Shared Volumes".into(),
-            (Some(DistributedNetworkName), _) => "distributed network names".into(),
-            (Some(Ipv6Address), _) if !has(IpAddress) => "IPv6".into(),
-            (Some(IpAddress), _) if resource.number(ProbePort).is_some_and(|port| port != 0) => {
-                "the load balancer".into()
+        let what = match resource.resource_type() {
+            Some(VirtualMachine) => Some("virtual machines"),
+            Some(ScaleOutFileServer) => Some("Cluster Shared Volumes"),
+            Some(DistributedNetworkName) => Some("distributed network names"),
+            Some(Ipv6Address) if !has(IpAddress) => Some("IPv6"),
+            Some(IpAddress) if resource.number(ProbePort).is_some_and(|port| port != 0) => {
+                Some("the load balancer")
             }
-            (Some(SqlServer | FileServer), _) if !has(PhysicalDisk) => {
-                "storage outside the group, such as Cluster Shared Volumes".into()
+            Some(SqlServer | FileServer) if !has(PhysicalDisk) => {
+                Some("storage outside the group, such as Cluster Shared Volumes")
             }
-            (Some(_), _) => continue,
-            (None, Some(name)) => format!("resources of the type {}", name.0),
-            (None, None) => "resources of an unknown type".into(),
+            _ => None,
         };
-        missing.push(what);
+        missing.extend(what.map(String::from).or_else(|| unknown_type(resource)));
+        for needed in resource.dependencies().unwrap_or_default().iter().flatten() {
+            if group.resources.iter().all(|other| other.name != *needed) {
+                missing.push(format!("the resource {}, which no source lists", needed.0));
+            }
+        }
     }
     unique_in_order(missing.into_iter())
+}
+
+/// Returns a phrase for the type of `resource`, if the import does not know that type.
+pub(super) fn unknown_type(resource: &ClusterObject) -> Option<String> {
+    match (resource.resource_type(), resource.name_in(Property::ResourceType)) {
+        (Some(_), _) => None,
+        (None, Some(name)) => Some(format!("resources of the type {}", name.0)),
+        (None, None) => Some("resources of an unknown type".into()),
+    }
 }

@@ -58,14 +58,24 @@ impl Draft<'_> {
         table
     }
 
-    /// Puts a file share in the site of the main node, as is common, and a cloud witness behind the router.
+    /// Puts a file share beside the nodes whose subnet has its address, or else in the site of the main node,
+    /// as is common. A cloud witness is behind the router.
     fn add_witness_host(&mut self, quorum: &Quorum, office: usize) {
         let Some(key) = &quorum.witness_host else { return };
-        let subnet =
-            if quorum.has_cloud_witness() { self.networks.add_guessed("internet") } else { office };
+        let home = quorum.witness_address.and_then(|address| self.networks.containing(address));
+        let neighbor =
+            (0..self.node_keys.len()).find(|&node| Some(self.networks.home(node)) == home);
+        let subnet = match neighbor {
+            Some(node) => self.networks.home(node),
+            None if quorum.has_cloud_witness() => self.networks.add_guessed("internet"),
+            None => office,
+        };
         let mut table = self.host(key, subnet, guesses::WITNESS_PLACE);
-        let site =
-            quorum.sites[quorum.main_node].clone().or(self.guessed_site(quorum, quorum.main_node));
+        let node = neighbor.unwrap_or(quorum.main_node);
+        if let Some(address) = quorum.witness_address.filter(|_| neighbor.is_some()) {
+            table.string("address", address);
+        }
+        let site = quorum.sites[node].clone().or(self.guessed_site(quorum, node));
         if let Some(site) = site.filter(|_| !quorum.has_cloud_witness()) {
             table.string("site", site).guessed(guesses::WITNESS_PLACE);
         }
@@ -137,7 +147,8 @@ impl Draft<'_> {
         let host = self.computers.computer("client", "");
         for group in groups {
             let Some(name) = &group.network_name else { continue };
-            let mut table = Table::new(format!("workload.{}", quoted_key(&group.key)));
+            let mut table =
+                Table::new(format!("workload.{}", quoted_key(&format!("{}-clients", group.key))));
             let client = if group.is_sql_server { "windows-odbc" } else { "windows-smb" };
             table.string("connections.client", client).guessed(guesses::CLIENTS);
             if group.is_sql_server {
@@ -168,7 +179,8 @@ impl Draft<'_> {
             }
         }
         if routed.len() > 1 {
-            let mut router = Table::new("router.core".into());
+            // The name labels the router's row in a survival table as a guess.
+            let mut router = Table::new("router.guessed".into());
             let keys = routed.iter().map(|&subnet| &self.networks.subnets[subnet].key);
             router.set("on", quoted_list(keys)).guessed(guesses::ROUTERS);
             // A node may have the first address, which the router would take.

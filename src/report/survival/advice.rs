@@ -3,9 +3,12 @@
 use super::SurvivalReport;
 use super::wording::{outage_words, reservation};
 use crate::document::{Document, Row, Text, row};
+use crate::format::duration;
 use crate::limits::Limits;
 use crate::style::Paint;
-use winstorm_scenario::metrics::studies::survival::{Advice, Change, Effect, Section};
+use winstorm_scenario::metrics::studies::survival::{
+    Advice, Change, Effect, MATERIAL_DIFFERENCE, MATERIAL_DIVISOR, Section,
+};
 
 /// The number of remedies in the short summary.
 const SHOWN_MAX: usize = 3;
@@ -31,7 +34,9 @@ pub(super) fn append(out: &mut Document, report: &SurvivalReport, limits: Limits
     out.more(helpful.len(), shown, ", which --verbose and the report show");
     if !useless.is_empty() {
         let descriptions = Vec::from_iter(useless.iter().map(|advice| &advice.description[..]));
-        out.paragraph(format!("no clear gain: {}", descriptions.join("; ")));
+        let least = duration(MATERIAL_DIFFERENCE.as_secs_f64());
+        let percent = 100 / MATERIAL_DIVISOR;
+        out.paragraph(format!("no gain of {least} and {percent} %: {}", descriptions.join("; ")));
     }
 }
 
@@ -50,8 +55,10 @@ fn remedy(number: usize, advice: &Advice, report: &SurvivalReport, limits: Limit
             rows.push(row!["", Paint::Dim.text(label), items.join("; ")]);
         }
     }
-    rows.extend(advice.drawback.map(|text| row!["", Paint::Dim.text("but"), text]));
-    rows.push(row!["", Paint::Dim.text("try"), Text::code(report.command_with(advice))]);
+    for text in advice.caveats.iter().map(String::as_str).chain(advice.drawback) {
+        rows.push(row!["", Paint::Dim.text("but"), text]);
+    }
+    rows.push(row!["", Paint::Dim.text("try"), Text::code(report.command_with(number, advice))]);
     rows
 }
 

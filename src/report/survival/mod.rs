@@ -88,13 +88,14 @@ impl SurvivalReport {
         vec![("report.html".into(), page.html().into()), ("survival.json".into(), json.into())]
     }
 
-    /// Returns the command that makes the whole table with `advice` applied.
-    fn command_with(&self, advice: &Advice) -> String {
+    /// Returns the command that makes the whole table with `advice` applied, in a folder of its own.
+    fn command_with(&self, number: usize, advice: &Advice) -> String {
         let mut words = vec![path_argument(Path::new(&self.scenario))];
         words.extend_from_slice(&self.options);
         for assignment in &advice.overrides {
             words.extend(["--set".into(), assignment.clone()]);
         }
+        words.extend(["--out".into(), format!("out/remedy-{number}")]);
         command_line("search", &words)
     }
 

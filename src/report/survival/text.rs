@@ -75,7 +75,12 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
     let all = pluralize(singles.len() as u64, "single failure");
     let fatal = singles.iter().copied().filter(is_fatal);
     let titles = Vec::from_iter(fatal.map(|result| &table.failures[result.case.first()].title));
+    let doubtful = singles.iter().filter(|result| !result.outcome.caveats.is_empty()).count();
+    let has_fatal_single = !titles.is_empty();
     let mut statements = vec![match titles.len() {
+        0 if doubtful > 0 && reservation(table).is_empty() => {
+            format!("all {all} are survived, {doubtful} of them with a caveat")
+        }
         0 => format!("all {all} are survived{}", reservation(table)),
         count => format!("not survived: {count} of {all} ({})", abbreviate_list(titles)),
     }];
@@ -96,7 +101,17 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
         ));
     }
     if let Some(best) = table.advice.first().filter(|advice| advice.helps()) {
-        let mut text = format!("the best remedy that was tried: {}", best.description);
+        let mut cures = table.advice.iter().flat_map(|advice| advice.effects_that(Change::Cures));
+        let cures_a_single = cures
+            .any(|cure| cure.row.is_some_and(|row| table.rows[row].section == Section::Singles));
+        let mut text = if has_fatal_single && !cures_a_single {
+            format!(
+                "no remedy that was tried cures a single failure; the best is: {}",
+                best.description
+            )
+        } else {
+            format!("the best remedy that was tried: {}", best.description)
+        };
         match best.effects_that(Change::Worsens).count() as u64 {
             0 => {}
             count => text += &format!(" (but it makes {} worse)", pluralize(count, "case")),

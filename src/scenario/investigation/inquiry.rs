@@ -252,6 +252,12 @@ pub enum ServiceSelector {
     Behind(crate::VirtualServerRef),
 }
 
+impl From<&crate::metrics::ClusteredService> for ServiceSelector {
+    fn from(service: &crate::metrics::ClusteredService) -> ServiceSelector {
+        ServiceSelector::Named { cluster: service.cluster.clone(), name: service.name.clone() }
+    }
+}
+
 /// The question why the invariant with this name was violated.
 pub struct FailedInvariant(pub &'static str);
 

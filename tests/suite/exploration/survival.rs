@@ -285,10 +285,8 @@ fn a_cluster_that_runs_nothing_is_not_said_to_survive() {
     let group = "group.idle.online_at_start = false\n\
                  group.idle.resource.app = { type = 'generic-application', command = 'app.exe' }";
     here.edit("case.toml", "[cluster.prod]", &format!("[cluster.prod]\n{group}"));
-    insta::assert_snapshot!(
-        here.run(2, "search case.toml --single-points").stderr,
-        @"error: no group of a cluster comes online, even without a failure; `winstorm run` shows more"
-    );
+    let error = here.run(2, "search case.toml --single-points").stderr;
+    assert_contains(&error, &["the cluster serves nothing", "`idle` is not online"]);
     insta::assert_snapshot!(
         here.run(2, "search case.toml --single-points --budget 1s").stderr,
         @"error: --budget does not apply to the survival table of a cluster"
@@ -301,4 +299,67 @@ fn a_new_witness_does_not_become_a_node() {
     let table = Table::of(&here, "case.toml");
     assert_contains(&table.0["advice"][0]["overrides"].to_string(), &["cluster.prod.nodes="]);
     assert_eq!(table.effects("add a file share witness"), ["cures: new-2 (idle node)"]);
+}
+
+/// Returns [`TWO_SITES`] with both addresses in DNS, the eastern one first, and one client that tries only
+/// the first address. If the group starts in the west, it connects only when DNS rotates its answer.
+fn with_first_address_client(preferred_site: &str) -> Workspace {
+    let (cluster, _) = TWO_SITES.split_once("[workload]").expect("a table of workloads");
+    let cluster = cluster
+        .replace("preferred_site = \"east\"", &format!("preferred_site = \"{preferred_site}\""))
+        .replace("name = \"SALES\"", "name = \"SALES\", register_all_providers_ip = true")
+        .replace(
+            r#"desk = { on = "office", profile = "w11""#,
+            r#"desk = { on = "office", profile = "samba""#,
+        );
+    let workload = "{ hosts = 'desk', to = 'SALES', client = 'jtds', every = '5s', from = '2min' }";
+    with_scenario(&format!("{cluster}[workload]\njava.connections = {workload}"))
+}
+
+#[test]
+fn the_table_waits_for_a_client_that_tries_a_dead_address_first() {
+    let tables =
+        ["east", "west"].map(|site| Table::of(&with_first_address_client(site), "case.toml"));
+    let is_slow = |table: &&Table| table.0["warnings"].to_string().contains("`java` waits 2 min");
+    let (slow, prompt): (Vec<_>, Vec<_>) = tables.iter().partition(is_slow);
+    let ([slow], [prompt]) = (&slow[..], &prompt[..]) else {
+        panic!("one site has the first address")
+    };
+    assert_eq!(slow.alone("files")["clients"][0]["outage"], "none");
+
+    // A remedy that brings this delay says so, and does not charge it to a harmless failure.
+    let effects = prompt.effects("make ").join("\n");
+    assert!(!effects.contains("files"), "{effects}");
+    assert_contains(&prompt.0["advice"].to_string(), &["`java` waits 2 min"]);
+}
+
+#[test]
+fn advice_names_its_split_brain_and_keeps_the_lease_short() {
+    let here = Workspace::with(&[]);
+    here.run(0, "new multi-site");
+    let table = Table::of(&here, "multi-site.toml");
+    let advice = list(&table.0["advice"]);
+    assert_contains(text(&advice[0]["description"]), &["a third site"]);
+    assert_contains(&advice[0]["caveats"].to_string(), &["site east cut off: ", "split brain"]);
+
+    let lower = advice.iter().find(|advice| text(&advice["description"]).starts_with("lower"));
+    let overrides = list(&lower.expect("lower thresholds")["overrides"]).iter();
+    let options =
+        String::from_iter(overrides.map(|assignment| format!(" --set {}", text(assignment))));
+    assert_eq!(here.run(0, &format!("check multi-site.toml{options}")).stderr, "");
+}
+
+#[test]
+fn the_clusters_own_group_does_not_stand_in_for_one_that_cannot_start() {
+    let here = with_scenario(&TWO_SITES.replace(
+        "[workload]",
+        "ag = { type = 'availability-group', starts_in = '4min' }\n[workload]",
+    ));
+    here.edit(
+        "case.toml",
+        "[cluster.prod]",
+        "[cluster.prod]\naddress = ['10.1.0.40', '10.2.0.40']",
+    );
+    let error = here.run(2, "search case.toml --single-points").stderr;
+    assert_contains(&error, &["the cluster serves nothing", "`sales` is not online", "3 min"]);
 }

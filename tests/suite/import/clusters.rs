@@ -80,6 +80,49 @@ fn what_is_not_simulated_puts_a_caveat_on_the_downtime() {
     assert_contains(&output, &["(parts of the cluster are not simulated)"]);
 }
 
+/// Imports the guide's example, in which `old` is replaced by `new`.
+#[track_caller]
+fn import_example_with(old: &str, new: &str) -> String {
+    let example = read_file("docs/your-cluster/cluster.json");
+    assert!(example.contains(old));
+    import_text(0, &example.replacen(old, new, 1), &[])
+}
+
+#[test]
+fn the_path_of_a_share_can_show_where_the_witness_is() {
+    let with_server = |server: &str| import_example_with(r"\\files\\", &format!(r"\\{server}\\"));
+    assert_contains(&with_server("10.2.0.21"), &[r#"file_share_witness = "sql-west""#]);
+    assert_contains(&with_server("10.2.0.11"), &["address = \"10.2.0.11\"\nsite = \"west\""]);
+    for own in ["SALES", "10.1.0.50"] {
+        let caveat = r#"not_simulated = ["a witness share that the cluster itself provides"]"#;
+        assert_contains(&with_server(own), &[caveat, r#"name = "SALES""#]);
+    }
+}
+
+#[test]
+fn nothing_that_the_scenario_lacks_goes_without_a_caveat() {
+    let witness = r#""ResourceType": "File Share Witness", "OwnerGroup": "Cluster Group", "#;
+    let online = format!(r#"{witness}"OwnerNode": "SQL-EAST", "State": "Online""#);
+    for (old, new, missing) in [
+        (
+            &online[..],
+            online.replace("Online", "Failed"),
+            "what was down in the export (File Share Witness)",
+        ),
+        (witness, witness.replace("File Share Witness", "Mirror"), "resources of the type Mirror"),
+        (
+            "([Sales_SALES])",
+            "([Sales_SALES]) and ([Log])".into(),
+            "the resource Log, which no source lists",
+        ),
+    ] {
+        let wanted = format!("not_simulated = [\"{missing}\"]");
+        assert_contains(&import_example_with(old, &new), &[&wanted]);
+    }
+    let closed = import_example_with("ClusterAndClient", "Cluster");
+    assert_contains(&closed, &["the network East is only for the cluster"]);
+}
+
 #[test]
 fn addresses_that_are_offline_show_the_subnets_of_the_other_nodes() {
     let paste = read_file(TWO_NODES) + "Orders_10.7.2.131  Offline  Orders  IP Address\n";

@@ -44,7 +44,7 @@ pub(super) fn main(
         with_runner(&signals, &loaded.plan, JobsOption::from(arguments.jobs), |runner| {
             match study(arguments, loaded, runner) {
                 // The scenario is to blame for these, and not the program.
-                Err(error @ (SearchError::NothingServes | SearchError::SeedTooLarge)) => {
+                Err(error @ (SearchError::NothingServes(_) | SearchError::SeedTooLarge)) => {
                     Ok(Err(error))
                 }
                 outcome => outcome.map(Ok),

@@ -38,7 +38,10 @@ const REASONS: &[(&str, &str)] = &[
         "The cluster stops, and cannot form again without more of its last voters.",
     ),
     ("cluster.witness-unreachable", "The nodes need the vote of the witness, and cannot reach it."),
-    ("cluster.witness-failed", "The nodes need the vote of the witness, which has failed."),
+    (
+        "cluster.witness-failed",
+        "The witness has failed. That stops its group, and the cluster if it needs that vote.",
+    ),
     ("cluster.witness-taken", "The other side of the split wins the witness."),
     (
         "cluster.behind-witness",

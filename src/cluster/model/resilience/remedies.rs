@@ -5,10 +5,11 @@
 
 use crate::membership::{HeartbeatTiming, RouteScope};
 use crate::model::grammar::{ClusterKeys, PropertyKeys, VotingKeys};
+use crate::model::lowering::availability::AvailabilityKeys;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use crate::{ClusterProfile, ClusterVersion, ResourceId, ResourceKind};
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, unique_in_order};
+use winstorm_base::{Prefix, SimDuration, unique_in_order};
 use winstorm_language::document::{Item, quoted, quoted_key, quoted_list};
 use winstorm_language::expand;
 use winstorm_scenario::{Plan, Remedy};
@@ -178,25 +179,42 @@ impl Advisor<'_> {
         }
     }
 
+    /// Proposes half the thresholds, with leases that still end before a silent node is removed.
     fn thresholds(&mut self) {
+        let config = &self.cluster.config;
         let mut overrides = Vec::new();
-        for timing in HeartbeatTiming::of_all_routes(&self.cluster.config) {
+        let mut detection = SimDuration::MAX;
+        for timing in HeartbeatTiming::of_all_routes(config) {
             let key = match timing.scope {
                 RouteScope::SameSubnet => ClusterProfile::SAME_SUBNET_THRESHOLD,
                 RouteScope::CrossSubnet => ClusterProfile::CROSS_SUBNET_THRESHOLD,
                 RouteScope::CrossSite => ClusterProfile::CROSS_SITE_THRESHOLD,
             };
-            let lower = THRESHOLD_MIN.max(timing.threshold / 2);
-            if lower < timing.threshold {
-                overrides.push(format!("{}={lower}", self.cluster.path_of(key)));
+            let threshold = THRESHOLD_MIN.max(timing.threshold / 2).min(timing.threshold);
+            detection = detection.min(HeartbeatTiming { threshold, ..timing }.timeout());
+            if threshold < timing.threshold {
+                overrides.push(format!("{}={threshold}", self.cluster.path_of(key)));
             }
         }
-        let overrides = unique_in_order(overrides.into_iter());
-        if let Some(remedy) = self.add("lower the heartbeat thresholds".into(), overrides) {
-            remedy.drawback = Some(
-                "Shorter interruptions of the network then cause a failover, and the lease of an \
-                 availability group may have to be shortened too.",
-            );
+        if overrides.is_empty() {
+            return;
+        }
+        let mut description = "lower the heartbeat thresholds";
+        for (id, resource) in (0..).map(ResourceId).zip(&config.resources) {
+            if let Some(group) = resource.availability_group()
+                && group.lease(&config.profile) >= detection
+                && let Some(table) = self.cluster.path_of_resource(id)
+            {
+                let timeout =
+                    if config.profile.lease_lasts_half { detection } else { detection / 2 };
+                let key = AvailabilityKeys::LEASE_TIMEOUT;
+                overrides.push(format!("{table}.{key}={}", timeout.to_exact_string()));
+                description = "lower the heartbeat thresholds and the lease timeout";
+            }
+        }
+        if let Some(remedy) = self.add(description.into(), unique_in_order(overrides.into_iter())) {
+            remedy.drawback =
+                Some("Shorter interruptions of the network or of a node then cause a failover.");
         }
     }
 

@@ -21,6 +21,7 @@ workload.app.connections = {{ {keys} }}
 fn a_setting_that_cannot_work_is_an_error() {
     for (keys, message) in [
         ("hosts = 'desk', to = 'GHOST#20', client = 'odbc'", "nothing would answer"),
+        ("hosts = 'desk', to = 'server.corp.example', client = 'odbc'", "a name without a domain"),
         ("hosts = 'client-*', to = 'server', client = 'odbc'", "at most 500 programs"),
         (
             "hosts = 'desk', to = 'server', client = 'tedious', request_takes = '20s'",

@@ -4,34 +4,23 @@
 //! settled, and the next stage resumes from a snapshot of that moment. Most cases need one stage.
 
 use super::failures::{PlannedFailure, failures, step_entries};
-use super::observation::{Observation, invariant_violations, observe};
+use super::observation::{Observation, observe};
+use super::setting::{STAGE_MIN, Setting, slow_clients, wait_for_clients};
 use super::{Remarks, next_minute};
-use crate::execution::agenda::last_start;
 use crate::results::investigation::Investigation;
 use crate::run::RunOptions;
 use crate::runner::TrialRunner;
 use crate::search::baseline::{Document, SearchError};
 use crate::snapshots::Snapshots;
 use std::sync::Arc;
-use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
+use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::studies::search::AddedFault;
-use winstorm_scenario::metrics::studies::survival::{
-    Case, Outage, Outcome, Survival, differ_materially,
-};
-use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult, Violation};
-use winstorm_scenario::{
-    FindRecoveries, ParameterAlternative, Plan, Resilience, SweepPlan, TimedStep,
-};
+use winstorm_scenario::metrics::studies::survival::{Case, Outage, Outcome, Survival};
+use winstorm_scenario::{ParameterAlternative, Plan, Resilience, SweepPlan, TimedStep};
 
-/// The longest time for which a run waits for a reaction, or for clients, whatever the timeouts are.
-const WAIT_MAX: SimDuration = SimDuration::from_hours(6);
 /// The time that is added to the scenario's duration, so that no run reaches its end.
 const EXTRA_DURATION: SimDuration = SimDuration::from_days(4);
-/// The longest time that a service may take for its first start.
-const START_MAX: SimDuration = SimDuration::from_mins(30);
-/// The shortest stage, and the time for which a service must have been back before a run ends.
-const STAGE_MIN: SimDuration = SimDuration::from_mins(1);
 /// The time from the [`Resilience::client_steps`] to the first failure.
 const CLIENT_STEPS_AHEAD: SimDuration = SimDuration::from_secs(1);
 /// The number of faults that a case adds at most.
@@ -39,40 +28,16 @@ const FAULTS_MAX: u32 = 2;
 
 /// A scenario without events of its own.
 pub(super) struct Bench {
+    /// The scenario without the [`Resilience::client_steps`], whose time differs between variants.
+    quiet: Document,
     pub document: Document,
     pub plan: Arc<Plan>,
-    pub setting: Arc<Setting>,
+    pub setting: Setting,
     pub failures: Vec<PlannedFailure>,
     /// The snapshot of the run without failures at [`Setting::fails_at`].
     pub healthy: Snapshots,
-}
-
-/// What is judged, and when. The variants of a scenario share this, so that their outcomes compare.
-pub(super) struct Setting {
-    pub fails_at: SimTime,
-    /// See [`Resilience::reaction_time`].
-    pub reaction_time: SimDuration,
-    /// How long services get to come back after the last fault or step.
-    pub patience: SimDuration,
-    /// How long clients get to come back after that fault or step.
-    pub client_patience: SimDuration,
-    /// See [`Resilience::clients_fail_late`].
-    pub clients_fail_late: bool,
-    /// The judged services, as they are before any failure.
-    pub services: Vec<ClusteredService>,
-    pub clients: Vec<JudgedKind>,
-    /// The invariants that are violated even without a failure.
-    pub known_violations: Vec<&'static str>,
-    pub recoveries: Vec<FindRecoveries>,
-    /// See [`Resilience::reasons`].
-    pub reasons: Vec<(&'static str, &'static str)>,
-}
-
-/// A kind of client of a judged service.
-pub(super) struct JudgedKind {
-    pub kind: ClientKind,
-    /// The index in [`Setting::services`].
-    pub service: usize,
+    /// Sentences about the judged clients that have to wait even in that run.
+    pub slow_clients: Vec<String>,
 }
 
 /// A case that has been run.
@@ -111,15 +76,10 @@ impl Bench {
             }
         }
         let plan = Arc::new(document.load(&[])?);
-        let setting = Setting::find(&plan, remarks, runner)?;
-        if !setting.clients.is_empty() {
-            let steps = contributions(&plan).into_iter().flat_map(|all| all.client_steps);
-            let steps =
-                Vec::from_iter(steps.map(|keys| TimedStep { after: SimDuration::ZERO, keys }));
-            let at = SimTime(setting.fails_at.nanos() - CLIENT_STEPS_AHEAD.nanos());
-            document = document.with_entries(&step_entries(&steps, at));
-        }
-        Bench::new(document, Arc::new(setting), runner)
+        let (setting, healthy) = Setting::find(&plan, remarks, runner)?;
+        let bench = Bench::new(document, setting, &healthy, runner)?;
+        remarks.warnings.extend_from_slice(&bench.slow_clients);
+        Ok(bench)
     }
 
     /// Returns the bench of this scenario with `overrides`.
@@ -128,7 +88,10 @@ impl Bench {
         overrides: &[String],
         runner: &TrialRunner<'_>,
     ) -> Result<Bench, SearchError> {
-        Bench::new(self.document.with_overrides(overrides)?, self.setting.clone(), runner)
+        let document = self.quiet.with_overrides(overrides)?;
+        let plan = Arc::new(document.load(&[])?);
+        let (fails_at, healthy) = wait_for_clients(&plan, self.setting.fails_at, runner)?;
+        Bench::new(document, Setting { fails_at, ..self.setting.clone() }, &healthy, runner)
     }
 
     /// Returns the case of this bench that has the same failures as `case` of `original`, or `None` if
@@ -144,6 +107,8 @@ impl Bench {
                 Case::AtOnce { first: own(first)?, second: own(second)? }
             }
             Case::InTurn { first, second, second_at_ns } => {
+                let pause = SimTime(second_at_ns).since(original.setting.fails_at);
+                let second_at_ns = (self.setting.fails_at + pause).nanos();
                 Case::InTurn { first: own(first)?, second: own(second)?, second_at_ns }
             }
         })
@@ -208,22 +173,40 @@ impl Bench {
                     outcome.caveats.push(format!("After the operator has acted: {caveat}"));
                 }
             }
-            return Ok(Trial { entries, ended: helped.ended, ..trial });
+            // The run has not waited for the clients, but the row's scenario must show them come back.
+            let setting = &self.setting;
+            let rest = if setting.clients.is_empty() {
+                SimDuration::ZERO
+            } else {
+                setting.client_patience
+            };
+            return Ok(Trial { entries, ended: helped.ended + rest, ..trial });
         }
         Ok(trial)
     }
 
+    /// Creates the bench of the scenario `quiet`, whose run until the first failure has the result `start`.
     fn new(
-        document: Document,
-        setting: Arc<Setting>,
+        quiet: Document,
+        setting: Setting,
+        start: &RunResult,
         runner: &TrialRunner<'_>,
     ) -> Result<Bench, SearchError> {
+        let mut client_steps = Vec::new();
+        let mut maintenance = Vec::new();
+        for plugin in contributions(&quiet.load(&[])?) {
+            maintenance.extend(plugin.maintenance);
+            for keys in plugin.client_steps.into_iter().filter(|_| !setting.clients.is_empty()) {
+                client_steps.push(TimedStep { after: SimDuration::ZERO, keys });
+            }
+        }
+        let steps_at = SimTime(setting.fails_at.nanos() - CLIENT_STEPS_AHEAD.nanos());
+        let document = quiet.with_entries(&step_entries(&client_steps, steps_at));
         let plan = Arc::new(document.load(&[])?);
-        let maintenance =
-            contributions(&plan).into_iter().flat_map(|all| all.maintenance).collect();
         let failures = failures(&plan, &setting.services, maintenance);
         let healthy = take_snapshot(&plan, setting.fails_at, &Snapshots::default(), runner)?;
-        Ok(Bench { document, plan, setting, failures, healthy })
+        let slow_clients = slow_clients(start, &setting);
+        Ok(Bench { quiet, document, plan, setting, failures, healthy, slow_clients })
     }
 
     fn start_of_last_failure(&self, case: Case) -> SimTime {
@@ -288,129 +271,6 @@ enum Wait {
     Services,
     /// The services and their clients.
     Clients,
-}
-
-impl Setting {
-    /// Runs `plan`, which has no failures, until its services and clients are up.
-    fn find(
-        plan: &Arc<Plan>,
-        remarks: &mut Remarks,
-        runner: &TrialRunner<'_>,
-    ) -> Result<Setting, SearchError> {
-        let plugins = contributions(plan);
-        let sum = |time: fn(&Resilience) -> SimDuration| {
-            plugins.iter().map(time).fold(SimDuration::ZERO, |sum, time| sum + time).min(WAIT_MAX)
-        };
-        let reaction_time = sum(|plugin| plugin.reaction_time).max(STAGE_MIN);
-        let client_delay = sum(|plugin| plugin.client_delay);
-        let run_until = |until| {
-            runner.run("", plan, RunOptions { until: Some(until), ..RunOptions::default() })
-        };
-
-        let boots = plan.groups.iter().map(|group| group.boot_takes.high);
-        let booted = SimTime::ZERO + boots.fold(SimDuration::ZERO, SimDuration::max);
-        let mut started = last_start(plan).max(booted);
-        let mut result = run_until(started + reaction_time)?;
-        if result.services.iter().any(|service| !service.is_built_in && service.served_by.is_none())
-        {
-            result = run_until(started + START_MAX)?;
-        }
-        let first_served = result.services.iter().filter_map(|service| service.first_served);
-        let all_served = first_served.max().unwrap_or(SimTime::ZERO);
-        started = started.max(all_served);
-        let fails_at = next_minute(started + reaction_time);
-
-        let healthy = run_until(fails_at)?;
-        let services = services_to_judge(&healthy, remarks);
-        if services.is_empty() {
-            return Err(SearchError::NothingServes);
-        }
-        let clients = clients_to_judge(&healthy, &services, remarks);
-        let known_violations = unique_in_order(invariant_violations(&healthy).map(Violation::code));
-        for name in &known_violations {
-            remarks
-                .warnings
-                .push(format!("The invariant `{name}` is violated even without a failure."));
-        }
-        // A cluster may halt, restart and form again, and its services must then start as they first did.
-        let start_time = all_served.since(SimTime::ZERO).min(START_MAX);
-        let patience =
-            next_minute(SimTime::ZERO + reaction_time * 2 + start_time).since(SimTime::ZERO);
-        Ok(Setting {
-            fails_at,
-            reaction_time,
-            patience,
-            client_patience: patience + client_delay,
-            clients_fail_late: plugins.iter().any(|plugin| plugin.clients_fail_late),
-            services,
-            clients,
-            known_violations,
-            recoveries: plugins.iter().filter_map(|plugin| plugin.recoveries).collect(),
-            reasons: plugins.iter().flat_map(|plugin| plugin.reasons).copied().collect(),
-        })
-    }
-}
-
-/// Returns the services that are up in the run `healthy`. The cluster's own service counts only if it has
-/// clients, or if the cluster runs nothing else.
-fn services_to_judge(healthy: &RunResult, remarks: &mut Remarks) -> Vec<ClusteredService> {
-    let mut judged = Vec::new();
-    for service in &healthy.services {
-        let has_others = healthy.services.iter().any(|other| {
-            other.cluster == service.cluster && !other.is_built_in && other.served_by.is_some()
-        });
-        let has_clients = healthy.clients.iter().any(|kind| is_client_of(kind, service));
-        if service.is_built_in && has_others && !has_clients {
-            continue;
-        }
-        if service.served_by.is_some() {
-            judged.push(service.clone());
-        } else if !service.is_built_in {
-            let name = &service.name;
-            remarks
-                .warnings
-                .push(format!("`{name}` is not online even without a failure, and is left out."));
-        }
-    }
-    judged
-}
-
-/// Returns the kinds of client that get answers from one of `services` in the run `healthy`.
-fn clients_to_judge(
-    healthy: &RunResult,
-    services: &[ClusteredService],
-    remarks: &mut Remarks,
-) -> Vec<JudgedKind> {
-    let mut judged = Vec::new();
-    for kind in &healthy.clients {
-        let name = &kind.workload;
-        let Some(service) = services.iter().position(|service| is_client_of(kind, service)) else {
-            remarks.notes.push(format!("`{name}` uses none of these services, and is left out."));
-            continue;
-        };
-        if kind.outages.iter().any(|outage| outage.is_open && outage.length() >= STAGE_MIN) {
-            let warning =
-                format!("`{name}` gets no answer even without a failure, and is left out.");
-            remarks.warnings.push(warning);
-            continue;
-        }
-        // A program that starts before its service has to wait for it.
-        let since = services[service].first_served.expect("a judged service has served");
-        if let Some(outage) = kind.longest_outage(since)
-            && differ_materially(outage.length(), SimDuration::ZERO)
-        {
-            let length = duration(outage.length().as_secs_f64());
-            remarks
-                .warnings
-                .push(format!("`{name}` waits {length} for an answer even without a failure."));
-        }
-        judged.push(JudgedKind { kind: kind.clone(), service });
-    }
-    judged
-}
-
-fn is_client_of(kind: &ClientKind, service: &ClusteredService) -> bool {
-    kind.virtual_server.is_some_and(|name| service.virtual_servers.contains(&name))
 }
 
 /// Runs `plan` from `trunk` until `at`, and returns the snapshot of that time.

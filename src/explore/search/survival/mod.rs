@@ -2,7 +2,7 @@
 //!
 //! | step | module |
 //! | --- | --- |
-//! | remove the scenario's own events, and find when the services are up | [`bench`] |
+//! | remove the scenario's own events, and find when the services are up | [`bench`], [`setting`] |
 //! | list the failures | [`failures`] |
 //! | run each case until it has settled, and let an operator act if it must | [`bench`], [`observation`] |
 //! | fold like cases into rows | [`rows`] |
@@ -12,6 +12,7 @@ mod bench;
 mod failures;
 mod observation;
 mod rows;
+mod setting;
 mod variants;
 
 use super::baseline::{Document, SearchError};
@@ -127,7 +128,8 @@ impl SurvivalStudy {
         let head =
             String::from_iter(lines.iter().map(|line| comment(&escape_controls(line)) + "\n"));
 
-        let document = self.document.ending_at(*ended, entries);
+        let title = format!("{}: {title}", self.table.title);
+        let document = self.document.with_title(&title).ending_at(*ended, entries);
         head + &pretty_toml_of(&document.relocated(entries, self.files(), rename))
     }
 }

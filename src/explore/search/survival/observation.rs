@@ -1,19 +1,18 @@
 //! Runs one stage of a case, and reads its outcome from the result, the final world and the investigators.
 
-use super::bench::{JudgedKind, Setting};
+use super::setting::{JudgedKind, Setting};
 use crate::results::investigation::Investigation;
 use crate::run::RunOptions;
 use crate::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimTime, SortedMap, unique_in_order};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet, unique_in_order};
 use winstorm_scenario::metrics::studies::survival::{Outage, Outcome, Reason, Survival};
 use winstorm_scenario::metrics::{
-    Cause, ClientOutage, ClusteredService, OutagePhase, RunResult, Violation,
+    Cause, ClientOutage, ClusteredService, Excuse, OutagePhase, RunResult, Violation,
 };
 use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{
-    ParameterAlternative, Plan, Procedure, ServiceSelector, UnavailableService,
-};
+use winstorm_scenario::{ParameterAlternative, Plan, Procedure, UnavailableService};
 use winstorm_sim::{HostId, World};
 
 /// The state of a case at the end of a stage.
@@ -55,11 +54,8 @@ pub(super) fn observe(
     let ended = options.until.expect("a stage has an end");
     let mut investigation = Investigation::default();
     for service in &setting.services {
-        let (cluster, name) = (service.cluster.clone(), service.name.clone());
-        let service = ServiceSelector::Named { cluster, name };
-        investigation
-            .questions
-            .push(Box::new(UnavailableService { service, period: since..ended }));
+        let question = UnavailableService { service: service.into(), period: since..ended };
+        investigation.questions.push(Box::new(question));
     }
     let mut running = RunningClients::new();
     let mut procedures = Vec::new();
@@ -115,7 +111,7 @@ pub(super) fn observe(
 
     let mut violations = Vec::from_iter(invariant_violations(&result));
     violations.retain(|violation| !setting.known_violations.contains(&violation.code()));
-    let mut caveats = unique_in_order(violations.iter().map(|violation| describe(violation)));
+    let mut caveats = describe(&violations);
     if result.services.iter().any(|service| service.ran_twice) {
         caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
     }
@@ -238,7 +234,7 @@ fn client_reason(outage: &ClientOutage, length: Outage, is_cut_off: bool) -> Rea
     } else {
         (
             "clients.reconnection",
-            "Clients lose the most time to noticing the failure and reconnecting.",
+            "After the service is back, clients need more time to notice the failure and to reconnect.",
         )
     };
     Reason { code, brief: brief.into(), details: Vec::new() }
@@ -265,13 +261,19 @@ fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Re
     Some(Reason { code: cause.code, brief, details })
 }
 
-/// Returns a sentence about a violated invariant that is the same for all like violations.
-fn describe(violation: &Violation) -> String {
-    let name = violation.code();
-    match &violation.excuse {
-        Some(excuse) => format!("The invariant `{name}` is violated ({excuse})."),
-        None => format!("The invariant `{name}` is violated, which may be a bug in winstorm."),
+/// Returns a sentence about the violated invariants for each excuse. It is the same for like violations.
+fn describe(violations: &[&Violation]) -> Vec<String> {
+    let mut by_excuse: SortedMap<String, SortedSet<String>> = SortedMap::new();
+    for violation in violations {
+        let excuse = violation.excuse.as_ref().map(Excuse::to_string);
+        let excuse = excuse.unwrap_or_else(|| "this may be a bug in winstorm".into());
+        by_excuse.entry(excuse).or_default().insert(format!("`{}`", violation.code()));
     }
+    let mut sentences = Vec::new();
+    for (excuse, names) in by_excuse {
+        sentences.push(format!("Invariants are violated ({excuse}): {}.", abbreviate_list(names)));
+    }
+    sentences
 }
 
 /// Returns the last time at which one of `services`, or any client, came back.

@@ -10,8 +10,8 @@ use crate::guesses::guess_caveat;
 use crate::runner::TrialRunner;
 use crate::search::baseline::SearchError;
 use std::cmp::Reverse;
-use winstorm_base::figures::duration;
-use winstorm_base::{SimDuration, sort_by_key, unique_in_order};
+use winstorm_base::figures::{abbreviate_list, duration};
+use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
 use winstorm_scenario::Remedy;
 use winstorm_scenario::metrics::studies::survival::{
     Advice, Case, Change, Effect, Outage, Outcome, Section, Survival, SurvivalTable,
@@ -97,14 +97,35 @@ pub(super) fn try_remedies(
             variant => variant?,
         };
         let comparisons = comparisons(bench, &variant, table);
-        let effects = in_parallel(&comparisons, runner, |comparison| {
-            Ok(comparison.effects(&variant.try_unattended(comparison.case, runner)?, table))
+        let outcomes = in_parallel(&comparisons, runner, |comparison| {
+            variant.try_unattended(comparison.case, runner)
         })?;
-        all.push(Advice { description, overrides, drawback, effects: effects.concat() });
+        let mut effects = Vec::new();
+        let mut caveats = variant.slow_clients.clone();
+        caveats.retain(|sentence| !bench.slow_clients.contains(sentence));
+        for (comparison, after) in comparisons.iter().zip(&outcomes) {
+            effects.extend(comparison.effects(after, table));
+        }
+        caveats.extend(new_caveats(&comparisons, &outcomes));
+        all.push(Advice { description, overrides, drawback, caveats, effects });
     }
     sort_by_key(&mut all, |advice| Reverse(merit(advice, table)));
     table.advice = all;
     Ok(())
+}
+
+/// Returns each caveat that `outcomes` have only with a remedy, after the cases that have it.
+fn new_caveats(comparisons: &[Comparison], outcomes: &[Outcome]) -> Vec<String> {
+    let mut cases: SortedMap<&str, Vec<&str>> = SortedMap::new();
+    for (comparison, after) in comparisons.iter().zip(outcomes) {
+        for caveat in after.caveats.iter().filter(|new| !comparison.before.caveats.contains(new)) {
+            cases.entry(caveat).or_default().push(&comparison.title);
+        }
+    }
+    cases
+        .into_iter()
+        .map(|(caveat, cases)| format!("{}: {caveat}", abbreviate_list(cases)))
+        .collect()
 }
 
 /// Returns the remedies of all plugins, and then the combination of the partial ones.

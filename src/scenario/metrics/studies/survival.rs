@@ -5,9 +5,9 @@ use serde::Serialize;
 use winstorm_base::SimDuration;
 
 /// The least difference between two durations that matters.
-const MATERIAL_DIFFERENCE: SimDuration = SimDuration::from_secs(5);
+pub const MATERIAL_DIFFERENCE: SimDuration = SimDuration::from_secs(5);
 /// A difference must also reach the longer duration divided by this.
-const MATERIAL_DIVISOR: u64 = 4;
+pub const MATERIAL_DIVISOR: u64 = 4;
 
 /// The results of all cases that were tried. Times are in nanoseconds.
 #[derive(Clone, Debug, Serialize)]
@@ -185,6 +185,8 @@ pub struct Advice {
     pub overrides: Vec<String>,
     /// A sentence about a cost that no simulated failure shows.
     pub drawback: Option<&'static str>,
+    /// Sentences about split brains, violated invariants and slow clients that occur only with the change.
+    pub caveats: Vec<String>,
     /// The cases that the remedy changes, in the order of the rows.
     pub effects: Vec<Effect>,
 }
