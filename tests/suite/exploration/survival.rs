@@ -307,6 +307,7 @@ fn with_first_address_client(preferred_site: &str) -> Workspace {
     let (cluster, _) = TWO_SITES.split_once("[workload]").expect("a table of workloads");
     let cluster = cluster
         .replace("preferred_site = \"east\"", &format!("preferred_site = \"{preferred_site}\""))
+        .replace("duration = \"1min\"", "duration = \"3min\"")
         .replace("name = \"SALES\"", "name = \"SALES\", register_all_providers_ip = true")
         .replace(
             r#"desk = { on = "office", profile = "w11""#,

@@ -149,7 +149,8 @@ impl Case<'_, '_> {
         let UnavailableService { service, period } = question;
         let group = self.selected_group(service)?;
         let history = self.observed.group(group);
-        if period.end >= self.now && history.open_outage().is_some() {
+        let is_down = history.open_outage().is_some() || history.first_served.is_none();
+        if period.end >= self.now && is_down {
             return self.group_online(group, None);
         }
         let outage = self.explicable(*history.longest_outage((period.start, period.end))?);

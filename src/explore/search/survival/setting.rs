@@ -83,7 +83,7 @@ impl Setting {
         let (fails_at, healthy) = wait_for_clients(plan, earliest, runner)?;
 
         let services = services_to_judge(&healthy);
-        let mut missing = describe_missing(plan, &healthy, fails_at, runner)?;
+        let mut missing = describe_missing(plan, &healthy, started + START_MAX, runner)?;
         if services.is_empty() {
             missing.push("`winstorm run` shows more.".into());
             return Err(SearchError::NothingServes(missing));
@@ -184,8 +184,8 @@ fn services_to_judge(healthy: &RunResult) -> Vec<ClusteredService> {
     judged
 }
 
-/// Returns a sentence with the cause for each application that is down in the run `healthy`, which has
-/// lasted until `end`.
+/// Returns a sentence with the cause for each application that is down in the run `healthy`. The cause is
+/// sought at `end`, by when a slow start has timed out.
 fn describe_missing(
     plan: &Arc<Plan>,
     healthy: &RunResult,
