@@ -3,7 +3,8 @@
 //! Consecutive lookups of one name by one client that go wrong in the same way form an *episode*.
 //! An episode is charged to the [suspects](super::suspects) of its first lookup until the client
 //! recovers, or until other faults that are directly involved take it over. An episode that began
-//! without a suspect, such as a misconfiguration, is never charged to a fault.
+//! without a suspect, such as a misconfiguration, is not charged to a fault, unless its client then
+//! misses the announcement of a moved address.
 //!
 //! Counts are charged with each lookup, but the recovery from failures only when their episode
 //! ends. The damage is therefore complete only after [`Episodes::end`]. A slow lookup is an episode
@@ -12,7 +13,7 @@
 use super::suspects::{FaultView, Involvement, Suspects};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{ActorId, SimTime, SortedMap};
 use winstorm_scenario::metrics::LostName;
 use winstorm_scenario::metrics::lookups::{Harm, Lookup, LookupResult};
 use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
@@ -363,7 +364,10 @@ impl Episodes {
         faults: FaultView<'_>,
     ) -> Vec<usize> {
         let began_without_suspect = previous.as_ref().is_some_and(Vec::is_empty);
-        if self.damage.is_empty() || began_without_suspect {
+        // A planned move begins the episode, but a fault that hides its announcement prolongs it.
+        let is_misled =
+            || faults.world.net.was_misled_by_arp(ActorId(lookup.client), lookup.started);
+        if self.damage.is_empty() || began_without_suspect && !is_misled() {
             return Vec::new();
         }
         let (suspects, rank) = self.suspects.of(lookup, harm, faults);

@@ -89,7 +89,7 @@ fn a_connection_through_an_old_entry_takes_as_long_as_measured() {
 
 #[test]
 fn a_host_that_receives_no_broadcasts_misses_the_announcement() {
-    let failed_lookups = |fault: &str| {
+    let run_with = |fault: &str| {
         let text = format!(
             r#"
 title = "a client misses the announcement of a moved address"
@@ -115,10 +115,14 @@ name = {{ type = "network-name", name = "NAMES", depends_on = ["ip"] }}
 wins = {{ type = "wins", depends_on = ["disk", "ip", "name"], database_path = 'W:\wins\' }}
 "#
         );
-        lab::figure(&lab::run(&text), "lookup.failed")
+        lab::run(&text)
     };
-    let deaf = "{ at = '5min', lasts = '2min', block = { to = 'client', only_broadcasts = true } }";
-    assert!(failed_lookups("") < 8.0);
+    let of_move = lab::figure(&run_with(""), "lookup.failed");
+    assert!(of_move < 8.0);
+    let block = "block = { to = 'client', only_broadcasts = true }";
+    let deaf = run_with(&format!("{{ label = 'deaf', at = '5min', lasts = '2min', {block} }}"));
     // Windows NT keeps an entry that is in use for ten minutes, which is beyond the end of the run.
-    assert!(failed_lookups(deaf) > 50.0);
+    let failed = lab::figure(&deaf, "lookup.failed");
+    assert!(failed > 50.0);
+    assert!(lab::figure(&deaf, "fault.deaf.failed_lookups") >= failed - of_move);
 }
