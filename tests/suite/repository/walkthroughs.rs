@@ -149,8 +149,8 @@ fn check_page(path: &Path, folder: &Path) {
                     }
                 }
             }
-            // A job for a CI server cannot run here, and its page says so.
-            ("yaml", None) => {}
+            // A job for a CI server, or a command for Windows, cannot run here. Its page says so.
+            ("yaml" | "powershell", None) => {}
             _ => panic!("{}: cannot check a `{language}` block after {marker:?}", path.display()),
         }
         page.extend([&body, "```\n"]);
