@@ -11,7 +11,7 @@ use super::lowering::refs::group_key;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::topology::{checkpointed_keys, display_name, lane_name};
 use super::{ClusterWorld, invariant};
-use crate::{ClusterObservation, ResourceState};
+use crate::{ClusterObservation, GroupId, ResourceState};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{metrics, slug};
@@ -20,7 +20,7 @@ use winstorm_scenario::metrics::{
     ClusteredService, Counts, Excuse, Failover, Heading, Headline, LaneTone, Readings, Subject,
     TimeLane, TrackedValue, ValueLoss,
 };
-use winstorm_scenario::{Plan, View};
+use winstorm_scenario::{Plan, View, VirtualServerRef};
 use winstorm_sim::HostEventKind;
 
 metrics! {
@@ -142,9 +142,11 @@ pub(super) fn measure(
     let name = name_in_metrics(view.plan, plan);
     let measurement = Measurement { cluster, plan, name, observed, end, view };
     measurement.warnings(out);
+    let mut virtual_servers = measurement.virtual_servers_by_group();
     for group in &observed.groups {
         measurement.downtime(group, out);
-        out.services.push(measurement.service(group));
+        let own_servers = virtual_servers.remove(&group.id).unwrap_or_default();
+        out.services.push(measurement.service(group, own_servers));
         measurement.failovers(group, out);
         measurement.owner_chart(group, out);
         out.resource_lanes.push(measurement.lane(group));
@@ -207,13 +209,20 @@ impl Measurement<'_> {
         }
     }
 
-    fn service(&self, group: &GroupHistory) -> ClusteredService {
-        let mut virtual_servers = Vec::new();
+    fn virtual_servers_by_group(&self) -> SortedMap<GroupId, Vec<VirtualServerRef>> {
+        let mut by_group = SortedMap::<GroupId, Vec<VirtualServerRef>>::new();
         for (name, resource, _) in self.plan.network_names() {
-            if self.plan.resource(resource).group == group.id {
-                virtual_servers.extend(self.view.plan.virtual_server_named(&name));
-            }
+            let servers = by_group.entry(self.plan.resource(resource).group).or_default();
+            servers.extend(self.view.plan.virtual_server_named(&name));
         }
+        by_group
+    }
+
+    fn service(
+        &self,
+        group: &GroupHistory,
+        virtual_servers: Vec<VirtualServerRef>,
+    ) -> ClusteredService {
         ClusteredService {
             cluster: self.plan.name.clone(),
             name: group_key(self.group_name(group)).into(),
