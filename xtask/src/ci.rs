@@ -66,6 +66,7 @@ const SLOW_TESTS: &[&str] = &[
     "generated_conformance_table_is_current",
     // The step `scenarios` compares the digests too, and `cargo test` runs the short scenarios.
     "generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold",
+    "packets_that_multiply_in_a_loop_stop_the_run_early",
     "programs::dhcpd::",
     "programs::presets::",
     "sixty_four_nodes_survive_the_loss_of_half",

@@ -87,6 +87,7 @@ fn assert_no_problems(problems: &[(u64, String)]) {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_probes_confirm_the_headline_figures() {
     let mut problems = Vec::new();
     let results = for_each_scenario(compare, &mut problems);

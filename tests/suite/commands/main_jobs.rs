@@ -13,6 +13,7 @@ fn lead_chart(folder: &Workspace) -> String {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn each_job_opens_with_its_figure_and_its_chart() {
     let storm = ["Hosts that can be found", "Queue length", "Dropped requests", "monday"];
     let checkpoint =
@@ -47,6 +48,7 @@ fn each_job_opens_with_its_figure_and_its_chart() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_convergence_curve_follows_the_pull_interval() {
     let folder = Workspace::with(&["convergence"]);
     let text = folder.run(0, &format!("sweep convergence.toml {INTERVALS} --out out")).stdout;
@@ -314,6 +316,7 @@ fn help_outlines_a_scenario_and_lists_the_keys_of_its_tables() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn a_curve_that_moves_against_its_trend_comes_with_a_command_that_explains_it() {
     let folder = Workspace::with(&["convergence"]);
     let sweep =
@@ -341,6 +344,7 @@ fn the_job_and_the_headline_of_a_storm_select_its_metric() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn why_describes_the_request_that_waited_for_another_server() {
     let folder = Workspace::with(&["failover"]);
     let why = |options: &str| {

@@ -123,6 +123,7 @@ fn the_commands_in_the_help_work_in_an_empty_folder() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn new_writes_the_schema_beside_the_scenario_and_suggests_working_commands() {
     let folder = temp_dir();
     let printed = run_in(folder.path(), 0, &["new", "--out", "lab/office.toml"]).stdout;

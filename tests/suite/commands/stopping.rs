@@ -147,6 +147,7 @@ large.'host."spoke-{1..800}"' = { on = "lan", wins.pull_from = ["hub"] }
 "#;
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn a_scenario_that_is_too_large_for_the_memory_does_not_start() {
     let (folder, path) = temp_file("growing.toml", GROWING);
     let out = folder.path().join("out");

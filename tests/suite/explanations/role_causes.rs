@@ -67,11 +67,13 @@ fn the_causes_of_cluster_failures_are_named() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_causes_of_wrong_registry_values_are_named() {
     assert_causes("host");
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_causes_of_browser_and_datagram_failures_are_named() {
     assert_causes("browser");
 }

@@ -117,6 +117,7 @@ fn each_message_write_and_part_is_a_point() {
 
 /// A trial is given the time of its trigger, whereas the file of a finding has to find that time.
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_file_of_every_trial_repeats_its_run() {
     let waits = "[[step]]\nwhen.server_knows = { server = 'wins', name = 'CLIENT#20' }\nlookup = { host = 'wins', name = 'client' }";
     for shuffle in ["", "shuffle_events = true\n"] {

@@ -154,6 +154,7 @@ fn point<'a>(summary: &'a Value, name: &str) -> &'a Value {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn only_an_exhaustive_search_says_all() {
     let here = Workspace::new();
     let sampled = here.run(0, "search sites.toml");
@@ -180,6 +181,7 @@ fn only_an_exhaustive_search_says_all() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
     let here = Workspace::new();
     let partial = here.run(5, "search office.toml --exhaustive --budget 1ms --out part");
@@ -229,6 +231,7 @@ fn impact_is_no_failure_and_its_file_shows_it() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it() {
     let here = Workspace::new();
     let search = format!("search office.toml --exhaustive {BUG}");
@@ -285,6 +288,7 @@ fn an_interrupted_search_resumes_and_keeps_other_searches_out() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn two_workers_give_the_bytes_of_one_process_and_count_each_job_once() {
     let here = Workspace::new();
     let search = format!("search office.toml {BUG} --exhaustive --jobs 1");

@@ -118,6 +118,7 @@ fn the_result_is_small_round_and_deterministic_with_any_thread_count() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn overrides_are_written_into_the_result_and_remain_the_cause() {
     let fixture =
         ShrinkFixture::with(&format!("{OFFICE}[vary.place]\nfar = {{ 'host.files.on' = 'hall' }}"));
@@ -128,6 +129,7 @@ fn overrides_are_written_into_the_result_and_remain_the_cause() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn an_unrelated_fault_is_removed_although_the_fault_phase_changes() {
     let fixture = ShrinkFixture::with(&format!("{OFFICE}[[fault]]\nat = '2min'\ncrash = 'far-1'"));
     let (output, _, plan) = fixture.shrunk("--set host.files.on=hall");
@@ -135,6 +137,7 @@ fn an_unrelated_fault_is_removed_although_the_fault_phase_changes() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn a_swarm_and_churn_are_replaced_with_fixed_events() {
     let fixture = ShrinkFixture::with(&format!(
         "{OFFICE}from = 'heal'\n[swarm]\nheal_at = '8min'\nodds = '100%'\n[workload.lunch]\n\

@@ -142,6 +142,7 @@ fn each_row_opens_as_a_scenario_with_the_same_outage() {
 /// The source is "Understanding cluster and pool quorum" at learn.microsoft.com. Its columns are the loss
 /// of one node, of one and then another, and of two at once.
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_losses_of_nodes_agree_with_microsofts_table() {
     let published = [
         (2, false, ["50/50", "no", "no"]),
@@ -247,6 +248,7 @@ west.connections = { hosts = "kiosk", to = "SALES", client = "windows-sql", ever
 "#;
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn clients_and_remedies_in_two_sites() {
     let here = with_scenario(TWO_SITES);
     let table = Table::of(&here, "case.toml");
@@ -318,6 +320,7 @@ fn with_first_address_client(preferred_site: &str) -> Workspace {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_table_waits_for_a_client_that_tries_a_dead_address_first() {
     let tables =
         ["east", "west"].map(|site| Table::of(&with_first_address_client(site), "case.toml"));
@@ -335,6 +338,7 @@ fn the_table_waits_for_a_client_that_tries_a_dead_address_first() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn advice_names_its_split_brain_and_keeps_the_lease_short() {
     let here = Workspace::with(&[]);
     here.run(0, "new multi-site");

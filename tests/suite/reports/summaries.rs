@@ -105,6 +105,7 @@ fn swept(code: i32, scenario: &str, options: &[&str]) -> String {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
     for (scenario, parts) in [
         ("cluster/failover", &["Group \"files\" offline: 2", "8.97 s and 2"][..]),

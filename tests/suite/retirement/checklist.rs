@@ -449,6 +449,7 @@ fn the_undo_restores_an_imported_wins_record_with_its_replication() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn an_imported_network_ends_with_its_fix() {
     let (folder, file) = imported(&["docs/retire"]);
     let out = folder.path().join("fix");

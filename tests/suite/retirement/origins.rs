@@ -172,6 +172,7 @@ fn an_unknown_place_or_an_unsafe_name_gives_an_instruction() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn every_router_and_vpn_gets_the_commands_for_its_own_places() {
     let mut text = String::new();
     for name in [
@@ -194,6 +195,7 @@ fn every_router_and_vpn_gets_the_commands_for_its_own_places() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
     let pool = "<pool><range><from>10.7.3.210</from><to>10.7.3.220</to></range>\
                 <winsserver>10.7.9.7</winsserver></pool><staticmap>";
@@ -218,6 +220,7 @@ fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn names_with_spaces_and_modifiers_of_a_statement_are_kept() {
     let asa = "group-policy \"Remote Staff\" attributes\n wins-server value 10.7.9.1\n";
     let ppp = "interface Dialer1\n ppp ipcp wins 10.1.0.2 accept\n";

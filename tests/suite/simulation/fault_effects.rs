@@ -434,6 +434,7 @@ within = "2min"
 /// therefore takes effect only when the database must grow, which requires many new names.
 // rule: database/full-disk
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn full_disk_stops_the_service_until_there_is_room() {
     let script = r#"
 [host."late-{1..1500}"]

@@ -61,6 +61,7 @@ fn a_run_without_lookups_says_that_losses_are_not_measured() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn a_manual_fault_occurs_with_every_seed_of_a_swarm_and_leaves_its_faults_alone() {
     let page = Page::new(None);
     let swarm = page.example("swarms/names.toml");

@@ -23,6 +23,7 @@ fn a_sweep_reports_each_run_and_stops_when_it_is_canceled() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn every_suggested_range_can_be_swept_and_gives_a_point_for_each_run() {
     let page = Page::new(None);
     let sites = page.fault(&source(SITES), "link_down = 'wan'", 9, Some(10));
