@@ -42,9 +42,8 @@ pub(super) fn measure(history: &ConnectionsHistory, view: &View<'_>, out: &mut R
     let mut longest: Option<(ClientOutage, String)> = None;
     for (workload, plan) in history.workloads.iter().zip(workloads(view.plan)) {
         let kind = client_kind(workload, plan, &out.services, view.plan);
-        if workload.has_started {
-            add_metrics(workload, plan, &kind, out);
-        } else {
+        add_metrics(workload, plan, &kind, out);
+        if !workload.has_started {
             let server = plan.server_name.text();
             let name = &plan.name;
             out.warnings.push(format!("the workload \"{name}\" never began to use {server}"));
@@ -113,7 +112,10 @@ fn add_metrics(
         }
     }
     metrics.extend(CONNECT_TIME.summarize(&[part], &workload.connect_times));
-    metrics.push(FAILED_CONNECTS.count(&[part], workload.failed_calls as f64));
+    // Without a single attempt, "no failed calls" would look like a success.
+    if workload.has_started {
+        metrics.push(FAILED_CONNECTS.count(&[part], workload.failed_calls as f64));
+    }
     metrics.push(ANSWERS.count(&[part], workload.answers as f64));
 
     if let Some(caveat) = &kind.caveat {

@@ -127,3 +127,11 @@ fn each_kind_of_client_says_what_it_rests_on() {
     let caveats = Vec::from_iter(power_cut().clients.into_iter().map(|kind| kind.caveat));
     assert_eq!(caveats, [Some("client from documents".into()), None, None]);
 }
+
+#[test]
+fn a_program_whose_server_never_starts_has_no_answers_and_no_other_figure() {
+    let result =
+        lab::run(&scenario("fault = [{ at = '1s', lasts = '8min59s', power_cut = 'node-*' }]"));
+    assert_eq!(lab::figure(&result, "connections.node.answers"), 0.0);
+    assert!(result.metric("connections.node.failed_connects").is_none());
+}
