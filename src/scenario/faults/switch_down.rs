@@ -29,13 +29,19 @@ pub(super) const SWITCH_DOWN: Keyword<Fault> = keyword(
         }
         let subnets = (0..builder.plan.subnets.len() as u32).map(SubnetId).collect();
         let parts = vec![AffectedPart::Hosts(hosts.iter().map(|host| HostId(host.0)).collect())];
-        let from = SideMembers { hosts, ..SideMembers::default() };
+        let from = SideMembers { hosts: hosts.clone(), ..SideMembers::default() };
         let to = SideMembers { subnets, ..SideMembers::default() };
         let effect = RuleEffect::Partition { from, to, both_ways: true };
         let fault =
             Fault::new(format!("switch {} is down", names.join(", ")), move |hit, context| {
                 hit.add_rule("", effect.clone(), context);
-                Undo::NOTHING
+                let hosts = hosts.clone();
+                Undo::by(move |_, context| {
+                    let now = context.now();
+                    for &host in &hosts {
+                        context.world.net.restart_arp(host, now);
+                    }
+                })
             });
         Some(fault.with_facts(parts))
     },

@@ -87,19 +87,19 @@ fn a_connection_through_an_old_entry_takes_as_long_as_measured() {
     assert!(is_close(simulated, 11.4), "{simulated} s");
 }
 
-#[test]
-fn a_host_that_receives_no_broadcasts_misses_the_announcement() {
-    let run_with = |fault: &str| {
-        let text = format!(
-            r#"
+/// Runs a scenario in which a Windows NT client looks up a name every 5 s at a clustered WINS server.
+/// `events` are its steps and faults.
+fn run_with_clustered_wins(events: &str) -> RunResult {
+    lab::run(&format!(
+        r#"
 title = "a client misses the announcement of a moved address"
 duration = "12min"
 subnet.office = "10.1.0.0/24"
-host."node-{{1..2}}" = {{ on = "office", profile = "w2k" }}
+host.node-1 = {{ on = "office", profile = "w2k", switch = "rack" }}
+host.node-2 = {{ on = "office", profile = "w2k" }}
 host.files = {{ on = "office", boot = "3min", nbt = {{ servers = ["10.1.0.50"] }} }}
-host.client = {{ on = "office", boot = "3min", nbt = {{ servers = ["10.1.0.50"], node_type = "P" }} }}
-step = [{{ at = "6min", move_group = {{ group = "names" }} }}]
-fault = [{fault}]
+host.client = {{ on = "office", switch = "desk", boot = "3min", nbt = {{ servers = ["10.1.0.50"], node_type = "P" }} }}
+{events}
 workload.work.lookups = {{ hosts = "client", names = ["files"], every = "5s", cache = false, from = "5min" }}
 
 [cluster.mars]
@@ -114,15 +114,34 @@ ip = {{ type = "ip-address", address = "10.1.0.50" }}
 name = {{ type = "network-name", name = "NAMES", depends_on = ["ip"] }}
 wins = {{ type = "wins", depends_on = ["disk", "ip", "name"], database_path = 'W:\wins\' }}
 "#
-        );
-        lab::run(&text)
-    };
-    let of_move = lab::figure(&run_with(""), "lookup.failed");
+    ))
+}
+
+const MOVE: &str = "step = [{ at = '6min', move_group = { group = 'names' } }]";
+
+#[test]
+fn a_host_that_receives_no_broadcasts_misses_the_announcement() {
+    let of_move = lab::figure(&run_with_clustered_wins(MOVE), "lookup.failed");
     assert!(of_move < 8.0);
     let block = "block = { to = 'client', only_broadcasts = true }";
-    let deaf = run_with(&format!("{{ label = 'deaf', at = '5min', lasts = '2min', {block} }}"));
+    let deaf = run_with_clustered_wins(&format!(
+        "{MOVE}\nfault = [{{ label = 'deaf', at = '5min', lasts = '2min', {block} }}]"
+    ));
     // Windows NT keeps an entry that is in use for ten minutes, which is beyond the end of the run.
     let failed = lab::figure(&deaf, "lookup.failed");
     assert!(failed > 50.0);
     assert!(lab::figure(&deaf, "fault.deaf.failed_lookups") >= failed - of_move);
+}
+
+#[test]
+fn no_entry_stays_outdated_when_a_switch_returns() {
+    let outage = |switch| format!("{{ at = '350s', lasts = '190s', switch_down = '{switch}' }}");
+    let client_is_cut_off = format!("{MOVE}\nfault = [{}]", outage("desk"));
+    let power_cut = "{ at = '6min', lasts = '6min', power_cut = 'node-2' }";
+    let new_owner_is_cut_off = format!("fault = [{}, {power_cut}]", outage("rack"));
+    for events in [new_owner_is_cut_off, client_is_cut_off] {
+        // The switch is down for 38 lookups, and 36 more follow.
+        let failed = lab::figure(&run_with_clustered_wins(&events), "lookup.failed");
+        assert!((30.0..45.0).contains(&failed), "{failed} failed lookups with {events}");
+    }
 }

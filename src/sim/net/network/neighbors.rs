@@ -71,6 +71,18 @@ impl Network {
         }
     }
 
+    /// Does what `host` does when its link returns: it starts with an empty ARP cache, and announces its
+    /// virtual addresses again (RFC 5227 sections 2.1 and 2.3).
+    pub fn restart_arp(&mut self, host: ActorId, now: SimTime) {
+        self.flush_arp_cache(Station::Host(host));
+        for address in Vec::from_iter(self.neighbors.virtual_addresses.iter().copied()) {
+            let Some(holder) = self.interface_at(address) else { continue };
+            if self.interfaces[holder.0 as usize].host == host {
+                self.announce(holder, now);
+            }
+        }
+    }
+
     /// Returns the station whose outdated ARP entry has sent packets from `host` to `address` the wrong
     /// way at or after `since`: `host` itself, or a router on the subnet of `address`.
     pub fn outdated_arp_entry(
