@@ -22,3 +22,7 @@ pub use captured::SniffedPacket;
 pub use code_page::{CodePage, UnknownCodePage};
 pub use name::{NameError, NetbiosName, ScopeId, Suffix, first_level};
 pub use name_syntax::ParsedName;
+
+/// The most bytes that a UDP datagram carries in one Ethernet frame: 1,500 less the IPv4 and UDP
+/// headers. The simulated network does not fragment, so senders must keep to this limit.
+pub const UDP_PAYLOAD_MAX: usize = 1472;

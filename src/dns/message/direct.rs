@@ -232,7 +232,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(2048)))]
+        #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(2048)))]
 
         #[test]
         fn the_library_writes_the_same_bytes(message in messages(), on_link: bool) {

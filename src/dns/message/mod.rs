@@ -9,6 +9,7 @@ use hickory_proto::op::{Message, MessageType, OpCode, Query};
 use hickory_proto::rr::rdata::{A, CNAME, SOA, SRV};
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 use std::net::Ipv4Addr;
+use winstorm_wire::UDP_PAYLOAD_MAX;
 
 /// The port in the SRV records of domain controllers.
 const LDAP_PORT: u16 = 389;
@@ -106,6 +107,9 @@ impl DnsAnswer {
 impl DnsMessage {
     /// Encodes the message. Set `on_link` for LLMNR and mDNS, where the recursion bits are unused
     /// or have another meaning.
+    ///
+    /// The last addresses are left out if they do not fit into one frame. A real client would get
+    /// them over TCP, which is not simulated for DNS.
     pub fn encode(&self, on_link: bool) -> Vec<u8> {
         let mut bytes = Vec::new();
         self.encode_into(on_link, &mut bytes);
@@ -114,8 +118,38 @@ impl DnsMessage {
 
     /// Like [`DnsMessage::encode`], but appends the bytes to `out`.
     pub(crate) fn encode_into(&self, on_link: bool, out: &mut Vec<u8>) {
+        let start = out.len();
+        self.encode_whole(on_link, out);
+        if out.len() - start <= UDP_PAYLOAD_MAX {
+            return;
+        }
+        let mut shorter = self.clone();
+        while out.len() - start > UDP_PAYLOAD_MAX && shorter.shorten() {
+            out.truncate(start);
+            shorter.encode_whole(on_link, out);
+        }
+    }
+
+    fn encode_whole(&self, on_link: bool, out: &mut Vec<u8>) {
         direct::write(self, on_link, out)
             .unwrap_or_else(|| out.extend(self.encode_by_library(on_link)));
+    }
+
+    /// Removes addresses from the end, or else an alias. Returns `false` if there is neither.
+    fn shorten(&mut self) -> bool {
+        /// The size of an A record whose name is a pointer (RFC 1035 4.1.3).
+        const RECORD_LEN_MIN: usize = 16;
+
+        let (addresses, aliases) = match &mut self.body {
+            DnsBody::Answer(answer) => (&mut answer.addresses, Some(&mut answer.aliases)),
+            DnsBody::Update(addresses, _) => (addresses, None),
+            DnsBody::Query | DnsBody::Updated(_) => return false,
+        };
+        if addresses.len() > 1 {
+            addresses.truncate((addresses.len() - 1).min(UDP_PAYLOAD_MAX / RECORD_LEN_MIN));
+            return true;
+        }
+        aliases.is_some_and(|aliases| aliases.pop().is_some())
     }
 
     /// Decodes a message. Returns `None` if it is malformed or of a type that [`DnsBody`] does not
@@ -249,6 +283,17 @@ mod tests {
         let bytes = b"\x12\x34\x01\0\0\x01\0\0\0\0\0\0\x03erp\x04corp\0\0\x01\0\x01";
         assert_eq!(message_for("ERP.corp", DnsBody::Query).encode(false), bytes);
         assert_eq!(message_for("erp", DnsBody::Query).encode(true)[2], 0, "LLMNR's bit T");
+    }
+
+    #[test]
+    fn an_answer_keeps_the_addresses_that_fit_into_a_frame() {
+        let addresses = Vec::from_iter((1..=200).map(|last| Ipv4Addr::new(10, 0, 0, last)));
+        let answer_with = |count: usize| {
+            message_for("erp.corp", DnsBody::Answer(DnsAnswer::of(addresses[..count].to_vec(), 60)))
+        };
+        // The header and the question take 26 bytes, and each address 16.
+        let decoded = DnsMessage::decode(&answer_with(200).encode(false));
+        assert_eq!(decoded, Some(answer_with((UDP_PAYLOAD_MAX - 26) / 16)));
     }
 
     #[test]

@@ -15,6 +15,7 @@ use super::name_table::{LocalName, NamePhase};
 use super::types::{NameState, NbtOut};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_wire::NetbiosName;
+use winstorm_wire::UDP_PAYLOAD_MAX;
 use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
     NameFlags, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, Opcode, Question,
@@ -153,7 +154,8 @@ impl NbtClient {
         self.lose_name(index, EVENT_DEMAND, from, out);
     }
 
-    /// Answers a node status request with the table of local names (RFC 1002 4.2.18).
+    /// Answers a node status request with the table of local names (RFC 1002 4.2.18), or with as
+    /// many of them as fit into one frame.
     fn answer_node_status(
         &self,
         id: u16,
@@ -164,13 +166,17 @@ impl NbtClient {
         if *name != NetbiosName::ANY && self.find(name).is_none() {
             return;
         }
-        let names = self.status_names();
         let scope = &self.config.scope;
         let statistics = NodeStatistics::new(self.unit_id());
-        self.reply(from, out, |buffer| {
-            compose::node_status_response(id, name, scope, &names, &statistics, buffer);
+        let write = |names: &[NodeStatusName], buffer: &mut Vec<u8>| {
+            compose::node_status_response(id, name, scope, names, &statistics, buffer);
             buffer.resize(buffer.len() + usize::from(self.config.profile.status_padding), 0);
-        });
+        };
+        let mut without_names = Vec::new();
+        write(&[], &mut without_names);
+        let mut names = self.status_names();
+        names.truncate(UDP_PAYLOAD_MAX.saturating_sub(without_names.len()) / NodeStatusName::LEN);
+        self.reply(from, out, |buffer| write(&names, buffer));
     }
 
     /// Returns the local names as listed in a node status response.

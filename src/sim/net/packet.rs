@@ -14,7 +14,7 @@ use winstorm_base::{hash_bytes, prefetch, reserve_in_large_pages};
 ///
 /// IP fragmentation is not simulated; no NetBIOS name service message needs it (RFC 1002 4.2.1.1
 /// sets a limit of 576 bytes).
-pub const PAYLOAD_MAX: usize = 1472;
+pub const PAYLOAD_MAX: usize = winstorm_wire::UDP_PAYLOAD_MAX;
 
 /// The default time to live of NT 4.0 and later (`DefaultTTL`; NT 3.5x used 32).
 pub const TTL_DEFAULT: u8 = 128;

@@ -93,9 +93,8 @@ fn a_group_survives_the_release_of_a_member_and_the_switch_stops_strangers() {
     assert_eq!(rig2.state(name("CLIENT-1")), Some(NameState::Conflict));
 }
 
-#[test]
-fn node_status_lists_the_names() {
-    let mut rig = rig(sp6());
+/// Returns the response to a node status request.
+fn node_status(rig: &mut Rig) -> Vec<u8> {
     let mut request = Vec::new();
     compose::node_status_request(3, &NetbiosName::ANY, &ScopeId::none(), false, &mut request);
     let mut out = Outbox::default();
@@ -103,9 +102,24 @@ fn node_status_lists_the_names() {
     let input = NbtInput::Datagram { from, broadcast: false, bytes: &request };
     rig.client.handle(input, Now { time: rig.now, wall: WallTime::default() }, &mut out);
     let NbtOutput::Send { bytes, .. } = out.items[0] else { panic!("no answer") };
-    let bytes = out.bytes(bytes);
+    out.bytes(bytes).to_vec()
+}
+
+#[test]
+fn node_status_lists_only_the_names_that_fit_into_a_frame() {
+    let mut rig = rig(sp6());
+    for number in 0..100 {
+        rig.add_name(&format!("ALIAS-{number}#20"));
+    }
+    rig.run(at(20_000));
+    assert_eq!(node_status(&mut rig).len(), 145 - 42 + 18 * 76);
+}
+
+#[test]
+fn node_status_lists_the_names() {
+    let bytes = node_status(&mut rig(sp6()));
     assert_eq!(bytes.len(), 145 - 42 + 18 * 5);
-    let packet = NamePacket::decode(bytes).unwrap();
+    let packet = NamePacket::decode(&bytes).unwrap();
     let status = packet.answer.as_ref().and_then(|record| record.node_status()).unwrap();
     assert_eq!(status.names().next().unwrap().name, name("CLIENT-1#00"));
 }
