@@ -10,11 +10,9 @@
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
-mod common;
-
-use common::{cpu_seconds, has_flag, median};
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
+use winstorm_kernel_benches::{cpu_seconds, has_flag, median};
 use winstorm_scenario::Plan;
 use winstorm_sim::World;
 use winstorm_test_support::lab::file_plan;

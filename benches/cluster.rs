@@ -18,14 +18,12 @@
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
-mod common;
-
-use common::{cpu_seconds, has_flag, median};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::hint::black_box;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
+use winstorm_kernel_benches::{cpu_seconds, has_flag, median};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Plan, parse_moment};
 use winstorm_test_support::lab;

@@ -10,8 +10,6 @@
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time; no run sees it
 
-mod common;
-
 use redb::StorageBackend;
 use std::io;
 use std::net::Ipv4Addr;
@@ -249,9 +247,9 @@ fn compare(folder: &Path, records: u64, commits: usize) {
 }
 
 fn main() {
-    let parent = common::option("--folder").unwrap_or_else(std::env::temp_dir);
+    let parent = winstorm_kernel_benches::option("--folder").unwrap_or_else(std::env::temp_dir);
     let folder = tempfile::tempdir_in(parent).expect("a folder for the files");
-    if !common::has_flag("--bench") {
+    if !winstorm_kernel_benches::has_flag("--bench") {
         return compare(folder.path(), 1 << 10, 5);
     }
     for records in [1 << 10, 1 << 17, 1 << 20] {

@@ -18,15 +18,13 @@
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
-mod common;
-
-use common::{cpu_seconds, has_flag, option};
 use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, WallTime};
 use winstorm_benches::counting;
 use winstorm_benches::storm::{Storm, StormRequest, compose_request, name_of};
+use winstorm_kernel_benches::{cpu_seconds, has_flag, option};
 use winstorm_netbios::wins::{
     CommitMode, OperatorAction, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer,
     WinsVersion,

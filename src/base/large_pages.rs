@@ -2,7 +2,7 @@
 //!
 //! A processor's TLB holds a few thousand pages, about 10 MB of small ones. Beyond that, a cache
 //! miss also costs a page table walk, which is twice as deep in a virtual machine. Linux usually
-//! provides large pages only on request. With them, `benches/kernel.rs` runs 1.2 to 1.5 times as
+//! provides large pages only on request. With them, `benches/kernel` runs 1.2 to 1.5 times as
 //! fast at a million pending events. No request is made on other systems.
 
 /// The minimum size in bytes of an allocation for which large pages are requested.

@@ -38,7 +38,6 @@ mod prefix;
 mod profile;
 mod rng;
 mod schedule;
-mod seeds;
 pub mod sorted_map;
 pub mod text;
 mod time;
@@ -62,9 +61,6 @@ pub use prefetch::{prefetch, prefetch_all};
 pub use prefix::Prefix;
 pub use rng::{Odds, RngFactory, RngStream, RngStreamPool, SuspendedRngStream};
 pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
-#[doc(hidden)]
-pub use seeds::cases;
-pub use seeds::seeds;
 pub use sorted_map::{SortedMap, SortedSet};
 pub use time::{DurationRange, SimDuration, SimTime, WallTime};
 pub use timer_phase::TimerPhase;

@@ -2,7 +2,7 @@
 //!
 //! With 100,000 hosts, an event spends more time waiting for its target, packet and lane to be
 //! loaded than executing. Reading them early (`black_box`) overlaps those waits, but a read must
-//! complete before later instructions can, whereas a hint need not. With hints, `benches/net.rs`
+//! complete before later instructions can, whereas a hint need not. With hints, the `net` benchmark
 //! runs about 1.5 times as fast with 100,000 hosts.
 
 /// Prefetches the cache line that holds the start of `value`. Affects only performance.

@@ -766,7 +766,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(crate::cases(512)))]
+        #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(512)))]
         #[test]
         fn the_map_behaves_like_a_b_tree(
             steps in prop::collection::vec((0..10, 0..600_u16, bound(), bound()), 0..60),

@@ -252,7 +252,8 @@ impl BrowseList {
     /// that already are backup or master.
     pub(super) fn best_to_promote(&self) -> Option<NetbiosName> {
         let candidates = self.local.iter().filter(|entry| entry.is_promotable());
-        debug_assert_eq!(candidates.clone().count(), self.promotable as usize);
+        #[cfg(test)]
+        assert_eq!(candidates.clone().count(), self.promotable as usize);
         // A master that lacks a backup asks after every announcement, even if there is no candidate.
         let candidates = candidates.take(self.promotable as usize);
         candidates.max_by_key(|entry| entry.expires).map(|entry| entry.name)
@@ -265,7 +266,7 @@ impl BrowseList {
     /// Inserts or replaces an announced entry. A new name is dropped if the list already has `limit`
     /// entries.
     pub(super) fn put(&mut self, entry: BrowseEntry, limit: u32) -> ListChanges {
-        debug_assert!(entry.is_local());
+        assert!(entry.is_local());
         let name = entry.name;
         let expires = entry.expires;
         let mut changes = Vec::new();
@@ -445,7 +446,8 @@ impl BrowseList {
     fn recount(&mut self) {
         self.promotable = self.local.iter().filter(|entry| entry.is_promotable()).count() as u32;
         let fetched = *self.fetched_expiry.get_or_insert_with(|| first_expiry(&self.fetched));
-        debug_assert_eq!(fetched, first_expiry(&self.fetched));
+        #[cfg(test)]
+        assert_eq!(fetched, first_expiry(&self.fetched));
         self.sweep_at = earliest(&[Some(fetched), Some(first_expiry(&self.local))]);
     }
 }

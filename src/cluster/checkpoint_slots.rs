@@ -178,7 +178,8 @@ impl Slots {
     #[inline]
     pub(super) fn next_due(&self) -> Option<SimTime> {
         let first = self.by_due.first().map(|&(due, _)| due);
-        debug_assert_eq!(first, self.slots.iter().flatten().filter_map(|slot| slot.due).min());
+        #[cfg(test)]
+        assert_eq!(first, self.slots.iter().flatten().filter_map(|slot| slot.due).min());
         first
     }
 
@@ -197,7 +198,7 @@ impl Slots {
     pub(super) fn waiting_for(&self, ticket: u32) -> Option<usize> {
         let at = *self.by_ticket.get(&ticket)?;
         let slot = self.slots[at].as_ref().expect("removing a slot removes its ticket");
-        debug_assert_eq!(slot.ticket, ticket);
+        assert_eq!(slot.ticket, ticket);
         (slot.activity != Activity::Idle).then_some(at)
     }
 }

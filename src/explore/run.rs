@@ -293,6 +293,7 @@ fn evaluate(
     schedule: &Schedule,
     unfired: Option<Vec<String>>,
 ) -> RunResult {
+    world.assert_consistent();
     observers.probes.sample(end, world);
     observers
         .with_evaluator(world, |evaluator, view| evaluator.observe(end + SimDuration(1), view));

@@ -145,7 +145,7 @@ pub(super) fn encode(name: &str, key: &RegKey, hive: HiveState) -> Result<Vec<u8
     put_key(&mut out, 0, name, key);
     out.push(b'E');
     out.extend_from_slice(&(key.count() as u32).to_le_bytes());
-    debug_assert_eq!(out.len(), length as usize);
+    assert_eq!(out.len(), length as usize);
     out[LENGTH_OFFSET..CHECKSUM_OFFSET].copy_from_slice(&length.to_le_bytes());
     let checksum = checksum(&out);
     out[CHECKSUM_OFFSET..16].copy_from_slice(&checksum.to_le_bytes());

@@ -379,7 +379,7 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
 
     #[inline(always)]
     fn schedule(&mut self, at: SimTime, target: ActorId, payload: u32) -> EventId {
-        debug_assert!((target.0 as usize) < self.lanes.len(), "no such actor: {}", target.0);
+        assert!((target.0 as usize) < self.lanes.len(), "no such actor: {}", target.0);
         let id = self.next_id();
         let time = at.max(self.now);
         self.queue.push(Event { time, id: self.queued_id(id, time), target, payload });
@@ -388,7 +388,7 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
 
     #[inline(always)]
     fn schedule_on(&mut self, channel: ChannelId, target: ActorId, payload: u32) -> EventId {
-        debug_assert!((target.0 as usize) < self.lanes.len(), "no such actor: {}", target.0);
+        assert!((target.0 as usize) < self.lanes.len(), "no such actor: {}", target.0);
         let id = self.next_id();
         let time = self.now + self.queue.delay(channel);
         self.queue.push_on(channel, Event { time, id: self.queued_id(id, time), target, payload });
@@ -400,7 +400,7 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
     }
 
     fn new_timer(&mut self, target: ActorId, payload: u32) -> TimerId {
-        debug_assert!((target.0 as usize) < self.lanes.len(), "no such actor: {}", target.0);
+        assert!((target.0 as usize) < self.lanes.len(), "no such actor: {}", target.0);
         self.queue.new_timer(target, payload)
     }
 

@@ -769,8 +769,7 @@ impl World {
         if self.emits_packets {
             self.emit_departure(from, *header, payload, sched);
         }
-        let sent = self.net.send(from, header, payload, sched);
-        debug_assert!(sent.is_ok(), "a service sent an oversized packet: {sent:?}");
+        self.net.send(from, header, payload, sched).expect("a service's packet fits into a frame");
     }
 
     #[cold]

@@ -12,9 +12,6 @@ mod codec;
 pub mod compose;
 mod node_status;
 
-#[cfg(debug_assertions)]
-#[doc(hidden)]
-pub use codec::DECODED;
 pub use codec::{peek, peek_is_group_claim, peek_name};
 pub use node_status::{NameFlags, NodeStatistics, NodeStatus, NodeStatusName};
 

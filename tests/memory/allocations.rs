@@ -28,7 +28,7 @@ fn retirement() -> Arc<Plan> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "debug assertions allocate; use --release")]
+#[ignore = "slow"]
 fn allocations_per_event_are_as_recorded() {
     let _turn = exclusive();
     // Each workload has a number of seeds, and its allocations per 1,000 events. These include

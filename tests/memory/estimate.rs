@@ -84,7 +84,7 @@ fn cases() -> Vec<(&'static str, String)> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs large runs; use --release")]
+#[ignore = "needs large runs"]
 fn the_estimate_is_within_a_factor_of_two() {
     let _turn = exclusive();
     let measure = |text: &str| {

@@ -9,12 +9,14 @@ use crate::{counting, exclusive};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_explore::RunOptions;
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 /// Maximum number of bytes per idle host.
 const HOST_BYTES_MAX: i64 = 2048;
-/// The smaller number of hosts in a comparison.
-const FEW: usize = sized(500, 125);
+/// Returns the smaller number of hosts in a comparison.
+fn few_hosts() -> usize {
+    sized(500, 125)
+}
 
 /// Returns a scenario whose hosts boot within ten minutes and then stay idle all day. The hosts
 /// register by broadcast, so no other host stores anything for them. The length of their names counts
@@ -95,7 +97,7 @@ fn cost_of_a_host<const N: usize>(
 #[test]
 fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
     let _turn = exclusive();
-    let [soon, later] = cost_of_a_host(idle, FEW, [1, 23]);
+    let [soon, later] = cost_of_a_host(idle, few_hosts(), [1, 23]);
     println!("a host at rest: {soon} bytes after an hour, {later} after a day");
     assert!(soon > 200, "{soon} bytes: too few to be the size of a host");
     assert!(soon <= HOST_BYTES_MAX, "{soon} bytes a host");
@@ -105,7 +107,7 @@ fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
 #[test]
 fn a_registered_host_costs_at_most_2_kb_and_its_records() {
     let _turn = exclusive();
-    let [soon, later] = cost_of_a_host(registered, FEW, [1, 23]);
+    let [soon, later] = cost_of_a_host(registered, few_hosts(), [1, 23]);
     println!(
         "a registered host: {soon} bytes after an hour, {later} after a day, its records included"
     );
@@ -126,7 +128,7 @@ fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
     // These hosts are close to the limit, and smaller runs overstate their size.
     let [soon, later, own] = cost_of_a_host(text, 500, [1, 21, 23]);
     println!("a host with a lease: {own} bytes, and {} at the server", later - own);
-    let [bare] = cost_of_a_host(idle, FEW, [1]);
+    let [bare] = cost_of_a_host(idle, few_hosts(), [1]);
     assert!(soon <= bare + 768, "{soon} bytes a host, {bare} without a lease");
     assert!(own <= HOST_BYTES_MAX, "{own} bytes a host");
     assert!((16..=384).contains(&(later - own)), "{later} bytes with the server's, {own} without");

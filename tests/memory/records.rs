@@ -11,10 +11,7 @@ const RECORD_BYTES_MAX: i64 = 400;
 const MEMBER_BYTES_MAX: i64 = 300;
 
 #[test]
-#[cfg_attr(
-    debug_assertions,
-    ignore = "needs 60,000 records to amortize fixed costs; use --release"
-)]
+#[ignore = "needs 60,000 records to amortize fixed costs"]
 fn a_record_costs_less_than_400_bytes_all_in() {
     const RECORDS: u32 = 60_000;
     let _turn = exclusive();

@@ -36,10 +36,7 @@ host."client-{{1..{clients}}}" = {{ on = "lan", boot = "1min..41min", nbt.server
 }
 
 #[test]
-#[cfg_attr(
-    debug_assertions,
-    ignore = "needs thousands of hosts to average out buffer growth; use --release"
-)]
+#[ignore = "needs thousands of hosts to average out buffer growth"]
 fn a_replica_costs_less_than_a_record() {
     let _turn = exclusive();
     // Double the number of clients, so that a server's fixed cost cancels out.

@@ -4,10 +4,13 @@ use crate::{counting, exclusive};
 use std::io::{Cursor, Read};
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import_fixtures::synthetic::SyntheticCapture;
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 const HEADER_LEN: usize = 24;
-const ROUNDS: usize = sized(50, 12);
+
+fn round_count() -> usize {
+    sized(50, 12)
+}
 
 /// A capture that is generated as it is read, and samples the memory in use before each round.
 struct Rounds {
@@ -18,7 +21,9 @@ struct Rounds {
 
 impl Read for Rounds {
     fn read(&mut self, into: &mut [u8]) -> std::io::Result<usize> {
-        if self.round.position() == self.round.get_ref().len() as u64 && self.live.len() < ROUNDS {
+        if self.round.position() == self.round.get_ref().len() as u64
+            && self.live.len() < round_count()
+        {
             self.live.push(counting::live());
             self.made.frames.clear();
             for client in 10..40 {
@@ -39,14 +44,14 @@ fn memory_does_not_grow_with_packets() {
     let _turn = exclusive();
     let (made, mut digest) = (SyntheticCapture::default(), TrafficDigest::default());
     let mut file =
-        Rounds { round: Cursor::new(made.pcap()), made, live: Vec::with_capacity(ROUNDS) };
+        Rounds { round: Cursor::new(made.pcap()), made, live: Vec::with_capacity(round_count()) };
     digest.capture("rounds", &mut file).expect("a capture");
     let seen = digest.finish();
     assert!(
         seen.questions.len() == 30
-            && seen.questions.values().all(|question| question.times as usize == ROUNDS)
+            && seen.questions.values().all(|question| question.times as usize == round_count())
     );
-    let grown = file.live[ROUNDS - 1] - file.live[5];
+    let grown = file.live[round_count() - 1] - file.live[5];
     // The test harness allocates a little concurrently.
     assert!(grown < 2 * seen.files[0].packets as i64, "{grown} bytes for {:?}", seen.files);
 }

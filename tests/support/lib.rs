@@ -14,23 +14,9 @@ pub mod strategies;
 
 use std::path::Path;
 
-/// `true` in optimized builds, which run the tests at full size. Debug builds are about ten times
-/// slower and run them at a reduced size.
-pub const FULL_SIZE: bool = !cfg!(debug_assertions);
-
 /// Returns the root directory of the workspace.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate is tests/support")
-}
-
-/// Returns all `items` in an optimized build, and every eighth in a debug build.
-pub fn sample<T>(items: impl IntoIterator<Item = T>) -> Vec<T> {
-    items.into_iter().step_by(sized(1, 8)).collect()
-}
-
-/// Returns `full` in an optimized build, and `small` in a debug build.
-pub const fn sized<T: Copy>(full: T, small: T) -> T {
-    if FULL_SIZE { full } else { small }
 }
 
 /// Asserts that `text` contains every one of `parts`.

@@ -4,17 +4,19 @@
 //! compile. So do the lints, which get the processor time that the other steps leave unused.
 //! A failed step does not stop the others, so one run reports every failure.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use serde_json::Value;
 use xshell::{Cmd, Shell, cmd};
 
 use self::Action::{Background, Foreground};
 use self::Tier::{Always, Full};
 use crate::tools::conda_path;
-use crate::{RELEASE_TESTS, layers, release, scenarios, target_dir, web};
+use crate::{TestSize, cargo_test, layers, release, scenarios, target_dir, web};
 
 #[derive(Copy, Clone, PartialEq)]
 enum Tier {
@@ -44,13 +46,13 @@ const SAMBA_PEERS: &[&str] = &["samba/names.sh", "samba/replication.sh", "samba/
 
 /// The packages that are always linted. The peers of the benchmarks enable other features of `syn`,
 /// for which every macro would be compiled again; the step `benches` lints them.
-const LINTED: &[&str] = &["--workspace", "--exclude", "winstorm-benches"];
+const LINTED: &[&str] = &["--workspace", "--exclude", "winstorm-kernel-benches"];
 
 /// Parts of the names of tests that run only by hand, or in a step of their own.
 const SEPARATE_TESTS: &[&str] = &["needs_captures", "on_request", "growth::"];
 
-/// Tests and modules that take 10 s or more even in a release build, and run only in the step
-/// `test-release`. The tests that keep the README and the tutorials true are exempt.
+/// Tests and modules that take 10 s or more at full size, which they have only in the step
+/// `test-full`. The tests that keep the README and the tutorials true are exempt.
 const SLOW_TESTS: &[&str] = &[
     "a_shrunk_scenario_has_the_cause_of_the_original",
     "a_shrunk_scenario_stops_at_the_same_hop",
@@ -93,15 +95,14 @@ const STEPS: &[Step] = &[
     step("dhcp-checklist", Full, Background(|sh| scripts(sh, &["dhcp/checklist.py"]))),
     step("faults", Full, Background(|sh| scripts(sh, &["faults/run.sh"]))),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
-    step("snapshots", Full, Foreground(crate::snapshots::check)),
+    step("snapshots", Always, Foreground(crate::snapshots::check)),
     step("pages", Full, Foreground(pages)),
     step("view", Full, Foreground(view)),
     step("tables", Always, Foreground(tables)),
     step("test-ignored", Always, Foreground(test_ignored)),
     step("features", Full, Foreground(layers::check_without_simulator)),
     step("windows", Full, Foreground(release::windows::check)),
-    step("test-release", Full, Foreground(test_release)),
-    step("unit-release", Full, Foreground(unit_release)),
+    step("test-full", Full, Foreground(test_full)),
     step("benches", Full, Foreground(benches)),
     step("playground", Full, Foreground(web::check_playground)),
     step("growth", Full, Foreground(growth)),
@@ -289,8 +290,10 @@ fn tables(sh: &Shell) -> Result<()> {
 /// Runs the README's second command, and the quick unit tests that it leaves out.
 fn test(sh: &Shell) -> Result<()> {
     build_tests(sh)?;
-    cmd!(sh, "cargo test --no-fail-fast").run()?;
-    cmd!(sh, "cargo test --lib -- --ignored --skip thousands_of").run()?;
+    check_one_build(sh)?;
+    cargo_test(sh, TestSize::Small).run()?;
+    let ignored = ["--lib", "--", "--ignored", "--skip", "thousands_of"];
+    cargo_test(sh, TestSize::Small).args(ignored).run()?;
     Ok(cmd!(sh, "cargo test --package xtask").run()?)
 }
 
@@ -298,46 +301,58 @@ fn test(sh: &Shell) -> Result<()> {
 fn build_tests(sh: &Shell) -> Result<()> {
     // This step also runs on Windows, which has no `nice`.
     let build = if cfg!(unix) { cmd!(sh, "nice -n 7 cargo") } else { cmd!(sh, "cargo") };
-    Ok(build.args(["test", "--no-run"]).run()?)
+    Ok(build.args(["test", "--release", "--no-run"]).run()?)
 }
 
-/// Runs the unit tests with all their seeds, which compiles every crate once more.
-fn unit_release(sh: &Shell) -> Result<()> {
-    Ok(cmd!(sh, "cargo test {RELEASE_TESTS...} --lib -- --include-ignored").run()?)
+/// Checks that the tests use every library of the program as it is. A library is built a second
+/// time, with all that depend on it, if a dependency of the tests enables another of its features.
+fn check_one_build(sh: &Shell) -> Result<()> {
+    let program = libraries(cmd!(sh, "cargo build --release --bin winstorm"))?;
+    let tests = libraries(cmd!(sh, "cargo test --release --no-run"))?;
+    ensure!(!program.is_empty(), "Cargo lists no libraries");
+    let twice = Vec::from_iter(program.difference(&tests));
+    ensure!(
+        twice.is_empty(),
+        "the tests build these libraries again: {twice:#?}\n\
+         compare the features in `cargo tree -e normal -f '{{p}} {{f}}'` with those of `-e normal,dev`"
+    );
+    Ok(())
 }
 
-/// Runs the integration tests that `cargo test` ignores, and those that compare generated files,
-/// except for [`SLOW_TESTS`].
+/// Returns the files of the libraries that a Cargo command builds or finds up to date.
+fn libraries(build: Cmd<'_>) -> Result<BTreeSet<String>> {
+    let mut files = BTreeSet::new();
+    for line in build.arg("--message-format=json").read()?.lines() {
+        let message: Value = serde_json::from_str(line)?;
+        for file in message["filenames"].as_array().into_iter().flatten() {
+            // The names of these files have a hash of the features, and are never shortened.
+            files.extend(file.as_str().filter(|file| file.ends_with(".rmeta")).map(String::from));
+        }
+    }
+    Ok(files)
+}
+
+/// Runs the integration tests that `cargo test` ignores, and those that compare generated files, at
+/// full size, except for [`SLOW_TESTS`].
 fn test_ignored(sh: &Shell) -> Result<()> {
     let all = list_tests(sh, &[])?;
     for slow in SLOW_TESTS {
         ensure!(all.iter().any(|name| name.contains(slow)), "there is no test `{slow}`");
     }
-    let skipped = &skip_options(&[SEPARATE_TESTS, SLOW_TESTS].concat());
-
-    // Some tests are ignored only in a debug build, so that build has to name them.
-    let ignored = list_tests(sh, &["--ignored"])?;
-    let optimized = cmd!(sh, "cargo test {RELEASE_TESTS...} --test suite --test memory --");
-    optimized
-        .args(["--include-ignored", "generated_"])
-        .args(ignored)
-        .args(skipped)
-        .quiet()
-        .run()?;
-
-    // The other crates ignore so few tests that optimizing them would take longer than it saves.
-    Ok(cmd!(sh, "cargo test --test integration --no-fail-fast -- --ignored {skipped...}").run()?)
+    let tests = cargo_test(sh, TestSize::Full).args(["--test", "*", "--", "--include-ignored"]);
+    let tests = tests.arg("generated_").args(list_tests(sh, &["--ignored"])?);
+    Ok(tests.args(skip_options(&[SEPARATE_TESTS, SLOW_TESTS].concat())).quiet().run()?)
 }
 
-/// Runs all integration tests, with the seeds and sizes that a debug build leaves out.
-fn test_release(sh: &Shell) -> Result<()> {
-    let test = cmd!(sh, "cargo test {RELEASE_TESTS...} --test '*' -- --include-ignored");
-    Ok(test.args(skip_options(SEPARATE_TESTS)).run()?)
+/// Runs all tests, with all their seeds and at full size.
+fn test_full(sh: &Shell) -> Result<()> {
+    let tests = cargo_test(sh, TestSize::Full).args(["--tests", "--", "--include-ignored"]);
+    Ok(tests.args(skip_options(SEPARATE_TESTS)).run()?)
 }
 
-/// Returns the names of the integration tests that `options` select in a debug build.
+/// Returns the names of the integration tests that `options` select.
 fn list_tests(sh: &Shell, options: &[&str]) -> Result<Vec<String>> {
-    let list = cmd!(sh, "cargo test --test '*' -- --list {options...}").read()?;
+    let list = cmd!(sh, "cargo test --release --test '*' -- --list {options...}").read()?;
     let names = list.lines().filter_map(|line| line.strip_suffix(": test"));
     let names = Vec::from_iter(names.map(String::from));
     ensure!(!names.is_empty(), "`cargo test` lists no tests for {options:?}");
@@ -348,15 +363,17 @@ fn skip_options(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| format!("--skip={name}")).collect()
 }
 
-/// Lints the benchmarks, and runs each once at a small size, without optimization.
+/// Lints the benchmarks that have peers, and runs each once at a small size, without optimization.
 fn benches(sh: &Shell) -> Result<()> {
-    cmd!(sh, "cargo clippy --package winstorm-benches --all-targets -- -D warnings").run()?;
-    Ok(cmd!(sh, "cargo test --package winstorm-benches --benches --no-fail-fast").run()?)
+    let kernel = "--package=winstorm-kernel-benches";
+    cmd!(sh, "cargo clippy {kernel} --all-targets -- -D warnings").run()?;
+    Ok(cmd!(sh, "cargo test {kernel} --package=winstorm-benches --benches --no-fail-fast").run()?)
 }
 
 /// Checks that no cost grows faster than its input, and prints the ratios.
 fn growth(sh: &Shell) -> Result<()> {
-    Ok(cmd!(sh, "cargo test --release --test suite growth:: -- --ignored --nocapture").run()?)
+    let tests = cargo_test(sh, TestSize::Full);
+    Ok(tests.args(["--test=suite", "growth::", "--", "--ignored", "--nocapture"]).run()?)
 }
 
 fn sweeps(sh: &Shell) -> Result<()> {
@@ -366,19 +383,21 @@ fn sweeps(sh: &Shell) -> Result<()> {
 }
 
 fn random_scenarios(sh: &Shell) -> Result<()> {
-    let test =
-        cmd!(sh, "cargo test --release --test suite -- random_scenarios:: branches_of_random");
+    let filters = ["--test=suite", "--", "random_scenarios::", "branches_of_random"];
+    let test = cargo_test(sh, TestSize::Full).args(filters);
     Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "500").run()?)
 }
 
 /// Compares the headline figures with those of probe clients, and prints what was left out.
 fn probe_clients(sh: &Shell) -> Result<()> {
-    let test = cmd!(sh, "cargo test --release --test suite clients:: -- --nocapture");
+    let test =
+        cargo_test(sh, TestSize::Full).args(["--test=suite", "clients::", "--", "--nocapture"]);
     Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "2000").run()?)
 }
 
 fn fuzz(sh: &Shell) -> Result<()> {
-    Ok(cmd!(sh, "cargo test --tests fuzz::").env("WINSTORM_FUZZ_SECONDS", "120").run()?)
+    let test = cargo_test(sh, TestSize::Full).args(["--tests", "fuzz::"]);
+    Ok(test.env("WINSTORM_FUZZ_SECONDS", "120").run()?)
 }
 
 /// Checks the dependencies against `deny.toml`. Advisories are left out: they need the internet.

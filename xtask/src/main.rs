@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
-use xshell::{Shell, cmd};
+use xshell::{Cmd, Shell, cmd};
 
 const USAGE: &str = "\
 usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
@@ -31,11 +31,6 @@ usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
        cargo xtask bench [COMMIT] [--only WORKLOAD,..]
        cargo xtask harsh disk|majority|failover|names FIRST_SEED COUNT
        cargo xtask measure [TOPIC [ARGUMENT..]]";
-
-/// The options of `cargo test` for optimized tests. The benchmarks are excluded because their peers
-/// enable more features of `syn`, which would rebuild nearly all of the release build.
-const RELEASE_TESTS: &[&str] =
-    &["--release", "--workspace", "--exclude", "winstorm-benches", "--no-fail-fast"];
 
 fn main() -> ExitCode {
     let result = run().inspect_err(|error| eprintln!("error: {error:#}"));
@@ -58,10 +53,9 @@ fn run() -> Result<()> {
         ["release", ref options @ ..] => release::run(&sh, options),
         ["bench", ref options @ ..] => bench::run(&sh, options),
         ["harsh", family, first, count] => {
-            let test = cmd!(
-                sh,
-                "cargo test --release --test suite harsh::campaign -- --ignored --nocapture"
-            );
+            let test = cargo_test(&sh, TestSize::Full);
+            let test =
+                test.args(["--test=suite", "harsh::campaign", "--", "--ignored", "--nocapture"]);
             Ok(test.env("WINSTORM_HARSH", format!("{family} {first} {count}")).run()?)
         }
         ["measure", ref args @ ..] => measure::run(&sh, args),
@@ -79,7 +73,7 @@ fn regenerate(sh: &Shell) -> Result<()> {
     // The front end imports the generated types, and the other generators compile its bundles in.
     cmd!(sh, "cargo test --package winstorm-view --lib generated_").run()?;
     web::npm(sh, "build")?;
-    let tests = || cmd!(sh, "cargo test {RELEASE_TESTS...} --tests");
+    let tests = || cargo_test(sh, TestSize::Full).arg("--tests");
     let generators = ["--", "generated_", "--include-ignored"];
     // The saved sweeps quote the digests, and the book quotes the saved sweeps. After a digest
     // has changed, the book's test therefore fails until the sweeps have been saved again.
@@ -89,6 +83,23 @@ fn regenerate(sh: &Shell) -> Result<()> {
         tests().args(generators).run()?;
     }
     snapshots::save(sh)
+}
+
+/// The value of `WINSTORM_TEST_SIZE`, which chooses the numbers of seeds, hosts and scenarios.
+#[derive(Copy, Clone)]
+enum TestSize {
+    Small,
+    Full,
+}
+
+/// Returns the README's test command. Selecting targets or tests keeps its build, but selecting
+/// packages would change the features of their dependencies, and build them again.
+fn cargo_test(sh: &Shell, size: TestSize) -> Cmd<'_> {
+    let size = match size {
+        TestSize::Small => "small",
+        TestSize::Full => "full",
+    };
+    cmd!(sh, "cargo test --release --no-fail-fast").env("WINSTORM_TEST_SIZE", size)
 }
 
 /// Returns the root of the workspace.

@@ -223,7 +223,7 @@ fn a_change() -> impl Strategy<Value = DbChange> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(256)))]
 
     #[test]
     fn changes_are_applied_all_or_not_at_all(

@@ -86,7 +86,8 @@ impl Channel {
     /// Returns the time of the next retransmission or acknowledgement.
     #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
-        debug_assert_eq!(self.send_due, self.find_send_due());
+        #[cfg(test)]
+        assert_eq!(self.send_due, self.find_send_due());
         earliest(&[self.ack_due, self.send_due])
     }
 

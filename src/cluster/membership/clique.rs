@@ -118,7 +118,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(2000)))]
+        #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(2000)))]
         #[test]
         fn the_search_matches_brute_force(
             n in 1usize..=9,

@@ -208,28 +208,23 @@ impl ClusterHost {
 
     /// Returns the number of resources of `group` that this node's service last reported as online.
     pub(crate) fn online_in(&self, group: GroupId) -> usize {
-        let count = self.online_counts.get(&group).copied().unwrap_or(0);
-        debug_assert_eq!(count, self.groups_of_online().filter(|&of| of == group).count());
-        count
+        self.online_counts.get(&group).copied().unwrap_or(0)
     }
 
-    /// Returns the group of each resource that is reported as online.
-    fn groups_of_online(&self) -> impl Iterator<Item = GroupId> {
-        let online = self
-            .dlls
-            .iter()
-            .zip(&self.states)
-            .filter(|&(_, &state)| state == ResourceState::Online);
-        online.map(|(dll, _)| dll.config.group)
+    /// Counts the resources that are reported as online, for each group that has any.
+    fn count_online(&self) -> SortedMap<GroupId, usize> {
+        let mut counts = SortedMap::new();
+        for (dll, &state) in self.dlls.iter().zip(&self.states) {
+            if state == ResourceState::Online {
+                *counts.entry(dll.config.group).or_default() += 1;
+            }
+        }
+        counts
     }
 
     /// Counts the online resources again, after `dlls` has grown or changed its configurations.
     pub(super) fn recount_online(&mut self) {
-        let mut counts = SortedMap::new();
-        for group in self.groups_of_online() {
-            *counts.entry(group).or_default() += 1;
-        }
-        self.online_counts = counts;
+        self.online_counts = self.count_online();
     }
 
     /// Records the state that the service has reported for a resource.
@@ -484,8 +479,11 @@ impl ClusterHost {
         for session in std::mem::take(&mut self.sessions).into_values() {
             session.close(cx);
         }
+        // An error in a count lasts until now, so this checks all of the service's changes.
+        let mut counted = std::mem::take(&mut self.online_counts);
+        counted.retain(|_, count| *count > 0);
+        assert_eq!(counted, self.count_online());
         self.states.fill(ResourceState::Offline);
-        self.online_counts.clear();
         if let Some(registry) = cx.registry_mut() {
             self.watches.clear(registry);
         }

@@ -343,7 +343,8 @@ impl Machine for ClusterNode {
                 service.disks.next_deadline(),
             ]);
         }
-        debug_assert_eq!(service.threads_deadline, service.find_threads_deadline());
+        #[cfg(test)]
+        assert_eq!(service.threads_deadline, service.find_threads_deadline());
         let membership = service.membership.next_deadline();
         let disks = service.disks.next_deadline();
         earliest(&[membership, disks, service.threads_deadline])

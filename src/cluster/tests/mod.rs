@@ -7,7 +7,7 @@ mod whole;
 use crate::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 use lab::{millis, secs};
 use whole::{WholeLab, config, key_of};
-use winstorm_base::seeds;
+use winstorm_test_size::seeds;
 
 fn running(nodes: usize, groups: usize, profile: ClusterProfile, seed: u64) -> WholeLab {
     let mut lab = WholeLab::new(config(nodes, groups, profile), seed);

@@ -114,7 +114,7 @@ impl ServerService {
             for (code, value) in options.iter() {
                 let set =
                     registry.set(&options_key(), &u8::from(code).to_string(), Value::binary(value));
-                debug_assert!(set.is_ok(), "a value has room for any option");
+                assert!(set.is_ok(), "a value has room for any option");
             }
             cx.registry_changed();
             let config = self.current_config(cx);

@@ -156,7 +156,7 @@ impl DhcpServer {
     /// of [`DhcpServer::configure`], without the cost of rebuilding the pools.
     pub(crate) fn change_options(&mut self, options: &Options, subnet: Option<ScopeSubnet>) {
         self.config.change_options(options, subnet);
-        debug_assert_eq!(self.config.check(), []);
+        assert_eq!(self.config.check(), []);
         self.probing.clear();
         for scope in 0..self.pools.len() {
             self.pools.update(scope, |pool| pool.withdraw_offers(SimTime::MAX));

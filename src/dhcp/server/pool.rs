@@ -309,7 +309,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+        #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(256)))]
 
         /// After any sequence of operations, the pool agrees with a plain list on the lowest free
         /// address.

@@ -49,10 +49,8 @@ impl Pools {
 
     /// Returns the number of addresses in all scopes that are leased or bad.
     pub(super) fn used(&self) -> usize {
-        debug_assert_eq!(
-            self.used,
-            self.all.iter().map(|pool| pool.used() as usize).sum::<usize>()
-        );
+        #[cfg(test)]
+        assert_eq!(self.used, self.all.iter().map(|pool| pool.used() as usize).sum::<usize>());
         self.used
     }
 

@@ -185,7 +185,7 @@ fn any_message() -> impl Strategy<Value = DhcpMessage> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(256)))]
 
     #[test]
     fn what_is_written_is_read(message in any_message()) {

@@ -3,7 +3,8 @@
 use super::bench::{Bench, config};
 use crate::*;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SortedMap, seeds};
+use winstorm_base::{SimDuration, SortedMap};
+use winstorm_test_size::{seeds, sized};
 
 /// Returns the holder of each address, according to the DHCPACKs that were sent.
 fn acknowledged(bench: &Bench) -> SortedMap<Ipv4Addr, ClientId> {
@@ -32,8 +33,8 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
     let mut bench = Bench::w2k();
     bench.disk_hangs = true;
     let mut draw = winstorm_base::RngFactory::new(5).stream("power-cut");
-    // An unoptimized build tries every 17th byte.
-    let (mut cuts, stride) = (0, if cfg!(debug_assertions) { 17 } else { 1 });
+    // A small test tries every 17th byte.
+    let (mut cuts, stride) = (0, sized(1, 17));
     for step in 0..60u64 {
         let durable = bench.disk.len();
         match (bench.hosts.len(), draw.below(4)) {
@@ -122,7 +123,7 @@ fn a_long_file_is_written_anew() {
     bench.boot(ClientProfile::nt40(), false);
     let mut longest = 0;
     // There are 30 renewals per hour, and the file is rewritten after 1,000.
-    let hours = if cfg!(debug_assertions) { 36 } else { 60 };
+    let hours = sized(60, 36);
     for _ in 0..hours {
         bench.run(SimDuration::from_hours(1));
         longest = longest.max(bench.disk.len());

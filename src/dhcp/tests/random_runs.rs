@@ -4,13 +4,16 @@
 use super::bench::{Bench, config};
 use crate::*;
 use winstorm_base::{RngFactory, SimDuration};
+use winstorm_test_size::sized;
 
 /// The number of hosts, of all versions, on the two subnets. It exceeds the addresses available on
 /// one subnet.
 const HOSTS: u64 = 14;
 
-/// The number of runs. An unoptimized build makes only one for each number of probes.
-const RUNS: u64 = if cfg!(debug_assertions) { 3 } else { 80 };
+/// Returns the number of runs. A small test makes only one for each number of probes.
+fn run_count() -> u64 {
+    sized(80, 3)
+}
 
 fn profile(n: u64) -> ClientProfile {
     match n % 5 {
@@ -25,7 +28,7 @@ fn profile(n: u64) -> ClientProfile {
 #[test]
 fn no_address_has_two_holders() {
     let mut leased = 0;
-    for seed in 0..RUNS {
+    for seed in 0..run_count() {
         let mut draw = RngFactory::new(seed).stream("story");
         let server = DhcpProfile { probes: (seed % 3) as u8, ..DhcpProfile::w2k() };
         // Use short leases, so that many events fit into a short run.
@@ -58,5 +61,5 @@ fn no_address_has_two_holders() {
             leased += held.len();
         }
     }
-    assert!(leased as u64 > 100 * RUNS, "{leased}: nothing happens here");
+    assert!(leased as u64 > 100 * run_count(), "{leased}: nothing happens here");
 }

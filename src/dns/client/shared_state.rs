@@ -84,7 +84,6 @@ impl ResolverState {
 
     /// Returns the suffix search list.
     pub(crate) fn suffixes(&self) -> &[DnsName] {
-        debug_assert_eq!(self.suffixes, self.config.suffixes(self.leased_domain()));
         &self.suffixes
     }
 
@@ -107,5 +106,31 @@ pub(super) fn send_to(servers: &[Ipv4Addr], message: &DnsMessage, out: &mut Reso
     for &server in servers {
         let to = SocketAddrV4::new(server, PORT);
         out.push(ResolverOutput::Send { port: CLIENT_PORT, to, bytes });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ResolverProfile;
+
+    #[test]
+    fn the_suffixes_follow_the_domain_of_the_lease() {
+        let config = Arc::new(ResolverConfig {
+            code_page: Default::default(),
+            profile: ResolverProfile::w10(),
+            servers: Vec::new(),
+            ignores_leased_servers: false,
+            domain: Some("sales.corp.example".parse().unwrap()),
+            search: Vec::new(),
+            hosts_file: Default::default(),
+            lmhosts: Default::default(),
+        });
+        let mut state = ResolverState::new(config.clone(), None, 0);
+        for leased in [None, Some("lab.example"), Some("shop.example"), None] {
+            let leased: Option<DnsName> = leased.map(|domain| domain.parse().unwrap());
+            state.set_lease(&[], leased.clone());
+            assert_eq!(state.suffixes(), config.suffixes(leased.as_ref()));
+        }
     }
 }

@@ -32,7 +32,8 @@ impl ZoneList {
             suffix.split_once('.').map(|(_, parent)| parent)
         });
         let found = suffixes.find_map(|suffix| by_name.get(suffix).copied());
-        debug_assert_eq!(found, self.scan(name));
+        #[cfg(test)]
+        assert_eq!(found, self.scan(name));
         found
     }
 

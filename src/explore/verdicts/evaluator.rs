@@ -227,12 +227,7 @@ impl Evaluator {
     #[inline]
     pub(crate) fn may_be_concerned_by(&self, what: &HostEventKind<'_>) -> bool {
         let is_routine = || matches!(what, HostEventKind::Protocol(_, event) if event.is_routine());
-        let is_offered =
-            !self.on_events.is_empty() && (self.watches_routine_events || !is_routine());
-        let is_wanted =
-            || self.expectations.iter().any(|expectation| expectation.is_concerned_by(what));
-        debug_assert!(is_offered || self.on_events.is_empty() || !is_wanted());
-        is_offered
+        !self.on_events.is_empty() && (self.watches_routine_events || !is_routine())
     }
 
     /// Updates the conditions that a host event affects.

@@ -521,7 +521,8 @@ impl Machine for WinsServer {
         if !self.running {
             return None;
         }
-        debug_assert_eq!(self.background_deadline, self.find_background_deadline());
+        #[cfg(test)]
+        assert_eq!(self.background_deadline, self.find_background_deadline());
         earliest(&[self.challenges.next_deadline(), self.background_deadline])
     }
 }

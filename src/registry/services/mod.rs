@@ -193,8 +193,7 @@ impl<'a> SettingsReader<'a> {
 
 /// Returns the path for one of the constants of this module.
 fn constant_path(text: &str) -> KeyPath {
-    debug_assert!(KeyPath::parse(text).is_ok(), "the path constants are valid");
-    KeyPath::from_checked(text.into())
+    KeyPath::parse(text).expect("the path constants are valid")
 }
 
 /// Returns the paths of the subkeys of `path`, which need not exist.

@@ -177,7 +177,7 @@ fn bytes_with_the_right_checksum_must_keep_the_rules_too() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(2_000)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(2_000)))]
 
     /// Checks that if a file is restored without error, saving the restored tree reproduces the
     /// file.

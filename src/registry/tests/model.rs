@@ -279,7 +279,7 @@ fn through_text(registry: &Registry) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(1_000)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(1_000)))]
 
     #[test]
     fn the_registry_matches_the_model(ops in proptest::collection::vec(op(), 1..40)) {

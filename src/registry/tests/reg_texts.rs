@@ -310,7 +310,7 @@ fn an_import_signals_watches() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(1_000)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(1_000)))]
 
     #[test]
     fn any_text_is_taken_without_a_panic(

@@ -154,10 +154,9 @@ impl PlanBuilder<'_> {
     fn hosts_matching(&mut self, pattern: &str) -> Vec<HostId> {
         let plan = &self.plan;
         let is_match = |host: &HostId| expand::matches(pattern, plan.name_of(*host));
-        let scan = || Vec::from_iter(plan.host_refs().filter(is_match));
         self.patterns_matched += 1;
         if self.patterns_matched <= PATTERNS_SCANNED_MAX {
-            return scan();
+            return Vec::from_iter(plan.host_refs().filter(is_match));
         }
         let sorted = &mut self.hosts_in_name_order;
         // Hosts are only ever added.
@@ -170,7 +169,6 @@ impl PlanBuilder<'_> {
         let candidates = rest.take_while(|&host| plan.name_of(host).starts_with(prefix));
         let mut found = Vec::from_iter(candidates.filter(is_match));
         found.sort();
-        debug_assert_eq!(found, scan());
         found
     }
 
@@ -290,16 +288,12 @@ impl PlanBuilder<'_> {
 
     /// Returns the first host that has `address` in the plan.
     fn host_with(&self, address: Ipv4Addr) -> Option<HostId> {
-        let search =
-            || self.plan.host_refs().find(|h| self.plan.hosts[h.index()].has_address(address));
-        let found = match self.addresses.get(&address) {
+        match self.addresses.get(&address) {
             Some(AddressOwner::Host(host)) if !address.is_unspecified() => Some(*host),
             None if !address.is_unspecified() => None,
             // A router may have a host for its services, and hosts without an address have 0.0.0.0.
-            _ => search(),
-        };
-        debug_assert_eq!(found, search());
-        found
+            _ => self.plan.host_refs().find(|h| self.plan.hosts[h.index()].has_address(address)),
+        }
     }
 
     /// Reads a list of addresses. A pattern expands to the addresses of the matching hosts.

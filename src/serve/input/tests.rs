@@ -9,6 +9,7 @@ use std::path::Path;
 use winstorm_base::{Outbox, SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::{RecordTransition, Scratch};
 use winstorm_netbios::wins::{StoreOp, WinsOutput, WinsStore};
+use winstorm_test_size::sized;
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NamePacket, NbFlags, Opcode, Rcode, compose};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -319,7 +320,7 @@ fn every_changed_byte_of_a_recording_is_noticed() {
     let path = record(folder.path(), |_, _| {});
     let whole = std::fs::read(&path).expect("the recording");
     let first = whole.len() - Recording::read(&path).expect("readable").bytes_left();
-    for at in (first..whole.len()).step_by(if cfg!(debug_assertions) { 53 } else { 7 }) {
+    for at in (first..whole.len()).step_by(sized(7, 53)) {
         let mut changed = whole.clone();
         changed[at] ^= 1;
         std::fs::write(&path, &changed).expect("written");

@@ -314,6 +314,10 @@ impl HostContext<'_> {
     }
 
     /// Sends a datagram from the interface `from`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `payload` has more than 1,472 bytes, because the network does not fragment.
     #[inline]
     pub fn send(&mut self, from: InterfaceId, header: &PacketHeader, payload: &[u8]) {
         self.world.send(from, header, payload, self.sched);

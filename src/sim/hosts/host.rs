@@ -203,7 +203,6 @@ impl Host {
 
     #[inline]
     pub(crate) fn next_tcp_deadline(&self) -> SimTime {
-        debug_assert_eq!(self.tcp_deadline, self.find_tcp_deadline());
         self.tcp_deadline
     }
 
@@ -214,7 +213,7 @@ impl Host {
     }
 
     #[inline]
-    fn find_tcp_deadline(&self) -> SimTime {
+    pub(crate) fn find_tcp_deadline(&self) -> SimTime {
         let streams = self.sockets.as_ref().and_then(|sockets| sockets.tcp.next_deadline());
         streams.unwrap_or(SimTime::MAX)
     }

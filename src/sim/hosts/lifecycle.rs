@@ -53,11 +53,22 @@ impl World {
 
     /// Returns the hosts that have booted but have no address, each after its subnet.
     pub fn hosts_without_address(&self) -> &SortedSet<(SubnetId, HostId)> {
-        debug_assert!((0..).zip(&self.hosts).all(|(id, host)| {
-            let is_listed = self.unaddressed.contains(&(host.subnet, HostId(id)));
-            is_listed == (host.is_up() && host.address.is_unspecified())
-        }));
         &self.unaddressed
+    }
+
+    /// Recomputes the values that the world updates incrementally, and compares them. This visits
+    /// every host, so a run calls it once, at its end.
+    ///
+    /// # Panics
+    ///
+    /// Panics if a value differs, which is a bug in this crate.
+    pub fn assert_consistent(&self) {
+        for (id, host) in (0..).zip(&self.hosts) {
+            let is_listed = self.unaddressed.contains(&(host.subnet, HostId(id)));
+            assert_eq!(is_listed, host.is_up() && host.address.is_unspecified(), "host {id}");
+            assert_eq!(host.next_tcp_deadline(), host.find_tcp_deadline(), "host {id}");
+        }
+        self.net.assert_consistent();
     }
 
     /// Updates [`World::hosts_without_address`] after the state or address of host `h` has changed.

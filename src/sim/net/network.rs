@@ -496,7 +496,7 @@ impl Network {
     /// to process if the packet has arrived.
     #[inline]
     pub fn on_event<S: Scheduler>(&mut self, event: &Event, sched: &mut S) -> Option<Delivery> {
-        debug_assert!(event.payload & NETWORK_EVENT != 0);
+        assert!(event.payload & NETWORK_EVENT != 0);
         let index = event.payload & !NETWORK_EVENT;
         let slot = self.packets.slot(index);
         let (kind, target) = (slot.target_kind, slot.target);
@@ -571,7 +571,7 @@ impl Network {
     /// Prefetches the packet of an upcoming event into the CPU cache. Affects only performance.
     #[inline(always)]
     pub fn prefetch(&self, payload: u32) {
-        debug_assert!(payload & NETWORK_EVENT != 0);
+        assert!(payload & NETWORK_EVENT != 0);
         let index = payload & !NETWORK_EVENT;
         self.packets.prefetch(index);
         if self.interfaces.len() > INTERFACES_CACHED {
@@ -1220,8 +1220,13 @@ impl Network {
 
     /// Returns the `sent` counter of [`Network::totals`] in constant time.
     pub fn packets_sent(&self) -> u64 {
-        debug_assert_eq!(self.sent, self.totals().sent);
         self.sent
+    }
+
+    /// Compares the running totals with the counters that they sum up.
+    pub(crate) fn assert_consistent(&self) {
+        assert_eq!(self.sent, self.totals().sent);
+        self.rules.assert_consistent();
     }
 
     /// Returns a counter that increases whenever a packet is lost in transit or affected by a

@@ -307,8 +307,12 @@ impl Rules {
 
     /// Returns the total number of times that any rule has affected a packet.
     pub(super) fn acted(&self) -> u64 {
-        debug_assert_eq!(self.acted, self.entries.iter().map(|entry| entry.counters.acted).sum());
         self.acted
+    }
+
+    /// Compares the running total with the counters that it sums up.
+    pub(super) fn assert_consistent(&self) {
+        assert_eq!(self.acted, self.entries.iter().map(|entry| entry.counters.acted).sum());
     }
 
     #[cold]

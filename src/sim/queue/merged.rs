@@ -613,7 +613,7 @@ impl Merged {
     /// narrower buckets.
     fn place_spill(&mut self) {
         // There is no run at this point, so its chunk list can be used as scratch space.
-        debug_assert!(self.run_chunks.is_empty());
+        assert!(self.run_chunks.is_empty());
         let mut parts = std::mem::take(&mut self.run_chunks);
         while let Some((bag, strands)) = self.spill.pop() {
             self.chunks.gather(bag, &mut parts);

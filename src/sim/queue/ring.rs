@@ -279,7 +279,7 @@ impl Rings {
 
     /// Changes the bucket width and repositions the rings at `time`. Every bucket must be empty.
     pub(super) fn restart(&mut self, shift: u32, time: u64) {
-        debug_assert!(self.levels.iter().all(|level| level.summary == 0));
+        assert!(self.levels.iter().all(|level| level.summary == 0));
         self.shift = shift;
         self.next = time >> shift;
         let mut end = end_above(self.next);

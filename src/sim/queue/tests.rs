@@ -135,7 +135,7 @@ fn a_cancelled_timer_in_the_run_does_not_hide_later_entries() {
 proptest! {
     #![proptest_config(ProptestConfig {
         failure_persistence: Some(Box::new(FileFailurePersistence::Direct("queue/regressions.txt"))),
-        ..ProptestConfig::with_cases(winstorm_base::cases(300))
+        ..ProptestConfig::with_cases(winstorm_test_size::cases(300))
     })]
 
     #[test]

@@ -77,7 +77,7 @@ impl TimerWheel {
     #[inline(always)]
     pub(super) fn arm(&mut self, timer: u32, time: u64, id: u64, rings: &mut Rings) -> bool {
         let slot = &mut self.slots[timer as usize];
-        debug_assert_eq!(slot.previous, IDLE);
+        assert_eq!(slot.previous, IDLE);
         (slot.time, slot.id) = (time, id);
         self.armed += 1;
         if rings.is_open(time) {

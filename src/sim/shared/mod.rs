@@ -228,7 +228,8 @@ impl SharedBus {
     #[inline]
     pub fn next_deadline(&self) -> Option<SimTime> {
         if self.next_due == SimTime::MAX {
-            debug_assert_eq!(self.first_due(), None);
+            #[cfg(test)]
+            assert_eq!(self.first_due(), None);
             return None;
         }
         self.first_due().map(|(at, ..)| at)

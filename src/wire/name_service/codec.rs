@@ -43,14 +43,6 @@ pub fn peek_is_group_claim(bytes: &[u8]) -> bool {
     has_claim && NbFlags(u16::from_be_bytes([f0, f1])).is_group()
 }
 
-// A Cargo feature for tests would make `cargo test --release` rebuild every dependent crate.
-#[cfg(debug_assertions)]
-thread_local! {
-    /// The number of packets that this thread has decoded. Only tests read the counter, and
-    /// release builds omit it.
-    pub static DECODED: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
-}
-
 impl<'a> NamePacket<'a> {
     /// Decodes a packet, keeping any bytes after the last record in `trailing`.
     ///
@@ -60,8 +52,6 @@ impl<'a> NamePacket<'a> {
     /// a section count above one.
     #[inline(always)]
     pub fn decode(bytes: &'a [u8]) -> Result<NamePacket<'a>, DecodeError> {
-        #[cfg(debug_assertions)]
-        DECODED.set(DECODED.get() + 1);
         let mut reader = Reader::new(bytes);
         let (id, flags, counts) = (reader.u16()?, Flags(reader.u16()?), reader.u64()?);
         let count = |i: u32| (counts >> (48 - 16 * i)) as u16;

@@ -22,7 +22,7 @@ for program in udhcpc dhclient tshark ping; do
 done
 begin
 target=${CARGO_TARGET_DIR:-$root/target}
-program=$(realpath -m "${DHCP_SERVER:-$target/debug/examples/dhcp-server}")
+program=$(realpath -m "${DHCP_SERVER:-$target/release/examples/dhcp-server}")
 [ -x "$program" ] || die "no program at $program: cargo build --example dhcp-server, or set DHCP_SERVER"
 failed=0
 

@@ -87,7 +87,7 @@ fn assert_no_problems(problems: &[(u64, String)]) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_probes_confirm_the_headline_figures() {
     let mut problems = Vec::new();
     let results = for_each_scenario(compare, &mut problems);
@@ -196,7 +196,7 @@ fn a_host_that_was_acknowledged_in_a_burst_is_not_registered_until_it_can_be_fou
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn an_idle_host_changes_no_verdict_and_no_headline_figure() {
     let mut problems = Vec::new();
     for (number, effect) in for_each_scenario(effect_of_an_idle_host, &mut problems) {

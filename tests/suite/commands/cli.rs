@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use winstorm_test_support::{FULL_SIZE, sample, sized};
+use winstorm_test_size::{is_full_size, sample, sized};
 
 const TWO_HOSTS: &str = "scenarios/basics/two-hosts.toml";
 
@@ -36,12 +36,12 @@ fn scenario(change: impl Fn(String) -> String) -> (tempfile::TempDir, PathBuf) {
     temp_file("changed.toml", &change(read_file(TWO_HOSTS)))
 }
 
-/// Returns the shipped scenarios that can run; a sample of the smaller ones in a debug build.
+/// Returns the shipped scenarios that can run; a sample of the smaller ones in a small test.
 fn shipped() -> Vec<String> {
     let all = files_in(&["scenarios"], &[".toml"]).into_iter().map(|path| relative(&path, ""));
     let all =
         all.filter(|name| name != crate::lab::REFUSED && !name.starts_with(crate::lab::PROGRAMS));
-    sample(all.filter(|name| FULL_SIZE || name != crate::lab::MILLION))
+    sample(all.filter(|name| is_full_size() || name != crate::lab::MILLION))
 }
 
 // Exit codes.

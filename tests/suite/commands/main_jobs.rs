@@ -13,7 +13,7 @@ fn lead_chart(folder: &Workspace) -> String {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn each_job_opens_with_its_figure_and_its_chart() {
     let storm = ["Hosts that can be found", "Queue length", "Dropped requests", "monday"];
     let checkpoint =
@@ -48,7 +48,7 @@ fn each_job_opens_with_its_figure_and_its_chart() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_convergence_curve_follows_the_pull_interval() {
     let folder = Workspace::with(&["convergence"]);
     let text = folder.run(0, &format!("sweep convergence.toml {INTERVALS} --out out")).stdout;
@@ -130,7 +130,7 @@ fn a_host_pattern_in_a_path_stands_for_each_host_that_it_matches() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn why_explains_a_figure_of_a_run_that_passes() {
     for (name, metric, cause) in [
         ("failover", "failover.time", "server_timeout"),
@@ -152,7 +152,7 @@ fn why_explains_a_figure_of_a_run_that_passes() {
 
 #[test]
 fn every_shipped_example_can_be_copied_with_its_files() {
-    for path in winstorm_test_support::sample(winstorm_test_support::lab::shipped_scenarios()) {
+    for path in winstorm_test_size::sample(winstorm_test_support::lab::shipped_scenarios()) {
         let name = path.display().to_string();
         let folder = Workspace::with(&[]);
         folder.run(0, &format!("new {name} --out my/copy.toml"));
@@ -167,7 +167,7 @@ fn every_shipped_example_can_be_copied_with_its_files() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn why_measures_its_improvement_and_names_the_name_that_was_missing() {
     let folder = Workspace::with(&["failover", "storm"]);
     // Three tries of 500 ms instead of 1.5 s.
@@ -316,7 +316,7 @@ fn help_outlines_a_scenario_and_lists_the_keys_of_its_tables() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_curve_that_moves_against_its_trend_comes_with_a_command_that_explains_it() {
     let folder = Workspace::with(&["convergence"]);
     let sweep =
@@ -332,7 +332,7 @@ fn a_curve_that_moves_against_its_trend_comes_with_a_command_that_explains_it() 
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn the_job_and_the_headline_of_a_storm_select_its_metric() {
     let folder = Workspace::with(&["storm"]);
     for name in ["storm", "Time~until~every~host~can~be~found"] {
@@ -344,7 +344,7 @@ fn the_job_and_the_headline_of_a_storm_select_its_metric() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn why_describes_the_request_that_waited_for_another_server() {
     let folder = Workspace::with(&["failover"]);
     let why = |options: &str| {

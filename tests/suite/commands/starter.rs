@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 use winstorm_explore::RunOptions;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 const SCHEMA: &str = "winstorm.schema.json";
 
@@ -73,7 +73,7 @@ fn run_suggestions(folder: &Path, text: &str) -> usize {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn every_template_passes_without_warnings_and_each_expectation_can_fail() {
     let folder = temp_dir();
     let list = run_in(folder.path(), 0, &["new", "--list"]).stdout;
@@ -123,7 +123,7 @@ fn the_commands_in_the_help_work_in_an_empty_folder() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn new_writes_the_schema_beside_the_scenario_and_suggests_working_commands() {
     let folder = temp_dir();
     let printed = run_in(folder.path(), 0, &["new", "--out", "lab/office.toml"]).stdout;

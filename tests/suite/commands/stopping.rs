@@ -70,14 +70,14 @@ fn spinning_plan() -> Arc<winstorm_scenario::Plan> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs five million events; use --release")]
+#[ignore = "needs five million events"]
 fn a_run_without_progress_stops_and_names_the_busiest_host() {
     let error = run("spinning", &spinning_plan(), RunOptions::default()).unwrap_err().to_string();
     assert_contains(&error, &["no progress at 00:00:30.0", "the busiest host is restless"]);
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs ten million events; use --release")]
+#[ignore = "needs ten million events"]
 fn a_sweep_records_a_run_without_progress_and_continues() {
     let (_folder, path) = temp_file("spinning.toml", SPINNING);
     let plan = load_sweep(&winstorm::plugins().with(&SPINNER).unwrap(), &path, &[], &[]).unwrap();
@@ -108,7 +108,7 @@ fn a_run_can_be_stopped_within_a_busy_moment() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs a million packets; use --release")]
+#[ignore = "needs a million packets"]
 fn packets_that_multiply_in_a_loop_stop_the_run_early() {
     let subnet = |i| {
         format!("subnet.s{i} = {{ network = '10.{i}.0.0/16', delay = '0s', duplicate = '100%' }}\n")
@@ -147,7 +147,7 @@ large.'host."spoke-{1..800}"' = { on = "lan", wins.pull_from = ["hub"] }
 "#;
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_scenario_that_is_too_large_for_the_memory_does_not_start() {
     let (folder, path) = temp_file("growing.toml", GROWING);
     let out = folder.path().join("out");

@@ -14,7 +14,7 @@ fn passed_on(command: &str) -> Workspace {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn every_command_repeats_the_stored_run_and_checks_its_digest() {
     for command in [
         "run main.toml --seed 7",
@@ -32,7 +32,7 @@ fn every_command_repeats_the_stored_run_and_checks_its_digest() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn another_digest_is_an_error_unless_the_version_or_an_edit_explains_it() {
     let folder = passed_on("run main.toml");
     let version = env!("CARGO_PKG_VERSION");
@@ -72,7 +72,7 @@ fn a_folder_neither_starts_a_program_nor_reads_outside_itself() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn check_and_sweep_take_folders() {
     let folder = Workspace::with(&["convergence", "failover"]);
     let (interval, delays) = ("host.wins-*.wins.pull_interval", "--vary link.wan.delay=5ms,50ms");

@@ -4,7 +4,7 @@ use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_broken_file_does_not_keep_the_others_from_running() {
     let folder = Workspace::with(&["failover", "own-offline-edit"]);
     folder.write("broken.toml", "title =");

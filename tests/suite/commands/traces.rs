@@ -139,8 +139,8 @@ fn packets_of_every_protocol_are_described_and_tracing_changes_nothing() {
         let watched =
             RunOptions { until, lanes: true, tracers: vec![&mut keep], ..RunOptions::default() };
         let traced = run_plan(&plan, watched);
-        // A debug build repeats only the WINS scenario without tracing.
-        if winstorm_test_support::FULL_SIZE || name.starts_with("wins/") {
+        // A small test repeats only the WINS scenario without tracing.
+        if winstorm_test_size::is_full_size() || name.starts_with("wins/") {
             let plain = run_plan(&plan, stop_at(minutes(35)));
             assert!(traced.digest == plain.digest && traced.notable == plain.notable, "{name}");
         }
@@ -186,7 +186,7 @@ fn lanes_show_host_state_failover_and_owners_by_name() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs tens of thousands of trace rows; use --release")]
+#[ignore = "needs tens of thousands of trace rows"]
 fn excerpts_are_bounded_and_have_the_faults_and_all_that_is_asked_for() {
     let plan = lab::plan(&(lab::SITES.replace("every = \"1min\"", "every = \"250ms\"") + OUTAGE));
     let rows = |asked| {
@@ -210,7 +210,7 @@ fn excerpts_are_bounded_and_have_the_faults_and_all_that_is_asked_for() {
 /// A run that is only traced retains less than one that is also investigated.
 #[test]
 fn a_trace_is_the_same_with_and_without_an_investigation() {
-    for path in winstorm_test_support::sample(winstorm_test_support::lab::running_scenarios()) {
+    for path in winstorm_test_size::sample(winstorm_test_support::lab::running_scenarios()) {
         let plan = plan_of(&path, &[]);
         if plan.host_count() > 50 {
             continue;

@@ -461,7 +461,7 @@ fn an_option_that_changes_a_workload_is_undone() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn dropped_requests_are_explained_by_the_server_that_dropped_them() {
     let set = "host.wins-new.profile=nt40-sp3";
     let why = output_of(0, &["why", "scenarios/kb/Q184693.toml", "--set", set]);
@@ -469,7 +469,7 @@ fn dropped_requests_are_explained_by_the_server_that_dropped_them() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn an_overload_precedes_the_registration_that_it_prevented() {
     let set = "host.wins-new.profile=nt40-sp3";
     let goal = "[[expect]]\ngoal = 'stored'\nregistered = { hosts = 'client-new-*' }\n\

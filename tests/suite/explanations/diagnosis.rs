@@ -388,7 +388,7 @@ group.sales.resource.orders = { type = "generic-service", service = "Orders" }"#
 
 #[test]
 fn the_harm_of_an_article_is_named() {
-    for (article, expected) in winstorm_test_support::sample([
+    for (article, expected) in winstorm_test_size::sample([
         ("Q139985", "to 10.1.0.11, 10.3.0.10 in"),
         ("Q140978", "middle-new changes STOCK<1C>"),
         ("Q224999", "new-2 cluster service halts"),

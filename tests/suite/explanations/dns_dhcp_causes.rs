@@ -47,7 +47,7 @@ fn the_bases_pass() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn each_case_has_its_cause_first() {
     let Cases { base, case: all } = cases();
     let mut wrong = Vec::new();

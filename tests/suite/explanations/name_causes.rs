@@ -41,7 +41,7 @@ fn check(case: &str) -> Option<String> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn why_names_the_cause_of_each_misconfiguration() {
     let wrong = Vec::from_iter(CASES.split("\n=== ").skip(1).filter_map(check));
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

@@ -61,19 +61,19 @@ fn assert_causes(base: &str) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn the_causes_of_cluster_failures_are_named() {
     assert_causes("cluster");
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_causes_of_wrong_registry_values_are_named() {
     assert_causes("host");
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_causes_of_browser_and_datagram_failures_are_named() {
     assert_causes("browser");
 }

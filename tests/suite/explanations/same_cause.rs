@@ -114,7 +114,7 @@ fn first_cause(file: &str) -> Value {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn a_shrunk_scenario_has_the_cause_of_the_original() {
     for (steps, hosts, kept) in [
         (LOOKUP, SLOW_PULL, &["hub", "spoke", "12h"][..]),
@@ -165,7 +165,7 @@ fn the_path_of_a_cause_shows_who_asked() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn a_shrunk_scenario_stops_at_the_same_hop() {
     for (scenario, hop) in scenarios_with_hops() {
         let (folder, big) = temp_file("big.toml", &scenario);
@@ -180,7 +180,7 @@ fn a_shrunk_scenario_stops_at_the_same_hop() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn shrink_says_whether_it_kept_a_second_cause() {
     let b_node = OTHER_SCOPE.replace(r#""branch","#, r#""branch", nbt.node_type = "B","#);
     // No host holds the name, and no reduction can change that.
@@ -267,7 +267,7 @@ fn damage_does_not_explain_a_metric_that_is_too_good() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn without_a_known_correction_shrink_adds_no_hidden_cause() {
     let hosts = HEALTHY.replace(r#"on = "branch","#, r#"on = "branch", registry = "b.reg","#);
     let (folder, big) = temp_file("big.toml", &format!("{SITES}{LOOKUP}{hosts}"));

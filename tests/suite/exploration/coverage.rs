@@ -11,6 +11,7 @@ use winstorm_report::{Style, SummaryExtras, coverage_summary, coverage_violation
 use winstorm_scenario::metrics::studies::sweep::FinishedRun;
 use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
 use winstorm_scenario::{Instrumentation, Plugin, load_sweep};
+use winstorm_test_size::sized;
 
 const TWO_HOSTS: &str = "scenarios/basics/two-hosts.toml";
 
@@ -24,7 +25,7 @@ fn the_swarms_feed_every_state_machine_and_reach_no_impossible_cell() {
     let swarms = ["addresses", "browsers", "cluster", "names"].map(|name| format!("swarms/{name}"));
     for file in swarms.iter().map(String::as_str).chain(["retire/global-names"]) {
         let plan = plan_of(format!("scenarios/{file}.toml"), &[]);
-        for seed in 1..=if cfg!(debug_assertions) { 2 } else { 50 } {
+        for seed in 1..=sized(50, 2) {
             let result = run_plan(&plan, recording(seed));
             if seed == 1 {
                 let plain = run_plan(&plan, with_seed(seed));

@@ -14,8 +14,9 @@ use std::sync::Arc;
 use winstorm_explore::{Diagnosis, TrialRunner};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, schema};
+use winstorm_test_size::sample;
 use winstorm_test_support::digests::on_two_threads;
-use winstorm_test_support::{generated, sample};
+use winstorm_test_support::generated;
 
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
 const PAGE: &str = "docs/injected-bugs.md";
@@ -108,7 +109,7 @@ fn the_same_seeds_pass_without_injected_bugs() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+#[ignore = "needs hundreds of runs"]
 fn why_names_three_quarters_in_its_three_lines() {
     let all = Vec::from_iter(catalogue());
     let missed = on_two_threads(&all, |(name, entry)| {
@@ -170,7 +171,7 @@ fn generated_page_is_current() {
 /// A violated invariant fails a scenario even if the scenario does not ask for it, so authors need
 /// not know the invariants.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "diagnosing the failure needs many runs; use --release")]
+#[ignore = "diagnosing the failure needs many runs"]
 fn a_violation_fails_a_scenario_that_does_not_ask_for_it() {
     let entry = &catalogue()["late-rearm"];
     assert!(!read_file(&entry.scenario).contains("violation"));

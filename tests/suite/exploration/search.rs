@@ -117,7 +117,7 @@ fn each_message_write_and_part_is_a_point() {
 
 /// A trial is given the time of its trigger, whereas the file of a finding has to find that time.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_file_of_every_trial_repeats_its_run() {
     let waits = "[[step]]\nwhen.server_knows = { server = 'wins', name = 'CLIENT#20' }\nlookup = { host = 'wins', name = 'client' }";
     for shuffle in ["", "shuffle_events = true\n"] {
@@ -410,7 +410,7 @@ fn the_failover_of_a_cluster_group_is_an_effect() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn a_write_of_several_operations_is_cut_between_them() {
     let search = prepare(&read_file("scenarios/swarms/cluster.toml"), &[], DEFAULT).unwrap();
     assert!(
@@ -459,7 +459,7 @@ fn runs_to_find(text: &str, bug: &str, limit: u64) -> Option<u64> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "takes thousands of runs")]
+#[ignore = "takes thousands of runs"]
 fn every_injected_bug_is_found_without_a_slow_disk() {
     let catalog: toml::Table = read_file("tests/injected_bugs.toml").parse().unwrap();
     for (bug, entry) in &catalog {
@@ -472,7 +472,7 @@ fn every_injected_bug_is_found_without_a_slow_disk() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "takes thousands of runs")]
+#[ignore = "takes thousands of runs"]
 fn each_protocol_survives_a_search() {
     for swarm in ["names", "addresses", "browsers", "cluster"] {
         let search =
@@ -487,7 +487,7 @@ fn each_protocol_survives_a_search() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn documented_behavior_is_listed_apart_from_bugs() {
     let options = SearchOptions { tries_pairs: true, ..DEFAULT };
     let (search, results) = search(include_str!("../data/search_noise.toml"), options);

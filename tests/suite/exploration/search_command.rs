@@ -12,6 +12,7 @@ use winstorm_base::hash_bytes;
 use winstorm_report::{SearchReport, search_json};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::studies::search::{SearchOutline, SearchResults};
+use winstorm_test_size::sized;
 
 /// Two sites with one WINS server. The client at the far site depends on the routers and the link.
 const SITES: &str = r#"title = "two sites"
@@ -154,7 +155,7 @@ fn point<'a>(summary: &'a Value, name: &str) -> &'a Value {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn only_an_exhaustive_search_says_all() {
     let here = Workspace::new();
     let sampled = here.run(0, "search sites.toml");
@@ -181,7 +182,7 @@ fn only_an_exhaustive_search_says_all() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
     let here = Workspace::new();
     let partial = here.run(5, "search office.toml --exhaustive --budget 1ms --out part");
@@ -231,7 +232,7 @@ fn impact_is_no_failure_and_its_file_shows_it() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it() {
     let here = Workspace::new();
     let search = format!("search office.toml --exhaustive {BUG}");
@@ -263,11 +264,11 @@ fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it(
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn an_interrupted_search_resumes_and_keeps_other_searches_out() {
     let here = Workspace::new();
     // The search must last long enough to be interrupted twice.
-    let size = if cfg!(debug_assertions) { "" } else { " --exhaustive --set duration=2h" };
+    let size = sized(" --exhaustive --set duration=2h", "");
     let search = format!("search sites.toml{size} --jobs 1 --out");
     for (signal, code) in [("KILL", None), ("INT", Some(130))] {
         let (saved, child) = (here.blocks("cut").len(), here.start(&format!("{search} cut")));
@@ -288,7 +289,7 @@ fn an_interrupted_search_resumes_and_keeps_other_searches_out() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn two_workers_give_the_bytes_of_one_process_and_count_each_job_once() {
     let here = Workspace::new();
     let search = format!("search office.toml {BUG} --exhaustive --jobs 1");

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::time::Duration;
 use winstorm_base::hash_bytes;
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 /// A scenario that fails for some seeds, and is so small that a thousand unoptimized runs take
 /// seconds.
@@ -120,7 +120,7 @@ fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs a thousand runs; use --release")]
+#[ignore = "needs a thousand runs"]
 fn four_processes_that_are_killed_at_random_give_the_bytes_of_one() {
     let fixture = SweepFixture::new();
     let mut processes = Vec::from_iter((0..4).map(|_| fixture.start("1..1000")));
@@ -174,7 +174,7 @@ fn processes_divide_the_work_and_one_of_them_merges() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+#[ignore = "needs hundreds of runs"]
 fn seeds_can_be_added_on_either_side_and_none_is_run_twice() {
     let fixture = SweepFixture::new();
     // Time series are kept for the first hundred seeds, and that set changes here.

@@ -91,7 +91,7 @@ impl ShrinkFixture {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn the_result_is_small_round_and_deterministic_with_any_thread_count() {
     let fixture = ShrinkFixture::with(&format!("{OFFICE}{FAULTS}"));
     let (output, text, plan) = fixture.shrunk("--seed 3 --log tried.txt --jobs 1");
@@ -118,7 +118,7 @@ fn the_result_is_small_round_and_deterministic_with_any_thread_count() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn overrides_are_written_into_the_result_and_remain_the_cause() {
     let fixture =
         ShrinkFixture::with(&format!("{OFFICE}[vary.place]\nfar = {{ 'host.files.on' = 'hall' }}"));
@@ -129,7 +129,7 @@ fn overrides_are_written_into_the_result_and_remain_the_cause() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn an_unrelated_fault_is_removed_although_the_fault_phase_changes() {
     let fixture = ShrinkFixture::with(&format!("{OFFICE}[[fault]]\nat = '2min'\ncrash = 'far-1'"));
     let (output, _, plan) = fixture.shrunk("--set host.files.on=hall");
@@ -137,7 +137,7 @@ fn an_unrelated_fault_is_removed_although_the_fault_phase_changes() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_swarm_and_churn_are_replaced_with_fixed_events() {
     let fixture = ShrinkFixture::with(&format!(
         "{OFFICE}from = 'heal'\n[swarm]\nheal_at = '8min'\nodds = '100%'\n[workload.lunch]\n\
@@ -212,7 +212,7 @@ fn when_the_budget_runs_out_the_result_pins_its_seed() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn an_injected_bug_from_a_swarm_needs_two_hosts() {
     let text = read_file("scenarios/swarms/addresses.toml");
     let catalogue: toml::Table =
@@ -243,7 +243,7 @@ expect = [{ always = "found", hosts_resolve = { hosts = "client", name = "files"
 "#;
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn a_server_that_the_client_should_have_used_remains() {
     let fixture = ShrinkFixture::with(&format!(
         "{TWO_SERVERS}fault = [{{ at = '43min', crash = 'wins-a' }}]"
@@ -294,7 +294,7 @@ fn another_failure_does_not_count() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn another_finding_of_the_same_expectation_does_not_count() {
     let service = include_str!("../../../scenarios/cluster/cluster-aware-service.toml");
     let fault = "label = 'zz'\nbetween = '40s..90s'\npower_cut = 'one of *'";
@@ -327,7 +327,7 @@ dhcp_server.scopes = [{ subnet = "a", range = "10.1.0.100..10.1.0.200", reserve.
 "#;
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn references_to_removed_hosts_are_no_configuration() {
     let fixture = ShrinkFixture::with(SITE);
     let output = fixture.run_command(0, "--budget 1h --out small.toml --log tried.txt");
@@ -342,7 +342,7 @@ fn references_to_removed_hosts_are_no_configuration() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+#[ignore = "shrinking needs hundreds of runs"]
 fn a_template_can_shrink_to_the_hosts_of_its_override() {
     let fixture = ShrinkFixture::with(
         r#"

@@ -4,7 +4,7 @@ use crate::support::assert_contains;
 use crate::support::files::read_file;
 use crate::support::workspace::Workspace;
 use serde_json::Value;
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 /// The JSON summary of a table.
 struct Table(Value);
@@ -142,7 +142,7 @@ fn each_row_opens_as_a_scenario_with_the_same_outage() {
 /// The source is "Understanding cluster and pool quorum" at learn.microsoft.com. Its columns are the loss
 /// of one node, of one and then another, and of two at once.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_losses_of_nodes_agree_with_microsofts_table() {
     let published = [
         (2, false, ["50/50", "no", "no"]),
@@ -248,7 +248,7 @@ west.connections = { hosts = "kiosk", to = "SALES", client = "windows-sql", ever
 "#;
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn clients_and_remedies_in_two_sites() {
     let here = with_scenario(TWO_SITES);
     let table = Table::of(&here, "case.toml");
@@ -320,7 +320,7 @@ fn with_first_address_client(preferred_site: &str) -> Workspace {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_table_waits_for_a_client_that_tries_a_dead_address_first() {
     let tables =
         ["east", "west"].map(|site| Table::of(&with_first_address_client(site), "case.toml"));
@@ -338,7 +338,7 @@ fn the_table_waits_for_a_client_that_tries_a_dead_address_first() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn advice_names_its_split_brain_and_keeps_the_lease_short() {
     let here = Workspace::with(&[]);
     here.run(0, "new multi-site");

@@ -156,7 +156,7 @@ fn a_sweep_with_a_time_budget_completes_its_last_seed_and_reports_coverage() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
     let options = [
         "--seeds",

@@ -10,7 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use winstorm_report::{Style, SummaryExtras, read_sweep, sweep_text};
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 /// A scenario in which a client looks up a file server while its WINS server is temporarily down.
 /// For some seeds, fewer lookups succeed than expected.
@@ -92,7 +92,7 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     let output = expect_code(5, &[&merge, charts].concat());
     assert!(output.stdout.contains("incomplete: 12 of 18 runs are missing"), "{output:?}");
     for part in ["1/3", "3/3"] {
-        let next = sized("--out ", "--"); // A debug build may repeat `--metric` first.
+        let next = sized("--out ", "--"); // A small test may repeat `--metric` first.
         let command = format!("winstorm sweep {} --seeds 1..9 --shard {part} {next}", arg(&path));
         assert!(output.stdout.contains(&command), "{output:?}");
     }
@@ -433,7 +433,7 @@ fn interrupt(sweep: &mut Command, signal: &str, rows: &Path) -> Finished {
 
 #[cfg(unix)]
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+#[ignore = "needs hundreds of runs"]
 fn the_same_command_resumes_a_killed_sweep() {
     let (folder, path) = folder();
     let out = |name: &str| folder.path().join(name);

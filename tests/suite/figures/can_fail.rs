@@ -18,8 +18,8 @@ use winstorm_base::SimDuration;
 use winstorm_explore::{EntryDependents, RunOptions, TrialRunner, threads, without_each_entry};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, SMALL};
+use winstorm_test_size::sized;
 use winstorm_test_support::digests::events_of;
-use winstorm_test_support::sized;
 
 /// Limit for a scenario in the sample, on the events per run multiplied by the number of runs.
 const EVENTS_MAX: u64 = 20_000;
@@ -36,7 +36,7 @@ fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
         (events * runs <= EVENTS_MAX).then(|| (path.display().to_string(), plan))
     };
     let sample: Vec<_> =
-        winstorm_test_support::sample(lab::running_scenarios()).iter().filter_map(quick).collect();
+        winstorm_test_size::sample(lab::running_scenarios()).iter().filter_map(quick).collect();
     assert!(sample.len() > sized(50, 4), "only {} scenarios are quick", sample.len());
     let mut wrong = Vec::new();
     without_each_entry(&sample, &TrialRunner::new(threads(), &|| false), |index, outcome| {
@@ -52,7 +52,7 @@ fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
 #[test]
 fn few_entries_are_background() {
     let (mut entries, mut background) = (0, 0);
-    for path in winstorm_test_support::sample(lab::running_scenarios()) {
+    for path in winstorm_test_size::sample(lab::running_scenarios()) {
         let plan = plan_of(&path, &[]);
         entries += plan.entries().len();
         background += plan.entries().iter().filter(|e| plan.background_of(**e).is_some()).count();

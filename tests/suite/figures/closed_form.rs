@@ -136,13 +136,13 @@ fn a_pair_converges_after_one_wait() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_chain_converges_after_one_wait_per_hop() {
     check_wins("chain", THREE_WAITS, &[TWO_WAITS, Prediction { unit: 3.0 * PULL, ..ONE_WAIT }]);
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_hub_converges_when_its_last_spoke_has_pulled() {
     check_wins("hub", HUB, &[TWO_WAITS, THREE_WAITS]);
 }

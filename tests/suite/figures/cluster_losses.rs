@@ -7,7 +7,7 @@ use crate::support::program::expect_code;
 use winstorm_base::SortedMap;
 use winstorm_scenario::VaryValue;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 const CRASH: &str = "scenarios/cluster/crash-loses-last-change.toml";
 const DESIGNS: &str = "scenarios/cluster/replicate-or-cluster.toml";
@@ -38,7 +38,7 @@ fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&st
 #[test]
 fn a_crash_loses_more_the_later_changes_are_saved() {
     let delays = values(CRASH);
-    // A debug build compares only the shortest and the longest delay, with one seed.
+    // A small test compares only the shortest and the longest delay, with one seed.
     let lost = delays.iter().step_by(sized(1, delays.len() - 1)).map(|delay| {
         // The time of the crash depends on the seed but is the same for each delay.
         let of = |seed| figures(CRASH, seed, delay, ["cluster.lost_changes"])[0];
@@ -77,7 +77,7 @@ fn losses(row: &SortedMap<String, String>) -> Losses {
 /// seeds; the first seed alone ranks the designs the same way.
 // cluster rule: Q174956/replicate
 #[test]
-#[cfg_attr(debug_assertions, ignore = "sweeps a large scenario; use --release")]
+#[ignore = "sweeps a large scenario"]
 fn the_cluster_loses_fewer_records_the_pair_has_less_downtime_and_both_together_are_best() {
     let folder = temp_dir();
     expect_code(

@@ -174,7 +174,7 @@ fn no_violation_names_the_invariants_that_nothing_tested() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn why_explains_the_failover_time_of_a_cluster() {
     let fault = "fault = [{ label = 'cut', at = '10min', lasts = '1min', power_cut = 'node' }]";
     for name in ["failover.time", "fault.cut.failover_time"] {

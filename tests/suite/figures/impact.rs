@@ -221,7 +221,7 @@ fn every_variant_of_every_retirement_scenario_has_its_stated_outcome_and_they_di
     let stories =
         files.iter().filter(|path| path.parent() != Some(Path::new("scenarios/retire"))).count();
     assert!(stories >= 12 && files.len() - stories >= 7);
-    for path in winstorm_test_support::sample(files) {
+    for path in winstorm_test_size::sample(files) {
         let sweep = load_sweep(&winstorm::plugins(), &path, &[], &[]).unwrap();
         let mut outcomes = Vec::from_iter((0..sweep.combinations.len()).map(|way| {
             let result = run_default(&Arc::new(sweep.combination(way).unwrap()));

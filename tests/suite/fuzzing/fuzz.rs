@@ -24,12 +24,19 @@ use std::sync::Once;
 use std::time::{Duration, Instant};
 use winstorm_base::SortedSet;
 use winstorm_base::{RngFactory, RngStream};
+use winstorm_test_size::sized;
 use winstorm_test_support::golden;
-use winstorm_test_support::sized;
 
-/// Number of inputs per target when no time is given.
-const BRIEF: u32 = sized(4_000, 500);
-const BRIEF_SCRIPTS: u32 = sized(150, 20);
+/// Returns the number of inputs per target when no time is given.
+fn brief_inputs() -> u32 {
+    sized(4_000, 500)
+}
+
+/// Like [`brief_inputs`], for targets whose inputs are scripts.
+fn brief_scripts() -> u32 {
+    sized(150, 20)
+}
+
 /// Maximum corpus size. Further inputs replace old ones at random.
 const CORPUS_MAX: usize = 4_000;
 /// Maximum number of attempts to shrink a failing input.
@@ -206,8 +213,8 @@ fn no_input_violates_an_invariant() {
         let share = |seconds| Duration::from_secs(seconds) * weight(target) / all;
         let budget = match seconds {
             Some(seconds) => Budget::Until(Instant::now() + share(seconds)),
-            None if target.script => Budget::Inputs(BRIEF_SCRIPTS),
-            None => Budget::Inputs(BRIEF),
+            None if target.script => Budget::Inputs(brief_scripts()),
+            None => Budget::Inputs(brief_inputs()),
         };
         let (inputs, kept, failure) = fuzz(target, seed, &budget);
         println!("{}: {inputs} inputs, {kept} kept", target.name);

@@ -20,13 +20,14 @@ use std::fs;
 use std::io::Write;
 use std::path::Path;
 use winstorm_explore::{in_order, threads};
+use winstorm_test_size::sized;
 
 /// The number of failures of each kind that a campaign shrinks. The others are saved as they are.
 const SHRUNK_MAX: usize = 2;
 
 #[test]
 fn harsh_scenarios_recover() {
-    let count = if cfg!(debug_assertions) { 4 } else { 100 };
+    let count = sized(100, 4);
     for family in Family::ALL {
         let work = |seed| Some(judge(&mut Scenario::draw(family, seed)));
         let mut passed = 0;
@@ -42,7 +43,7 @@ fn harsh_scenarios_recover() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "loads thousands of scenarios; use --release")]
+#[ignore = "loads thousands of scenarios"]
 fn every_fault_and_step_of_the_grammar_is_drawn() {
     let plugins = winstorm::plugins();
     let faults = plugins.keywords(|plugin| plugin.keywords.faults).map(|fault| fault.key.name);

@@ -5,7 +5,7 @@ use crate::support::program::{expect_code, imported};
 use winstorm_import_fixtures::formats::{FACTORY, samples, secrets_in};
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn neither_scenario_nor_summary_contains_a_secret() {
     let files = Vec::from_iter(samples().iter().map(|(name, _)| format!("tests/exports/{name}")));
     let printed = |command: &[&str]| {
@@ -18,7 +18,7 @@ fn neither_scenario_nor_summary_contains_a_secret() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_anonymized_factory_has_the_same_impact() {
     let answer = |flags: &[&str]| {
         let (_folder, file) = imported(&[&FACTORY, flags].concat());

@@ -6,7 +6,7 @@ use winstorm_import_fixtures::formats::samples;
 
 #[test]
 fn each_format_alone_becomes_a_scenario_that_runs() {
-    for (name, _) in winstorm_test_support::sample(samples()) {
+    for (name, _) in winstorm_test_size::sample(samples()) {
         let wanted = match name.as_str() {
             "browse.dat" | "ipconfig.txt" | "lmhosts" | "netsh-show.txt" | "winsdmp.txt" => "kiln4",
             "console.csv" | "wins.dat" | "wins.ldif" => "10.7.4.45",

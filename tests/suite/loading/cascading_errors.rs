@@ -306,7 +306,7 @@ const CASES: &[(&str, &str, &str)] = &[
 ];
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn one_root_error_produces_one_message() {
     assert_eq!(diagnostics(EVERYTHING), "");
     let mut wrong = String::new();

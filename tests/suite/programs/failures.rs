@@ -138,7 +138,7 @@ fn keys_that_a_program_would_ignore_are_errors() {
 /// A program that never replies stands for any step that cannot be interrupted, such as building a
 /// million hosts. Unlike that step, it outlasts the grace period on a machine of any speed.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "waits for three grace periods; use --release")]
+#[ignore = "waits for three grace periods"]
 fn ctrl_c_does_not_wait_for_a_run_that_cannot_stop() {
     for (command, message) in [
         ("sweep --seeds=1 --out", "interrupted; the finished runs are saved"),

@@ -2,7 +2,7 @@
 
 use super::support::load;
 use winstorm::{Scenario, Verdict};
-use winstorm_test_support::FULL_SIZE;
+use winstorm_test_size::is_full_size;
 
 const SITES: &str = r#"
 title = "two sites"
@@ -101,7 +101,7 @@ fn swarms_violate_the_invariants_only_with_a_bug() {
                 &[expect, more, &format!("vary.bug={bug}")],
             )
             .unwrap();
-            let seeds = 1..=if FULL_SIZE || bug != "nothing" { 150 } else { 3 };
+            let seeds = 1..=if is_full_size() || bug != "nothing" { 150 } else { 3 };
             let found = seeds
                 .map(|seed| (seed, scenario.run(seed).expectations.remove(0)))
                 .find(|outcome| outcome.1.verdict == Verdict::Fail);

@@ -11,8 +11,8 @@ use winstorm_base::SortedSet;
 use winstorm_report::{Style, SummaryExtras};
 use winstorm_scenario::SMALL;
 use winstorm_scenario::metrics::{RunResult, lookups};
+use winstorm_test_size::sized;
 use winstorm_test_support::digests::{events_of, on_two_threads};
-use winstorm_test_support::sized;
 
 const LINES_MAX: usize = 30;
 const TWO_HOSTS: &str = "scenarios/basics/two-hosts.toml";
@@ -105,7 +105,7 @@ fn swept(code: i32, scenario: &str, options: &[&str]) -> String {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
     for (scenario, parts) in [
         ("cluster/failover", &["Group \"files\" offline: 2", "8.97 s and 2"][..]),
@@ -234,7 +234,7 @@ fn verbose_prints_what_the_short_summary_omits() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     let folder = temp_dir();
     let exports = files_in(&["docs/retire"], &["txt"]);

@@ -15,8 +15,9 @@ use std::path::Path;
 use std::sync::Arc;
 use winstorm_scenario::KbPlan;
 use winstorm_scenario::metrics::Verdict;
+use winstorm_test_size::sample;
 use winstorm_test_support::digests::on_two_threads;
-use winstorm_test_support::{generated, sample};
+use winstorm_test_support::generated;
 
 const FOLDER: &str = "scenarios/kb";
 const GALLERY: &str = "docs/gallery.md";
@@ -140,7 +141,7 @@ fn every_file_is_in_one_section_of_the_gallery() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn generated_gallery_is_current() {
     let (mut contents, mut tables) = (String::new(), String::new());
     for (heading, names) in sections() {

@@ -12,6 +12,6 @@ fn the_readme_is_at_most_9000_bytes() {
 #[test]
 fn the_readme_has_the_two_commands() {
     let commands = "cargo run --release -- run scenarios/wins/primary-failover.toml \
-                    --out out/primary-failover\ncargo test\n";
+                    --out out/primary-failover\ncargo test --release\n";
     assert_contains(&read_file("README.md"), &[commands]);
 }

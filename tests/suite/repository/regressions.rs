@@ -26,7 +26,7 @@ fn without_injected_bugs(text: &str) -> String {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn each_fails_only_with_its_injected_bug() {
     let paths = files_in(&[REGRESSIONS], &[".toml"]);
     assert!(!paths.is_empty());

@@ -7,7 +7,7 @@ use crate::support::files::read_file;
 use std::path::Path;
 use winstorm_base::SortedSet;
 use winstorm_scenario::load_file;
-use winstorm_test_support::sample;
+use winstorm_test_size::sample;
 
 #[test]
 fn every_shipped_scenario_loads() {

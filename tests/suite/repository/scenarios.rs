@@ -17,10 +17,11 @@ use winstorm_explore::RunOptions;
 use winstorm_report::coverage_violations;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{SMALL, load_file};
+use winstorm_test_size::is_full_size;
 use winstorm_test_support::digests::{Outcome, Run, compare, events_of, on_two_threads};
-use winstorm_test_support::{FULL_SIZE, generated};
+use winstorm_test_support::generated;
 
-/// Scenarios with more events than this are run twice only in optimized builds.
+/// Scenarios with more events than this are run twice only at full size.
 const EVENTS_TWICE_MAX: u64 = 500;
 
 /// The value in the time column of `tests/digests.txt` for a complete run.
@@ -29,25 +30,24 @@ const END: &str = "end";
 /// The value in the time column for a complete run at a scenario's small size.
 const SMALL_END: &str = "small";
 
-/// Scenarios with more events than this run only in optimized builds, which are ten times
-/// faster.
+/// Scenarios with more events than this run only at full size.
 const EVENTS_MAX: u64 = 2_000;
 
-/// Returns `true` if this build leaves a run of the scenario to optimized builds.
+/// Returns `true` if the scenario is too long for the size of this test.
 fn is_left_out(name: &str, size: &str) -> bool {
     !in_full_size() && events_of(name, size).is_some_and(|events| events > EVENTS_MAX)
 }
 
-/// Returns `true` if scenarios run at full size even if they define a small one: in optimized
-/// builds, and when regenerating the digests.
+/// Returns `true` if scenarios run at full size even if they define a small one: when the tests
+/// do, and when regenerating the digests.
 fn in_full_size() -> bool {
-    FULL_SIZE || generated::is_regenerating()
+    is_full_size() || generated::is_regenerating()
 }
 
-/// Returns the sizes at which this build runs a scenario, as they are labeled in
+/// Returns the sizes at which this test runs a scenario, as they are labeled in
 /// `tests/digests.txt`.
 fn sizes(path: &Path) -> Vec<(PathBuf, &'static str)> {
-    // Loading is slow in a debug build, which relies on the digests instead. A load failure is
+    // Loading is slow, so a small test relies on the digests instead. A load failure is
     // reported later, when the scenario is run.
     let has_small = if in_full_size() {
         load_file(&winstorm::plugins(), path, &[]).is_ok_and(|plan| plan.has_small)
@@ -78,7 +78,7 @@ fn examine(
     if result.expectations.is_empty() {
         wrong.push(format!("{name} has no expectations"));
     }
-    if result.events <= EVENTS_TWICE_MAX || FULL_SIZE {
+    if result.events <= EVENTS_TWICE_MAX || is_full_size() {
         let again = run_plan(&plan, RunOptions { coverage: true, ..RunOptions::default() });
         let violations = coverage_violations(&again.coverage, &again.catalogue);
         wrong.extend(violations.iter().map(|violation| format!("{name}: {violation}")));

@@ -15,7 +15,7 @@
 //!
 //! `winstorm view` does not end by itself, so `check` is run on its file instead.
 //!
-//! The commands take hundreds of runs, so only release builds run them by default. The environment
+//! The commands take hundreds of runs, so `cargo test` ignores them. The environment
 //! variable `WINSTORM` names a program to use instead of the one that Cargo built.
 
 use crate::support::files::{files_in, read_file, temp_dir};
@@ -169,14 +169,14 @@ fn check_pages(pages: &[PathBuf], folder: &TempDir) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+#[ignore = "needs hundreds of runs"]
 fn generated_readme_shows_what_its_commands_print() {
     check_pages(&["README.md".into()], &checkout());
     check_pages(&["docs/jobs.md".into(), "docs/ci.md".into()], &temp_dir());
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+#[ignore = "needs hundreds of runs"]
 fn generated_tutorial_works_in_an_empty_folder() {
     let mut pages = files_in(&["docs/tutorial"], &[".md"]);
     pages.retain(|page| page != Path::new(PROGRAM_CHAPTER));
@@ -190,7 +190,7 @@ fn generated_chapter_on_programs_works_in_a_checkout() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+#[ignore = "needs hundreds of runs"]
 fn generated_walkthroughs_show_what_their_commands_print() {
     check_pages(&files_in(&["docs/stories"], &[".md"]), &checkout());
     check_pages(&["docs/your-cluster.md".into()], &checkout());

@@ -414,7 +414,7 @@ fn each_dhcp_server_gets_its_lines_and_its_check() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn a_vpn_pool_gets_the_commands_of_the_vpn_server() {
     let (_folder, file) = imported(&["tests/exports/cisco-asa.txt", "tests/exports/openvpn.conf"]);
     let checklist = retire(5, &[&read_file(file)], &["--runs", "1"]).checklist;
@@ -449,7 +449,7 @@ fn the_undo_restores_an_imported_wins_record_with_its_replication() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn an_imported_network_ends_with_its_fix() {
     let (folder, file) = imported(&["docs/retire"]);
     let out = folder.path().join("fix");

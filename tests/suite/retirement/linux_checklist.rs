@@ -45,7 +45,7 @@ fn a_file_that_shows_no_suffix_is_believed() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn placeholders_are_not_named_in_steps() {
     let dhcp = "option netbios-name-servers 10.9.0.1; option domain-name-servers 10.0.0.2;\n\
                 subnet 10.1.0.0 netmask 255.255.255.0 { range 10.1.0.9 10.1.0.99; }";
@@ -59,7 +59,7 @@ fn placeholders_are_not_named_in_steps() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_fix_holds_for_samba_and_for_socket_programs() {
     let with = |conf: &str, hosts| site(&[("smb.conf", conf), ("nsswitch.conf", hosts)]);
     let [in_lmhosts, in_hosts] = ["10.0.0.131 ERP#20", "'10.0.0.131 erp'"];

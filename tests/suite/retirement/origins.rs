@@ -172,7 +172,7 @@ fn an_unknown_place_or_an_unsafe_name_gives_an_instruction() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn every_router_and_vpn_gets_the_commands_for_its_own_places() {
     let mut text = String::new();
     for name in [
@@ -195,7 +195,7 @@ fn every_router_and_vpn_gets_the_commands_for_its_own_places() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
     let pool = "<pool><range><from>10.7.3.210</from><to>10.7.3.220</to></range>\
                 <winsserver>10.7.9.7</winsserver></pool><staticmap>";
@@ -220,7 +220,7 @@ fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn names_with_spaces_and_modifiers_of_a_statement_are_kept() {
     let asa = "group-policy \"Remote Staff\" attributes\n wins-server value 10.7.9.1\n";
     let ppp = "interface Dialer1\n ppp ipcp wins 10.1.0.2 accept\n";
@@ -265,7 +265,7 @@ fn contradictory_origins_are_refused() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn the_wait_covers_the_leases_of_reservations_pools_and_classes() {
     const DAY: u64 = 86_400;
     let dnsmasq = "dhcp-range=10.2.0.100,10.2.0.200,1d\ndhcp-option=44,10.1.0.2\n";

@@ -11,6 +11,7 @@ use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime};
 use winstorm_explore::{EarlyEnd, RunOptions, Snapshots};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_test_size::sized;
 use winstorm_test_support::digests::on_two_threads;
 use winstorm_test_support::lab;
 
@@ -105,7 +106,7 @@ fn check_harsh(family: Family, seed: u64) -> [bool; 4] {
 #[test]
 #[allow(clippy::disallowed_methods, reason = "the environment selects the number of scenarios")]
 fn branches_of_random_scenarios_equal_runs_from_zero_and_leave_their_parent_alone() {
-    let default = if cfg!(debug_assertions) { 1 } else { 30 };
+    let default = sized(30, 1);
     let count = std::env::var("WINSTORM_RANDOM_SCENARIOS").map_or(default, |n| n.parse().unwrap());
     let cases =
         Vec::from_iter((0..count).flat_map(|seed| Family::ALL.map(|family| (family, seed))));
@@ -118,7 +119,7 @@ fn branches_of_random_scenarios_equal_runs_from_zero_and_leave_their_parent_alon
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "runs the shipped scenarios four times; use --release")]
+#[ignore = "runs the shipped scenarios four times"]
 fn every_shipped_scenario_can_be_forked_from_a_snapshot() {
     on_two_threads(&running_scenarios(), |path| {
         let plan = lab::plan_of(&winstorm::plugins(), path, &[]);

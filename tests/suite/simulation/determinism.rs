@@ -16,8 +16,8 @@ use winstorm_sim::kernel;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, Frame};
 use winstorm_sim::trace::{Observer, RunTrace};
+use winstorm_test_size::{is_full_size, sized};
 use winstorm_test_support::digests::{compare, on_two_threads};
-use winstorm_test_support::{FULL_SIZE, sized};
 
 const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 
@@ -25,9 +25,9 @@ const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 /// recovery.
 const STOP: &str = "10:00";
 
-/// Returns the main scenario, or in a debug build a small one that lasts three hours.
+/// Returns the main scenario, or in a small test one that lasts three hours.
 fn main_job() -> Arc<Plan> {
-    if FULL_SIZE { plan_of(MAIN_JOB, &[]) } else { plan(SITES) }
+    if is_full_size() { plan_of(MAIN_JOB, &[]) } else { plan(SITES) }
 }
 
 fn once(plan: &Arc<Plan>, seed: u64, until: SimTime) -> RunResult {
@@ -46,7 +46,7 @@ fn assert_same(first: &RunResult, second: &RunResult, what: &str) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "the recorded runs have 600,000 events; use --release")]
+#[ignore = "the recorded runs have 600,000 events"]
 fn generated_digests_of_the_main_job_are_reproduced() {
     let plan = plan_of(MAIN_JOB, &[]);
     let seeds: Vec<u64> = (1..=4).collect();

@@ -9,7 +9,7 @@ use crate::reports::cluster_reports::{BASE as CLUSTER, last_reported};
 use crate::support::files::read_file;
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 /// Runs a scenario without and with `fault`.
 fn without_and_with(base: &str, fault: &str) -> (RunResult, RunResult) {
@@ -434,7 +434,7 @@ within = "2min"
 /// therefore takes effect only when the database must grow, which requires many new names.
 // rule: database/full-disk
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn full_disk_stops_the_service_until_there_is_room() {
     let script = r#"
 [host."late-{1..1500}"]

@@ -6,7 +6,7 @@ use winstorm_base::SortedSet;
 use winstorm_explore::{RunOptions, run_keeping_world};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_sim::{HostId, World};
-use winstorm_test_support::sample;
+use winstorm_test_size::sample;
 
 /// A network in which every target is busy from 3 to 6 minutes.
 const NETWORK: &str = include_str!("../data/fault_targets.toml");

@@ -16,6 +16,7 @@ mod random_scenarios;
 mod registries;
 mod restore;
 mod scale;
+mod shortcuts;
 mod shuffle;
 mod timer_phases;
 mod triggers;

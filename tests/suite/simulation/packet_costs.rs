@@ -1,14 +1,11 @@
-//! Tests the cost of a packet by counting: it enters the world once per hop, and each host that it
-//! concerns decodes it once. Only debug builds count decoded packets.
-
-#![cfg(debug_assertions)]
+//! Tests the cost of a packet by counting: it enters the world once per hop, and is delivered only
+//! to the hosts that it concerns.
 
 use crate::lab::run_plan;
 use winstorm_explore::{RunOptions, TraceLine};
-use winstorm_sim::net::NETWORK_EVENT;
-use winstorm_wire::name_service::DECODED;
+use winstorm_sim::net::{NETWORK_EVENT, PacketEvent};
 
-/// Returns the number of network events and of decoded packets while each client registers five
+/// Returns the number of network events and of deliveries while each client registers five
 /// names and then looks one up.
 fn counts(clients: u64, nbt: &str) -> [u64; 2] {
     let text = format!(
@@ -24,13 +21,16 @@ step = [{{ at = "4min", lookup = {{ on = "client-*", name = "files" }} }}]
 "#
     );
     let plan = crate::lab::plan(&text);
-    let (before, mut events) = (DECODED.get(), 0);
+    let (mut events, mut deliveries) = (0, 0);
     let mut count = |line: &TraceLine<'_>| {
         events += u64::from(line.dispatched.event.payload & NETWORK_EVENT != 0);
+        for event in line.packet_events {
+            deliveries += u64::from(matches!(event, PacketEvent::Taken { .. }));
+        }
     };
     let options = RunOptions { tracers: vec![&mut count], ..RunOptions::default() };
     run_plan(&plan, options);
-    [events, DECODED.get() - before]
+    [events, deliveries]
 }
 
 /// Returns the counts caused by ten additional clients, which excludes the traffic of the other
@@ -41,14 +41,14 @@ fn counts_for_ten_clients(nbt: &str) -> [u64; 2] {
 }
 
 #[test]
-fn a_packet_enters_the_world_once_a_hop_and_is_decoded_once() {
+fn a_packet_enters_the_world_once_a_hop_and_is_delivered_once() {
     // Six requests and their answers, each over two subnets.
     let packets = 10 * 6 * 2;
     assert_eq!(counts_for_ten_clients("{ servers = [\"wins\"] }"), [packets * 2, packets]);
 }
 
 #[test]
-fn a_broadcast_is_one_event_and_only_concerned_hosts_decode_it() {
+fn a_broadcast_is_one_event_and_only_concerned_hosts_receive_it() {
     // The three registration requests and the overwrite demand for each name concern no host. The
     // query and its response concern one host each.
     assert_eq!(counts_for_ten_clients("{ node_type = \"B\" }"), [10 * (5 * 4 + 2), 10 * 2]);

@@ -14,7 +14,7 @@ use winstorm_registry::{KeyPath, RegDialect, RegFile, Registry, reg_file_text};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, load_file};
 use winstorm_sim::HostId;
-use winstorm_test_support::{FULL_SIZE, sized};
+use winstorm_test_size::{is_full_size, sized};
 
 const PARAMETERS: &str = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins\Parameters";
 
@@ -262,15 +262,15 @@ fn a_node_takes_keys_of_the_cluster_into_its_database() {
     let line = host + scenario[host..].find('\n').expect("a line");
     let scenario = format!("{}\nregistry = 'a.reg'{}", &scenario[..line], &scenario[line..]);
     let folder = Folder::new(&scenario, &[("a.reg", text.as_bytes())]);
-    if FULL_SIZE {
+    if is_full_size() {
         folder.holds();
     }
-    // A debug build stops early, which leaves the later expectations inconclusive.
+    // A small test stops early, which leaves the later expectations inconclusive.
     let until = sized(&[][..], &["--until", "10min"]);
     let output = folder.program(
         &[&["run", "case.toml", "--out", "out", "--all-files", "--format", "json"], until].concat(),
     );
-    assert!(output.code == Some(0) || !FULL_SIZE && output.code == Some(5), "{output:?}");
+    assert!(output.code == Some(0) || !is_full_size() && output.code == Some(5), "{output:?}");
     assert_eq!(output.json()["expectations"][0]["verdict"], "pass");
     let names = files_in(&[folder.0.path().join("out/checkpoints")], &[""]);
     assert!(names.len() >= 2 && names.iter().all(|n| n.extension().is_some_and(|e| e == "reg")));

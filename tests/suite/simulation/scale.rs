@@ -17,7 +17,7 @@ fn summary(result: &RunResult) -> String {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs storms of thousands of hosts; use --release")]
+#[ignore = "needs storms of thousands of hosts"]
 fn the_summary_says_that_servers_are_overloaded() {
     let warnings = |design| {
         // Scale the queue down by the same factor as the storm.

@@ -196,7 +196,7 @@ fn when_traces_a_failure_to_the_start_at_which_the_phase_is_drawn() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+#[ignore = "needs hundreds of runs"]
 fn shrink_writes_out_a_phase_on_which_the_failure_depends() {
     let folder = temp_dir();
     let (file, seed) = failing_for_some_phases(folder.path());

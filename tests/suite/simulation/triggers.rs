@@ -378,7 +378,7 @@ fn invalid_triggers_get_pointed_errors() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "traces every shipped scenario")]
+#[ignore = "traces every shipped scenario"]
 fn every_message_of_the_shipped_scenarios_has_a_declared_kind() {
     let plugins = winstorm::plugins();
     let mut seen = SortedSet::new();

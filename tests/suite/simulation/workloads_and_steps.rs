@@ -4,7 +4,7 @@
 use crate::lab::{ONE_SERVER, ObservedEvent, SITES, count, events, figure, holds, run, run_seed};
 use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 /// Runs a scenario without and with `step`, under the same expectations.
 fn without_and_with(base: &str, step: &str) -> (RunResult, RunResult) {
@@ -116,10 +116,7 @@ distribution = "{distribution}"
 }
 
 #[test]
-#[cfg_attr(
-    debug_assertions,
-    ignore = "the statistical bounds need a thousand hosts; use --release"
-)]
+#[ignore = "the statistical bounds need a thousand hosts"]
 fn boot_storms_follow_their_distribution() {
     let early = |distribution: &str, until: f64| {
         let boots = storm(distribution);
@@ -234,7 +231,7 @@ stays = "50min"
             outages += back;
         }
         // Five runs of six clients for an hour each, on for 20 minutes and off for 3.5 on average.
-        // A debug build makes one run.
+        // A small test makes one run.
         assert!((sized(50, 5)..=sized(100, 30)).contains(&outages), "{outages} outages");
     }
 }

@@ -61,7 +61,7 @@ fn a_run_without_lookups_says_that_losses_are_not_measured() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn a_manual_fault_occurs_with_every_seed_of_a_swarm_and_leaves_its_faults_alone() {
     let page = Page::new(None);
     let swarm = page.example("swarms/names.toml");
@@ -132,7 +132,7 @@ fn dropping_a_message_loses_exactly_that_one() {
         let sent =
             rows.iter().enumerate().filter(|entry| entry.1.position.is_some() && !entry.1.is_lost);
         let mut dropped = 0;
-        for (index, row) in sent.take(200).step_by(winstorm_test_support::sized(5, 29)) {
+        for (index, row) in sent.take(200).step_by(winstorm_test_size::sized(5, 29)) {
             let packet = page.ask("packet", json!({ "source": source, "host": row.host, "at": row.at, "position": row.position }));
             assert!(list(&packet["fields"]).len() > 8, "{packet}");
             if !packet["drop"].is_null() {

@@ -80,7 +80,7 @@ fn a_refusal_names_the_included_file_that_needs_the_fault() {
 
 #[test]
 fn every_fault_of_the_shipped_scenarios_that_can_be_dragged_gets_its_new_start() {
-    // The sample of a debug build may have no such fault.
+    // The sample of a small test may have no such fault.
     let examples = [quick_examples(), vec!["failover-cluster/failed-witness.toml".into()]].concat();
     let moved = on_two_threads(&examples, |name| {
         let (page, mut moved) = (Page::new(None), 0);

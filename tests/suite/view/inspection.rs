@@ -101,7 +101,7 @@ fn tables_and_histories_follow_the_time() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn excerpts_are_bounded_and_filtered_and_agree_where_they_overlap() {
     let (page, source) = (Page::new(None), source(&SITES.replace("\"1h\"", "\"12h\"")));
     let (first, rows) = page.rows(&source, 400 * MINUTE, &json!({}));

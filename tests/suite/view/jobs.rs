@@ -23,7 +23,7 @@ fn a_sweep_reports_each_run_and_stops_when_it_is_canceled() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn every_suggested_range_can_be_swept_and_gives_a_point_for_each_run() {
     let page = Page::new(None);
     let sites = page.fault(&source(SITES), "link_down = 'wan'", 9, Some(10));
@@ -67,7 +67,7 @@ fn a_run_of_a_sweep_opens_with_its_digest() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn the_results_of_a_search_and_of_shrinking_open_as_runs() {
     let (page, sites) = (Page::new(None), source(SITES));
     let found =

@@ -58,7 +58,7 @@ fn a_host_that_is_down_does_not_prolong_the_harm() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
+#[ignore = "slow"]
 fn the_four_main_jobs_name_their_victims() {
     for (job, expected) in [
         ("failover", r#""harm":"slow""#),

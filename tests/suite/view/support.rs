@@ -161,11 +161,11 @@ pub(crate) fn list(value: &Value) -> &[Value] {
     value.as_array().unwrap()
 }
 
-/// Returns the names of the shipped scenarios that run quickly; only some of them in a debug build.
+/// Returns the names of the shipped scenarios that run quickly; only some of them in a small test.
 pub(crate) fn quick_examples() -> Vec<String> {
     let all = winstorm_test_support::lab::running_scenarios().into_iter();
     let all = all.map(|path| path.strip_prefix("scenarios").unwrap().display().to_string());
     let is_quick =
         |path: &String| !["storms/", "-day.toml", "monday"].iter().any(|slow| path.contains(slow));
-    all.filter(is_quick).step_by(winstorm_test_support::sized(1, 60)).collect()
+    all.filter(is_quick).step_by(winstorm_test_size::sized(1, 60)).collect()
 }

@@ -24,7 +24,7 @@ pub(super) fn build(sh: &Shell, commit: &str) -> Result<()> {
     let first_commands =
         clones.map(|sh| cmd!(sh, "cargo run --release -- run {MAIN_JOB} --out out/main-job"));
     compare("the README's first command", first_commands)?;
-    compare("`cargo test`", clones.map(|sh| cmd!(sh, "cargo test")))?;
+    compare("the README's test command", [test_command(&old.sh)?, test_command(&new.sh)?])?;
 
     // Testing one package selects other features, for which its dependencies are built once.
     compare("the importer's tests, for the first time", clones.map(importer_tests))?;
@@ -45,13 +45,16 @@ fn compare(what: &str, commands: [Cmd<'_>; 2]) -> Result<()> {
     Ok(())
 }
 
+/// Returns the command that runs the tests according to a clone's own README.
+fn test_command(sh: &Shell) -> Result<Cmd<'_>> {
+    let readme = sh.read_file("README.md")?;
+    let options = readme.lines().find_map(|line| line.strip_prefix("cargo test"));
+    let options = options.context("the README has no `cargo test`")?;
+    Ok(cmd!(sh, "cargo test").args(options.split_whitespace()))
+}
+
 fn importer_tests(sh: &Shell) -> Cmd<'_> {
-    // Earlier commits have these tests in the root package.
-    if sh.path_exists("src/import/tests/integration") {
-        cmd!(sh, "cargo test --package winstorm-import --test integration {IMPORTER}")
-    } else {
-        cmd!(sh, "cargo test --test suite {IMPORTER}")
-    }
+    cmd!(sh, "cargo test --package winstorm-import --test integration {IMPORTER}")
 }
 
 /// Adds a statement to the function that reads the importer's files.

@@ -74,8 +74,9 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         ["import"] => cost::import(sh, 100_000)?,
         ["import", records] => cost::import(sh, records.parse()?)?,
         [bench @ ("kernel" | "net" | "wins"), ref args @ ..] => {
-            cmd!(sh, "cargo bench --package winstorm-benches --bench {bench} -- {args...}")
-                .run()?;
+            let package =
+                if bench == "wins" { "winstorm-benches" } else { "winstorm-kernel-benches" };
+            cmd!(sh, "cargo bench --package {package} --bench {bench} -- {args...}").run()?;
         }
         ["injected-bugs", ref bugs @ ..] => swarms::injected_bugs(sh, bugs)?,
         ["real-traffic", folder] => real_traffic(sh, std::fs::canonicalize(folder)?)?,

@@ -1,17 +1,21 @@
 //! Compares simulated browsers with real ones: measurements of nmbd 4.17, and Microsoft's
 //! documentation of NT.
 //!
-//! Optimized builds run 100 seeds and keep `results/browsers/reality.md` up to date. Other builds
-//! run a few seeds, for the rows that do not depend on randomness.
+//! At full size, the test runs 100 seeds and keeps `results/browsers/reality.md` up to date. A small
+//! test runs a few seeds, for the rows that do not depend on randomness.
 
 mod laboratory;
 mod nmbd;
 mod nt;
 
-use winstorm_test_support::{FULL_SIZE, generated};
+use winstorm_test_size::{is_full_size, sized};
+use winstorm_test_support::generated;
 
 const PAGE: &str = "results/browsers/reality.md";
-const SEEDS: u64 = if FULL_SIZE { 100 } else { 7 };
+
+fn seed_count() -> u64 {
+    sized(100, 7)
+}
 
 /// A value from real systems against which simulated results are checked. The variant determines
 /// how the comparison is made.
@@ -85,8 +89,9 @@ fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
     values.sort_by(f64::total_cmp);
     let ours @ [_, median, most] =
         [0, values.len() / 2, values.len() - 1].map(|place| values[place]);
-    let inside =
-        |low, high| ("median in range".to_string(), !FULL_SIZE || (low..=high).contains(&median));
+    let inside = |low, high| {
+        ("median in range".to_string(), !is_full_size() || (low..=high).contains(&median))
+    };
     let (real, (rule, holds)) = match real {
         Reference::Seconds(real @ [low, _, high], _) if high - low >= 5.0 => {
             (spread(real), inside(low, high))
@@ -99,13 +104,13 @@ fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
         }
         Reference::Between(low, high) => (format!("{low} to {high}"), inside(low, high)),
         Reference::Worst(worst) => {
-            let holds = most <= worst + IDLE && (!FULL_SIZE || most >= worst - 720.0);
+            let holds = most <= worst + IDLE && (!is_full_size() || most >= worst - 720.0);
             (format!("{worst} at worst"), ("worst case within 720".into(), holds))
         }
         Reference::Share(least, real) => {
             let share = values.iter().sum::<f64>() as u64 * 100 / values.len() as u64;
             let rule = if least == 0 { "not checked".into() } else { format!("{least} % or more") };
-            let holds = share >= least || !FULL_SIZE && least < 100;
+            let holds = share >= least || !is_full_size() && least < 100;
             return (format!("{real} | {share} % | {rule}"), holds);
         }
     };
@@ -115,7 +120,7 @@ fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
 fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
     let mut figures = Figures::default();
     for laboratory in laboratories {
-        (1..=SEEDS).for_each(|seed| laboratory(seed, &mut figures));
+        (1..=seed_count()).for_each(|seed| laboratory(seed, &mut figures));
     }
     let mut text =
         "| figure | real | simulated | criterion | passes |\n|---|---|---|---|---|\n".to_string();
@@ -134,9 +139,10 @@ fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
 // browser rule: timing/*
 #[test]
 fn generated_comparison_with_real_browsers_holds() {
+    let seeds = seed_count();
     let page = format!(
         "# Simulated browsers compared with real browsers\n\n`cargo xtask regenerate` generates \
-         this page from complete simulation runs with {SEEDS} seeds each.\nTimes are in seconds; \
+         this page from complete simulation runs with {seeds} seeds each.\nTimes are in seconds; \
          three values are the minimum, median and maximum. The real figures were known when the \
          model\nwas written, so they show that its mechanisms reproduce them, and are not a test \
          on unseen data.\n\n## Samba\n\nThe real figures are from 241 starts of nmbd 4.17.12 \
@@ -147,7 +153,7 @@ fn generated_comparison_with_real_browsers_holds() {
         table(nt::LABORATORIES)
     );
     assert!(!page.contains("**NO**"), "\n{page}");
-    if FULL_SIZE {
+    if is_full_size() {
         generated::check(PAGE, page);
     }
 }

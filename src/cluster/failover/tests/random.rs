@@ -6,7 +6,8 @@
 
 use super::harness::{ActualState, Node};
 use super::setup::*;
-use winstorm_base::{RngFactory, RngStream, SortedMap, seeds};
+use winstorm_base::{RngFactory, RngStream, SortedMap};
+use winstorm_test_size::seeds;
 
 const STEPS: usize = 60;
 

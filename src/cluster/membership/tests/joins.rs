@@ -2,7 +2,7 @@
 
 use super::harness::*;
 use crate::{ClusterEvent, ClusterProfile, HaltReason, NetworkId, NodeId};
-use winstorm_base::seeds;
+use winstorm_test_size::seeds;
 
 fn two() -> MembershipLab {
     MembershipLab::new(2, 2, ClusterProfile::w2k(3), 1).assembled()

@@ -5,7 +5,8 @@ use super::super::channel::Channel;
 use super::harness::*;
 use crate::wire::Segment;
 use crate::{ClusterProfile, NodeId};
-use winstorm_base::{RngFactory, SimTime, SortedMap, seeds};
+use winstorm_base::{RngFactory, SimTime, SortedMap};
+use winstorm_test_size::seeds;
 
 /// Builds a message that encodes its sender, its receiver, their generations and a sequence number.
 fn message(lab: &MembershipLab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {

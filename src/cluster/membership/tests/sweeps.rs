@@ -3,7 +3,8 @@
 
 use super::harness::*;
 use crate::{ClusterProfile, NodeId, NodeSet, QuorumKind};
-use winstorm_base::{SimDuration, seeds};
+use winstorm_base::SimDuration;
+use winstorm_test_size::seeds;
 
 fn profile(nodes: u8) -> ClusterProfile {
     if nodes > 4 { ClusterProfile::w2k3(1) } else { ClusterProfile::w2k(3) }

@@ -3,7 +3,8 @@
 use super::harness::*;
 use crate::context::Notice;
 use crate::{ClusterConfig, ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet};
-use winstorm_base::{RngStream, SimDuration, SimTime, seeds};
+use winstorm_base::{RngStream, SimDuration, SimTime};
+use winstorm_test_size::seeds;
 
 /// The outcome of one contest between a defender (node 1) and its challengers.
 #[derive(Debug)]

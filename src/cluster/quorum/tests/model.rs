@@ -9,7 +9,8 @@ use crate::context::Notice;
 use crate::wire::{QuorumFileOperation, QuorumFileResult};
 use crate::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
 use proptest::prelude::*;
-use winstorm_base::{SimDuration, seeds};
+use winstorm_base::SimDuration;
+use winstorm_test_size::seeds;
 
 /// Subjects a three-node cluster to random events and power cuts. Returns the number of times that
 /// the cluster was formed.
@@ -116,7 +117,7 @@ fn entry() -> impl Strategy<Value = SequencedRecord> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(256)))]
 
     #[test]
     fn a_log_reads_back_and_a_torn_end_is_cut_off(

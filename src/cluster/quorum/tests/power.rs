@@ -10,6 +10,7 @@ use crate::{
 use std::cell::Cell;
 use winstorm_base::{RngStream, SimDuration};
 use winstorm_registry::KeyPath;
+use winstorm_test_size::sized;
 
 /// A test cluster whose nodes have identical databases. The struct also tracks the expected
 /// database states, so that tests can check what a node recovers.
@@ -274,8 +275,8 @@ fn cut_everywhere(profile: &ClusterProfile, check: impl Fn(&mut Cluster, &str)) 
 fn a_power_cut_at_any_write_loses_nothing_that_was_logged() {
     let (w2k, w2k3) = (ClusterProfile::w2k(4), ClusterProfile::w2k3(0));
     let all = [(&w2k, 0), (&w2k, 2), (&w2k3, 1), (&w2k3, 0), (&w2k3, 2), (&w2k, 1)];
-    // Debug builds are too slow for all cases, so they run one.
-    let mine = if cfg!(debug_assertions) { &all[..1] } else { &all[..] };
+    // A small test runs one of the cases.
+    let mine = sized(&all[..], &all[..1]);
     for &(profile, former) in mine {
         let writes = cut_everywhere(&small_log(profile.clone()), |cluster, when| {
             let must = cluster.must_survive;

@@ -101,11 +101,11 @@ fn a_power_cut_at_any_save_restores_the_old_state_or_the_new() {
 
 #[test]
 fn a_power_cut_on_nt40_restores_a_mixture_and_the_violation_is_explained() {
-    // A mixture is rare, so use three times as many seeds. An unoptimized build cuts the power only
+    // A mixture is rare, so use three times as many seeds. A small test cuts the power only
     // around the first save, with just enough seeds to see both mixtures.
-    let cuts: &[_] = match cfg!(debug_assertions) {
-        true => &[(490, 1), (506, 17), (540, 1)],
-        false => &CUTS.map(|(at, seeds)| (at, seeds * 3)),
+    let cuts: &[_] = match winstorm_test_size::is_full_size() {
+        true => &CUTS.map(|(at, seeds)| (at, seeds * 3)),
+        false => &[(490, 1), (506, 17), (540, 1)],
     };
     let seen = sweep("nt40", "nt40-sp6", cuts);
     let kinds: Vec<_> = seen.keys().copied().collect();

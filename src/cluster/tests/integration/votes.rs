@@ -76,7 +76,7 @@ fn delay_of(result: &RunResult, host: &str, text: &str) -> f64 {
 
 /// Checks Microsoft's table in "Understanding cluster and pool quorum".
 #[test]
-#[cfg_attr(debug_assertions, ignore = "hundreds of runs; use --release")]
+#[ignore = "hundreds of runs"]
 fn microsofts_table_holds_for_all_choices_of_failed_nodes() {
     let summarize = |outcomes: &[bool]| match (outcomes.contains(&true), outcomes.contains(&false))
     {
@@ -371,7 +371,7 @@ fn a_hung_service_is_ended_after_its_timeout() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "a million events; use --release")]
+#[ignore = "a million events"]
 fn sixty_four_nodes_survive_the_loss_of_half() {
     let fault = "fault = [{ at = '60s', power_cut = 'n{1..32}' }]";
     assert!(Cluster::new(64, SHARE).holds(

@@ -229,7 +229,7 @@ fn holds_its_records(export: &Export) -> Result<(), String> {
 proptest! {
     // Use an eighth of PROPTEST_CASES, because each case is a full run.
     #![proptest_config(ProptestConfig {
-        cases: winstorm_base::cases(ProptestConfig::default().cases / 8),
+        cases: winstorm_test_size::cases(ProptestConfig::default().cases / 8),
         failure_persistence: None,
         // Set PROPTEST_RNG_SEED to get other cases.
         rng_seed: match ProptestConfig::default().rng_seed {

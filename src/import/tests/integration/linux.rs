@@ -64,7 +64,7 @@ pub(super) fn recorded_scenario() -> String {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "needs many runs; use --release")]
+#[ignore = "needs many runs"]
 fn the_recorded_rehearsal_is_predicted() {
     let plan = try_load(&recorded_scenario(), &["vary.plan=switch-off"]).unwrap();
     let mut result = run_default(&plan);

@@ -408,9 +408,7 @@ fn is_in_other_scope(client: HostId, host: HostId, world: &World) -> bool {
     let scope = |host: HostId| Some(&world.host(host).nbt()?.config().scope);
     let differ = || scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other);
     // Few scenarios have scopes, and the other host's state is rarely in the processor's cache.
-    let has_scopes = world.shared::<ScopesInUse>().is_some();
-    debug_assert!(has_scopes || !differ());
-    has_scopes && differ()
+    world.shared::<ScopesInUse>().is_some() && differ()
 }
 
 /// Returns whether `client` can currently reach `address` from any of its adapters.

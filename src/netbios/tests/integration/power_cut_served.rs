@@ -27,7 +27,7 @@ use winstorm_netbios::wins::{
     WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
 };
 use winstorm_sim::disk::{Disk, DiskFile, DiskLoss, DiskParams};
-use winstorm_test_support::FULL_SIZE;
+use winstorm_test_size::is_full_size;
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, compose};
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -473,12 +473,12 @@ fn every_cut(setup: Setup, stride: usize, seeds: std::ops::Range<u64>) {
 
 #[test]
 fn every_write_and_sync_of_a_strict_day() {
-    every_cut(Setup::served(CommitMode::Strict), 1, 0..if FULL_SIZE { 2 } else { 1 });
+    every_cut(Setup::served(CommitMode::Strict), 1, 0..if is_full_size() { 2 } else { 1 });
 }
 
 #[test]
 fn every_write_and_sync_of_a_lazy_day() {
-    let (stride, seeds) = if FULL_SIZE { (1, 3..5) } else { (7, 3..4) };
+    let (stride, seeds) = if is_full_size() { (1, 3..5) } else { (7, 3..4) };
     every_cut(Setup::served(CommitMode::Lazy), stride, seeds);
 }
 

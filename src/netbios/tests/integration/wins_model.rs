@@ -364,7 +364,7 @@ impl Driver {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(300)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(300)))]
 
     #[test]
     fn the_server_agrees_with_the_model(actions in actions()) {

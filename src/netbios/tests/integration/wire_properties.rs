@@ -236,7 +236,7 @@ fn message() -> impl Strategy<Value = Message> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(1024)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(1024)))]
 
     #[test]
     fn name_service_values_survive(id: u16, flags: u16, parts in parts()) {

@@ -193,7 +193,7 @@ impl History for WinsHistory {
         // The fingerprint that was updated with each change must equal one computed afresh.
         for &ServerHost { host, .. } in &self.hosts {
             let host = run.world.host(host);
-            debug_assert_eq!(
+            assert_eq!(
                 host.wins_fingerprint(),
                 host.wins().map(|wins| DatabaseFingerprint::of(&wins.core().names))
             );

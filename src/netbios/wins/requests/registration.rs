@@ -445,7 +445,7 @@ impl Ctx<'_> {
         let Some(ttl) = early_ttl(&self.core.profile, queued) else {
             return self.drop_request(&request);
         };
-        debug_assert!(request.request_kind != RequestKind::Release);
+        assert!(request.request_kind != RequestKind::Release);
         self.answer_with_ttl(&request, Rcode::Ok, ttl);
         self.core.counters.burst_answers += 1;
         self.observe(Observation::BurstAnswered { name: request.name, ttl });

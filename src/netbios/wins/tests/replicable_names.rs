@@ -130,7 +130,7 @@ fn offer(record: &NameRecord, entrance: Entrance, policy: Option<Policy>) -> Vec
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(256)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(256)))]
 
     #[test]
     fn the_codec_knows_which_names_it_preserves(name in any_name(), scope in any_scope()) {

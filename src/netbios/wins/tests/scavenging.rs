@@ -2,7 +2,7 @@
 //! pass leaves alone.
 
 use super::*;
-use winstorm_test_support::FULL_SIZE;
+use winstorm_test_size::is_full_size;
 
 fn state(bench: &Bench, text: &str) -> Option<RecordState> {
     bench.get(text).map(|record| record.state)
@@ -167,8 +167,8 @@ fn a_pass_works_in_chunks_and_lets_requests_in_between() {
 
 #[test]
 fn a_pass_waits_for_versions_and_loses_nothing() {
-    // A stalled pass retries after every pause, so unoptimized builds use a longer pause.
-    let scavenge_pause = nt40().scavenge_pause * if FULL_SIZE { 1 } else { 4 };
+    // A stalled pass retries after every pause, so a small test uses a longer pause.
+    let scavenge_pause = nt40().scavenge_pause * if is_full_size() { 1 } else { 4 };
     let mut bench = Bench::new(WinsProfile { scavenge_pause, ..nt40() });
     for n in 0..3 {
         bench.register(1, &format!("N{n}"), Unique);

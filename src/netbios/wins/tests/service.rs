@@ -150,7 +150,7 @@ fn the_state_machine_is_a_function_of_its_inputs() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(64)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(64)))]
 
     #[test]
     fn random_bytes_never_panic(packets in prop::collection::vec(

@@ -7,8 +7,8 @@ use std::path::Path;
 use winstorm_base::SimDuration;
 use winstorm_report::{Folder, Style, SummaryExtras};
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Series, Verdict};
+use winstorm_test_size::sized;
 use winstorm_test_support::files::{read_file, temp_dir};
-use winstorm_test_support::sized;
 
 #[test]
 fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {

@@ -344,7 +344,7 @@ fn resets_are_not_answered_and_strangers_are_refused() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(64)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(64)))]
 
     /// Data arrives complete and in order in both directions, even if the network loses, duplicates
     /// and reorders packets.

@@ -247,7 +247,7 @@ fn steps() -> impl Strategy<Value = Vec<(usize, Step)>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(400)))]
+    #![proptest_config(ProptestConfig::with_cases(winstorm_test_size::cases(400)))]
 
     #[test]
     fn the_bus_does_what_the_model_does(

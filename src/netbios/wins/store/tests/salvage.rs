@@ -8,6 +8,7 @@ use crate::wins::store::pages::{Pages, Widths, leaf};
 use crate::wins::store::tables::unseal;
 use crate::wins::store::*;
 use winstorm_base::{RngFactory, RngStream, SortedMap, SortedSet};
+use winstorm_test_size::sized;
 
 const RECORDS: u32 = 2000;
 const PAGE: usize = 4096;
@@ -132,7 +133,7 @@ fn check_recovery(
 
 #[test]
 fn every_page_damaged_in_every_way() {
-    let (step, least) = if cfg!(debug_assertions) { (5, 0) } else { (1, 10) };
+    let (step, least) = sized((1, 10), (5, 0));
     let mut noticed = SortedMap::new();
     for close in [true, false] {
         let used = populated_store(close);
@@ -147,7 +148,7 @@ fn every_page_damaged_in_every_way() {
             let blank = image[page * PAGE..(page + 1) * PAGE].iter().all(|&byte| byte == 0);
             let ways = [Damage::Flip, Damage::Zero, Damage::Random, Damage::Truncate];
             // Debug builds are slow, so they apply one kind of damage to every fifth page.
-            let mine = if cfg!(debug_assertions) { &ways[page % 4..=page % 4] } else { &ways[..] };
+            let mine = sized(&ways[..], &ways[page % 4..=page % 4]);
             for damage in mine.iter().copied().filter(|way| !blank || *way == Damage::Truncate) {
                 // Blank pages at the end are all alike.
                 if blank && page % 16 != 0 {

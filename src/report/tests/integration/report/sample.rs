@@ -6,7 +6,7 @@ use winstorm_scenario::metrics::{
     EventOrigin, ExpectationKind, ExpectationResult, FaultSpan, Histogram, Metric, NotableEvent,
     PacketsHit, RunResult, Series, Verdict,
 };
-use winstorm_test_support::sized;
+use winstorm_test_size::sized;
 
 const DAY: f64 = 86_400.0;
 const NINE: f64 = 32_400.0;

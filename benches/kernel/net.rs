@@ -7,20 +7,18 @@
 //! in ten datagrams cross two routers and cost three events. Every delivered byte is folded into
 //! the digest.
 //!
-//! `cargo bench -p winstorm-benches --bench net` measures. `cargo test -p winstorm-benches --bench
-//! net` runs a small configuration twice and compares the digests. `cargo bench -p winstorm-benches
+//! `cargo bench -p winstorm-kernel-benches --bench net` measures. `cargo test -p winstorm-kernel-benches --bench
+//! net` runs a small configuration twice and compares the digests. `cargo bench -p winstorm-kernel-benches
 //! --bench net -- --hosts 1000 --datagrams 20000000` sets the size.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures wall time")]
 
-mod common;
-
-use common::{cpu_seconds, has_flag, median, option};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Instant;
 use winstorm_base::{
     ActorId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime, prefetch,
 };
+use winstorm_kernel_benches::{cpu_seconds, has_flag, median, option};
 use winstorm_sim::kernel::{Actors, Kernel};
 use winstorm_sim::net::{
     Delivery, InterfaceId, MediumConfig, NETWORK_EVENT, Network, PacketHeader, RouterConfig,

@@ -8,7 +8,7 @@
 //! The contenders alternate in short rounds over the same simulated spans, so that their hashes can
 //! be compared and system load affects them equally. Figures are medians of CPU time.
 //!
-//! `cargo bench -p winstorm-benches --bench kernel` measures. Without `--bench` (as under `cargo
+//! `cargo bench -p winstorm-kernel-benches --bench kernel` measures. Without `--bench` (as under `cargo
 //! test --benches`), the sizes are small and only the hashes are checked. `--no-criterion` skips
 //! criterion's own pass after each table.
 //!
@@ -18,9 +18,6 @@
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time; no run sees it
 
-mod common;
-
-use common::{has_flag, median, nanos};
 use criterion::{Criterion, Throughput};
 use nexosim::model::{Context, Model, schedulable};
 use nexosim::simulation::{EventKey, Mailbox, SimInit, Simulation};
@@ -31,6 +28,7 @@ use std::collections::BinaryHeap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use winstorm_base::{ActorId, Digest, Event, Scheduler, SimDuration, SimTime, TimerId, prefetch};
+use winstorm_kernel_benches::{has_flag, median, nanos};
 use winstorm_sim::kernel::{Actors, Engine, EngineMemory};
 use winstorm_sim::queue::Merged;
 
