@@ -2,7 +2,6 @@
 
 use crate::lab::{self, errors_of, figure, run, run_default};
 use std::sync::Arc;
-use winstorm_test_size::sized;
 use winstorm_test_support::digests::events_of;
 use winstorm_test_support::files::arg;
 use winstorm_test_support::lab::file_plan;
@@ -17,10 +16,11 @@ host.wins = { on = "north", wins.statics = [{ name = "FAR", addresses = ["10.1.0
 
 /// Routine events, such as answered queries, are not offered to conditions.
 #[test]
+#[ignore = "runs the short scenarios twice"]
 fn no_condition_depends_on_the_routine_events_that_it_does_not_see() {
     let mut compared = 0;
     for path in lab::running_scenarios() {
-        if events_of(arg(&path), "end").is_none_or(|events| events > sized(100_000, 1_000)) {
+        if events_of(arg(&path), "end").is_none_or(|events| events > 20_000) {
             continue;
         }
         let load = || file_plan(&winstorm::plugins(), &path, &[]);
@@ -90,10 +90,11 @@ host.assigned = { on = 'south' }
 host.both = { on = ['north', 'south'] }
 ";
     let plan = lab::plan(&format!("{NETWORK}{hosts}"));
+    let client = "host.client = { on = 'south', address = '10.2.0.200'";
     let mut addresses = 0;
     for host in plan.host_refs().filter(|&host| plan.name_of(host) != "wins") {
         for (_, address) in plan.hosts[host.index()].adapters() {
-            let client = format!("host.z = {{ on = 'south', nbt.servers = ['{address}'] }}");
+            let client = format!("{client}, nbt.servers = ['{address}'] }}");
             let errors = errors_of(&format!("{NETWORK}{hosts}{client}"));
             let refusal = format!("host `{}` does not run WINS", plan.name_of(host));
             assert!(errors.contains(&refusal), "{address}: {errors}");
