@@ -61,26 +61,17 @@ pub(super) fn ensure_distinct(files: &[PathArgument]) -> Result<(), Exit> {
 /// Fails if the output folder contains a file that the scenario is read from, because the new
 /// output would replace that file. This can happen when the scenario reads a registry file that
 /// winstorm exported earlier.
-pub(super) fn ensure_output_apart_from(
-    option: &str,
-    out: &Path,
-    scenario: &[PathBuf],
-) -> Result<(), Exit> {
+pub(super) fn ensure_output_apart_from(out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
     // A folder that does not exist yet contains no file.
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
     let is_inside =
         |file: &PathBuf| fs::canonicalize(file).is_ok_and(|real| real.starts_with(&folder));
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else {
-        // Another worker may be replacing the files of a shared folder at this moment.
-        return if option == "--share" {
-            Ok(())
-        } else {
-            super::simulate::stored::StoredInputs::ensure_unedited(out)
-        };
+        return super::simulate::stored::StoredInputs::ensure_unedited(out);
     };
     let (out, file) = (out.display(), file.display());
     Err(usage_error!(
-        "{option} {out} would replace {file}, which is an input of the scenario; choose another \
+        "--out {out} would replace {file}, which is an input of the scenario; choose another \
          folder"
     ))
 }
@@ -88,7 +79,7 @@ pub(super) fn ensure_output_apart_from(
 /// Opens the folder that `--out` names, if any, for the results of a run of `plan`.
 pub(super) fn open_output(out: Option<&Path>, plan: &Plan) -> Result<Option<Folder>, Exit> {
     let Some(out) = out else { return Ok(None) };
-    ensure_output_apart_from("--out", out, &plan.files)?;
+    ensure_output_apart_from(out, &plan.files)?;
     Folder::open_finished(out).map(Some).map_err(output_failure)
 }
 

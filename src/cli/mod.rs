@@ -84,7 +84,7 @@ enum Command {
     Sweep(simulate::sweep::SweepArguments),
     /// Try one added fault after another, to find bugs and single points of failure.
     Search(simulate::search::SearchArguments),
-    /// Show how new results differ from a baseline, or merge the parts of a sweep.
+    /// Show how new results differ from a baseline, or merge the parts of a sweep or search.
     Compare(simulate::compare::CompareArguments),
     /// Show a run in a web browser, add faults with a click, and see what changes.
     View(simulate::view::ViewArguments),
@@ -173,7 +173,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::View(arguments) => simulate::view::main(plugins, &arguments),
         Command::Sweep(arguments) => simulate::sweep::main(plugins, &arguments),
         Command::Search(arguments) => simulate::search::main(plugins, arguments),
-        Command::Compare(arguments) => simulate::compare::main(plugins, &arguments),
+        Command::Compare(arguments) => simulate::compare::main(plugins, arguments),
         Command::Why(arguments) => diagnose::why::main(plugins, &arguments),
         Command::Show(arguments) => diagnose::show::main(plugins, &arguments),
         Command::Shrink(arguments) => diagnose::shrink::main(plugins, &arguments),

@@ -74,7 +74,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     ensure_fits(plan.memory())?;
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     let out = arguments.out.clone().unwrap_or_else(|| Path::new("out").join(format!("{stem}-fix")));
-    ensure_output_apart_from("--out", &out, &base.files)?;
+    ensure_output_apart_from(&out, &base.files)?;
     let folder = Folder::open_finished(&out).map_err(output_failure)?;
 
     let signals = Signals::listen();

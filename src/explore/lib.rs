@@ -37,7 +37,7 @@ pub use execution::stall::Stall;
 pub use execution::world_builder::RunError;
 pub use fingerprint::{FaultPhase, Fingerprint};
 pub use guesses::{weigh_guesses, weigh_guesses_with, weigh_parameters};
-pub use pool::{catch_panic, in_order, on_threads, threads};
+pub use pool::{catch_panic, in_order, threads};
 pub use recording::formatting::{describe_packet, packet_fields};
 pub use recording::name_history::NameHistory;
 pub use recording::tracer::{Timetable, TraceLine, Tracer};
@@ -52,4 +52,4 @@ pub use shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,
 };
 pub use snapshots::Snapshots;
-pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep, sweep_block};
+pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};

@@ -16,15 +16,6 @@ pub fn threads() -> usize {
     std::thread::available_parallelism().map_or(1, |n| n.get())
 }
 
-/// Runs `work` on each of `threads` threads and waits for them. `work` must obtain its own jobs.
-pub fn on_threads(threads: usize, work: impl Fn() + Sync) {
-    std::thread::scope(|scope| {
-        for _ in 0..threads {
-            scope.spawn(&work);
-        }
-    });
-}
-
 /// Runs the jobs `0..count` on `threads` threads, and passes their outcomes to `take` in job order.
 ///
 /// `work` returns a job's outcome, or `None` to prevent further jobs from starting. A job that

@@ -3,12 +3,11 @@
 //!
 //! The runs are numbered as *jobs*. Worker threads execute them, but their results are added in the
 //! order of the jobs. A result must depend only on its combination and seed, because a sweep can be
-//! resumed, or divided into shards and blocks. Budgets therefore count seeds and events, not time.
+//! resumed, or divided into shards. Budgets therefore count seeds and events, not time.
 
 use super::diagnosis::{Diagnosis, explain_impact};
 use super::guesses::weigh_guesses;
 use super::plan_digest::plan_digest;
-use super::pool::catch_panic;
 use super::run::RunOptions;
 use super::runner::{TrialError, TrialRunner};
 use crate::execution::world_builder::RunError;
@@ -151,32 +150,6 @@ pub fn sweep(
     }
     sweep.finish();
     Ok(sweep)
-}
-
-/// Runs a range of seeds of one combination sequentially, until all are done or the sweep is
-/// stopped. The sweep comes from [`begin`], and `done` is called as in [`sweep`].
-///
-/// # Errors
-///
-/// Fails under the same conditions as [`sweep`].
-pub fn sweep_block(
-    plan: &SweepPlan,
-    options: &SweepOptions<'_>,
-    mut sweep: Sweep,
-    (combination, seeds): (usize, RangeInclusive<u64>),
-    mut done: impl FnMut(&Sweep, &[FaultSpan]),
-) -> Result<(), SweepError> {
-    let plans = PlanCache { plan, keeps_all: false, kept: Mutex::default() };
-    let runner = TrialRunner::new(1, options.stopped);
-    for seed in seeds {
-        let outcome = catch_panic(|| run_one(&runner, &plans, options, combination, seed));
-        let finished = outcome.unwrap_or_else(|why| Ok(Some(FinishedRun::Aborted(why))))?;
-        let Some(finished) = finished else { break };
-        let faults = faults_of(&finished);
-        sweep.add(combination, seed, finished);
-        done(&sweep, &faults);
-    }
-    Ok(())
 }
 
 /// Returns the run of `job`, which is counted within the shard. See [`SweepOptions::enough`] for

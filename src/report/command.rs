@@ -109,30 +109,20 @@ pub fn sweep_command(
     metrics: &[String],
     out: &Path,
 ) -> String {
-    sweep_into(sweep, shard, metrics, "--out", out)
-}
-
-/// Returns the command that runs the missing part of the sweep in the shared folder `dir`.
-pub fn share_command(sweep: &Sweep, metrics: &[String], dir: &Path) -> String {
-    sweep_into(sweep, None, metrics, "--share", dir)
-}
-
-fn sweep_into(
-    sweep: &Sweep,
-    shard: Option<(u32, u32)>,
-    metrics: &[String],
-    option: &str,
-    dir: &Path,
-) -> String {
     let scenario = sweep.combinations.first().map_or("", |c| c.scenario.as_str());
     let scenario = path_argument(Path::new(scenario));
     let seeds = format!("{}..{}", sweep.seeds.start(), sweep.seeds.end());
     let mut words = vec![scenario, "--seeds".into(), seeds];
     words.extend(sweep.options.iter().cloned());
-    words.extend(shard.into_iter().flat_map(|(i, n)| ["--shard".into(), format!("{i}/{n}")]));
+    words.extend(shard_option(shard));
     words.extend(metrics.iter().flat_map(|name| ["--metric".to_string(), name.clone()]));
-    words.extend([option.to_string(), path_argument(dir)]);
+    words.extend(["--out".into(), path_argument(out)]);
     command_line("sweep", &words)
+}
+
+/// Returns the words that select the part `shard`, or none for the whole.
+pub(crate) fn shard_option(shard: Option<(u32, u32)>) -> Vec<String> {
+    shard.map_or(Vec::new(), |(i, n)| vec!["--shard".into(), format!("{i}/{n}")])
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 //!
 //! Everything here is a pure function of [`winstorm_scenario::metrics::RunResult`], so the same
 //! result produces the same bytes. The wall time of a run is passed in, and appears only in the
-//! summary. Only `files` and `share` touch files, and each file is written completely
-//! or not at all.
+//! summary. Only `files` and the saved jobs of a search touch files, and each output file is written
+//! completely or not at all.
 //!
 //! This crate is internal to winstorm and promises no stability.
 
@@ -17,7 +17,6 @@ mod map;
 mod page;
 mod search;
 mod sections;
-mod share;
 mod shell;
 mod style;
 mod survival;
@@ -27,16 +26,17 @@ pub use charts::chart::Chart;
 pub use charts::selection::charts;
 pub use command::{
     command_line, failure_command, path_argument, search_command, seed_sweep_command,
-    set_program_name, set_repeated_option, share_command, shell_line, sweep_command,
+    set_program_name, set_repeated_option, shell_line, sweep_command,
 };
-pub use files::folder::{Folder, is_desktop_file, is_results_folder};
+pub use files::folder::{Folder, is_desktop_file, is_results_folder, listed_files};
+pub use files::journal::Journal;
 pub use files::json::json;
-pub use files::output::{FileSet, OutputError, PendingFile, remove, render_all, write_all};
+pub use files::output::{FileSet, OutputError, PendingFile, render_all, write_all};
 pub use files::perfetto::PerfettoWriter;
 pub use page::{data, page};
 pub use search::{
-    EarlyFailure, OutcomeKind, ReproductionFile, SearchExtras, SearchReport, search_files,
-    search_json, search_text,
+    BaselineFailure, EarlyFailure, OutcomeKind, ReproductionFile, SavedSearch, SavedSearchError,
+    SearchExtras, SearchHeader, SearchReport, search_files, search_json, search_text,
 };
 pub use sections::coverage::{
     coverage_files, coverage_json, coverage_summary, coverage_violations,
@@ -49,13 +49,11 @@ pub use sections::state::{history_json, history_text, state_json, state_text};
 pub use sections::suite::{SuiteCase, suite_text};
 pub use sections::summary::{SummaryExtras, impact_text, text};
 pub use sections::timeline::timeline;
-pub use share::{
-    Block, BlockClaim, BlockList, BlockStore, MergeGuard, SavedSearch, ShareError, SharedSweep,
-};
 pub use shell::unescape_arguments;
 pub use style::Style;
 pub use survival::SurvivalReport;
 pub use sweep::{
     Comparison, ReadError, RowWriter, Threshold, are_parts, compare_sweeps, is_measured,
-    printed_name, read_sweep, resume_rows, sweep_files, sweep_json, sweep_text, without_occurrence,
+    printed_name, read_sweep, read_unfinished_part, resume_rows, sweep_files, sweep_json,
+    sweep_text, without_occurrence,
 };

@@ -1,16 +1,17 @@
-//! `winstorm compare`: compares new results with a baseline, or merges the output folders of sweeps.
+//! `winstorm compare`: compares new results with a baseline, or merges the output folders of sweeps
+//! or searches.
 //!
 //! [`main`] takes the first of these that applies:
 //!
-//! 1. A folder holds a search, which can only be shown again.
+//! 1. A folder holds a search, which is shown again, or a part of one, which is merged.
 //! 2. Two folders without `--merge` are BASE and NEW, unless they are parts of one sweep and there
 //!    is no `--fail-if`.
 //! 3. The folders are merged: parts of one sweep into the whole, and other sweeps side by side.
 //!
-//! An input folder is never overwritten, except for a single folder of `sweep --share` without
-//! `--out`, which is locked before its blocks are read.
+//! An input folder is never overwritten.
 
-use super::share::share_failure;
+use super::parts::{self, Part};
+use super::search::SearchComparison;
 use super::stored::{InputCopies, StoredInputs};
 use super::suite::{ListedRun, runs_in};
 use super::sweep::write_and_show;
@@ -24,17 +25,13 @@ use crate::cli::reference::metrics::{MetricSelection, known_name};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use winstorm_report::{
-    Comparison, Folder, ReadError, SavedSearch, SharedSweep, SummaryExtras, Threshold, are_parts,
-    command_line, compare_sweeps, is_results_folder, path_argument, read_sweep, share_command,
-    sweep_command,
+    Comparison, Folder, Journal, ReadError, SavedSearch, SummaryExtras, Threshold, are_parts,
+    command_line, compare_sweeps, is_results_folder, path_argument, read_sweep,
+    read_unfinished_part, sweep_command,
 };
 use winstorm_scenario::Plugins;
 use winstorm_scenario::metrics::studies::merge::MergeError;
 use winstorm_scenario::metrics::studies::sweep::Sweep;
-
-/// The maximum number of commands suggested for running the missing parts of a sweep. A sweep with
-/// more missing parts is assumed to be launched by other means.
-const COMMANDS_MAX: usize = 20;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -43,8 +40,8 @@ decided, as for a metric that only one side has; otherwise 0, also for cured and
 
 When folders are merged, the exit code is that of their runs, or 5 instead of 0 if runs are missing.")]
 pub(crate) struct CompareArguments {
-    /// Output folders of `sweep` or `run`. Two folders are BASE and NEW, unless they are parts of one sweep,
-    /// which are merged. More folders are shown side by side. One folder, also of `search`, is shown again.
+    /// Output folders. The parts of a sweep or search that `--shard` has made are merged. Otherwise two folders
+    /// of `sweep` or `run` are BASE and NEW, and more are shown side by side. One folder is shown again.
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     /// Fail if a metric changes by more than this from BASE to NEW, as in `'failover.time>+10%'`,
@@ -57,8 +54,8 @@ pub(crate) struct CompareArguments {
     merge: bool,
     #[command(flatten)]
     metrics: MetricSelection,
-    /// The folder for the tables, the report and the charts [default: none for BASE NEW; the folder itself
-    /// if it is from `sweep --share`; otherwise `comparison`].
+    /// The folder for the tables, the report and the charts [default: none for BASE NEW; otherwise
+    /// `comparison`].
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -72,13 +69,23 @@ struct Side<'a> {
     results: Vec<(String, Sweep)>,
 }
 
-pub(crate) fn main(plugins: &Plugins, arguments: &CompareArguments) -> Result<Exit, Exit> {
+impl CompareArguments {
+    /// Returns the folder for merged results.
+    fn merged_folder(&self) -> &Path {
+        self.out.as_deref().unwrap_or(Path::new("comparison"))
+    }
+}
+
+pub(crate) fn main(plugins: &Plugins, mut arguments: CompareArguments) -> Result<Exit, Exit> {
     let metrics = &arguments.metrics.resolve(plugins)?;
-    if !arguments.fail_if.is_empty() && arguments.folders.len() != 2 {
+    if arguments.fail_if.is_empty() {
+        skip_unstarted_parts(plugins, &mut arguments.folders);
+    } else if arguments.folders.len() != 2 {
         return Err(usage_error!("--fail-if needs exactly two folders, BASE and NEW"));
     }
+    let arguments = &arguments;
     if let Some(dir) = arguments.folders.iter().find(|dir| SavedSearch::is_in(dir)) {
-        return show_search(plugins, arguments, metrics, dir);
+        return compare_searches(plugins, arguments, metrics, dir);
     }
     if let [base, new] = &arguments.folders[..]
         && !arguments.merge
@@ -96,36 +103,65 @@ pub(crate) fn main(plugins: &Plugins, arguments: &CompareArguments) -> Result<Ex
     merge(plugins, arguments, metrics)
 }
 
-/// Prints the result of the search in `dir`, which must be the only folder.
-fn show_search(
+/// Removes from `folders` those that are empty or do not exist, if another one holds a part. A task
+/// that was killed early leaves such a folder, and its part is then reported as missing.
+fn skip_unstarted_parts(plugins: &Plugins, folders: &mut Vec<PathBuf>) {
+    let is_part = |folder: &PathBuf| {
+        is_search_part(folder)
+            || read_sweep_or_part(plugins, folder).is_ok_and(|sweep| sweep.shard.is_some())
+    };
+    let (unused, used): (Vec<_>, Vec<_>) =
+        folders.iter().cloned().partition(|folder| Folder::is_unused(folder));
+    if !unused.is_empty() && used.iter().any(is_part) {
+        for folder in unused {
+            noteln!("warning: `{}` has no results, and was skipped", folder.display());
+        }
+        *folders = used;
+    }
+}
+
+fn is_search_part(folder: &Path) -> bool {
+    matches!(SavedSearch::read(folder), Ok(Some(saved)) if saved.header.shard.is_some())
+}
+
+/// Shows the search in `dir` if it is whole and the only folder, or else merges the parts of a search.
+fn compare_searches(
     plugins: &Plugins,
     arguments: &CompareArguments,
     metrics: &[String],
     dir: &Path,
 ) -> Result<Exit, Exit> {
     let report = arguments.report;
-    let has_options = arguments.out.is_some()
-        || !metrics.is_empty()
-        || report.all_files
-        || report.format == ReportFormat::Markdown;
-    if arguments.folders.len() > 1 || has_options {
-        return Err(usage_error!(
-            "`{}` contains a search, which cannot be merged or compared; give this folder \
-             alone, with no option but --verbose or --format json, to show its result",
-            dir.display()
-        ));
+    let is_whole = arguments.folders.len() == 1 && !is_search_part(dir);
+    for (option, is_given) in [
+        ("--out", is_whole && arguments.out.is_some()),
+        ("--fail-if", !arguments.fail_if.is_empty()),
+        ("--metric", !metrics.is_empty()),
+        ("--all-files", report.all_files),
+        ("--format markdown", report.format == ReportFormat::Markdown),
+    ] {
+        if is_given {
+            return Err(usage_error!(
+                "{option} does not apply to the search in `{}`",
+                dir.display()
+            ));
+        }
     }
     let format =
         if report.format == ReportFormat::Json { SummaryFormat::Json } else { SummaryFormat::Text };
-    super::search::show_folder(plugins, dir, format, report.verbose)
+    let comparison = SearchComparison { plugins, format, verbose: report.verbose };
+    if is_whole {
+        return comparison.show(dir);
+    }
+    ensure_apart_from_inputs(arguments.merged_folder(), arguments)?;
+    comparison.merge(&arguments.folders, arguments.merged_folder())
 }
 
 /// Reads the results in `folder`, which have no name, or those in its subfolders, which `run` writes for
 /// several scenarios.
 fn read_side<'a>(plugins: &Plugins, folder: &'a Path) -> Result<Side<'a>, Exit> {
     let read = |folder: &Path| -> Result<Sweep, Exit> {
-        let share = SharedSweep::find(plugins.catalogue(), folder).map_err(share_failure)?;
-        let mut sweep = read_results(plugins, folder, share.as_ref())?;
+        let mut sweep = read_results(plugins, folder)?;
         use_stored_scenario(&mut sweep, folder);
         Ok(sweep)
     };
@@ -143,7 +179,8 @@ fn read_side<'a>(plugins: &Plugins, folder: &'a Path) -> Result<Side<'a>, Exit> 
 
 /// Returns the runs in the subfolders of `folder`, or none if `folder` itself holds results.
 fn inner_runs(folder: &Path) -> Result<Vec<ListedRun>, Exit> {
-    if folder.is_dir() && !is_results_folder(folder) { runs_in(folder) } else { Ok(Vec::new()) }
+    let has_results = is_results_folder(folder) || Folder::unfinished_in(folder).is_some();
+    if folder.is_dir() && !has_results { runs_in(folder) } else { Ok(Vec::new()) }
 }
 
 /// Makes the commands that are printed for `sweep` use the scenario in its `folder`, because the original
@@ -245,30 +282,22 @@ fn merge(
     arguments: &CompareArguments,
     metrics: &[String],
 ) -> Result<Exit, Exit> {
-    let find = |dir: &PathBuf| SharedSweep::find(plugins.catalogue(), dir).map_err(share_failure);
-    let shares = arguments.folders.iter().map(find).collect::<Result<Vec<_>, _>>()?;
-    let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
-    // With a guard, the results are written to the shared folder instead of `out`.
-    let guard = match (&shares[..], &arguments.out) {
-        ([Some(share)], None) => Some(share.store.lock_for_merge().map_err(|error| {
-            report_fatal(format_args!("{error}; use --out to write the results to another folder"))
-        })?),
-        _ => {
-            ensure_apart_from_inputs(out, arguments)?;
-            None
-        }
-    };
+    let out = arguments.merged_folder();
+    ensure_apart_from_inputs(out, arguments)?;
 
     let mut sweeps = Vec::new();
     let mut parts = Vec::new();
-    for (folder, share) in arguments.folders.iter().zip(&shares) {
-        let sweep = read_results(plugins, folder, share.as_ref())?;
-        parts.push(SweepPart::of(folder, &sweep, share.is_some()));
+    for folder in &arguments.folders {
+        let sweep = read_results(plugins, folder)?;
+        parts.push(SweepPart::of(folder, &sweep));
         sweeps.push((name_of(folder), sweep));
     }
     let mut inputs = InputCopies::default();
     if are_parts(&Vec::from_iter(sweeps.iter().map(|(_, sweep)| sweep))) {
-        inputs = StoredInputs::copy(&arguments.folders[0])?;
+        // An unfinished part has no inputs yet.
+        if let Some(folder) = arguments.folders.iter().find(|folder| StoredInputs::is_in(folder)) {
+            inputs = StoredInputs::copy(folder)?;
+        }
     } else {
         for ((_, sweep), folder) in sweeps.iter_mut().zip(&arguments.folders) {
             use_stored_scenario(sweep, folder);
@@ -276,8 +305,7 @@ fn merge(
     }
     let whole = compare_sweeps(sweeps).map_err(merge_failure)?;
 
-    let folder = guard.as_ref().map_or_else(|| Folder::open_finished(out), |guard| guard.folder());
-    let folder = folder.map_err(output_failure)?;
+    let folder = Folder::open_finished(out).map_err(output_failure)?;
     // The tables of an incomplete comparison do not record the commands that would complete it.
     let mut resume_commands = Vec::new();
     if whole.missing() > 0 && parts.iter().all(|part| part.can_be_completed) {
@@ -300,36 +328,34 @@ pub(crate) fn read_rows(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadE
     read_sweep(plugins.catalogue(), &read)
 }
 
-/// Reads the results in `folder`. `share` is the shared sweep in that folder, if there is one.
-fn read_results(
-    plugins: &Plugins,
-    folder: &Path,
-    share: Option<&SharedSweep>,
-) -> Result<Sweep, Exit> {
-    match share {
-        Some(share) => from_blocks(share),
-        None => from_tables(plugins, folder),
+/// Like [`read_rows`], but also reads the runs that an unfinished part has saved so far.
+fn read_sweep_or_part(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadError> {
+    let journals = Journal::read_all(folder).unwrap_or_default();
+    let written = read_rows(plugins, folder);
+    let Some(part) = read_unfinished_part(plugins.catalogue(), &journals) else {
+        return written;
+    };
+    // The results of this part are complete, but those of an earlier sweep are outdated.
+    if let Ok(written) = written
+        && written.is_same_sweep(&part)
+        && written.shard == part.shard
+    {
+        return Ok(written);
     }
+    Ok(part)
 }
 
-fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
-    read_rows(plugins, folder).map_err(|error| match Folder::unfinished_in(folder) {
+/// Reads the results of the sweep or run in `folder`, or prints why there are none.
+fn read_results(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
+    let read = read_sweep_or_part(plugins, folder);
+    let mut sweep = read.map_err(|error| match Folder::unfinished_in(folder) {
         Some(why) => usage_error!("`{}` has no results yet: {why}", folder.display()),
         None => usage_error!(
             "`{}` is not the output folder of a sweep or run: {error}",
             folder.display()
         ),
-    })
-}
-
-/// Reads a shared sweep from the files of its finished blocks of runs. The merged tables in the
-/// folder are not used, because they may be outdated or not yet written.
-fn from_blocks(share: &SharedSweep) -> Result<Sweep, Exit> {
-    let list = share.store.list().map_err(report_fatal)?;
-    let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
-    for path in damaged {
-        noteln!("warning: `{}` is damaged and was skipped", path.display());
-    }
+    })?;
+    sweep.dedup_runs().map_err(merge_failure)?;
     Ok(sweep)
 }
 
@@ -339,7 +365,6 @@ struct SweepPart<'a> {
     /// I and N of `--shard I/N`.
     shard: Option<(u32, u32)>,
     is_complete: bool,
-    is_shared: bool,
     /// Whether the part is complete or a command can supply its missing runs.
     can_be_completed: bool,
     /// The command that runs the whole sweep in this folder, or `None` if the folder already
@@ -348,18 +373,16 @@ struct SweepPart<'a> {
 }
 
 impl<'a> SweepPart<'a> {
-    fn of(folder: &'a Path, sweep: &Sweep, is_shared: bool) -> SweepPart<'a> {
+    fn of(folder: &'a Path, sweep: &Sweep) -> SweepPart<'a> {
         let is_complete = sweep.missing() == 0;
         let shard = sweep.shard;
         let completion_command = if is_complete && shard.is_none() {
             None
-        } else if is_shared {
-            Some(share_command(sweep, &[], folder))
         } else {
             Some(sweep_command(sweep, None, &[], folder))
         };
         let can_be_completed = is_complete || sweep.compared.is_none();
-        SweepPart { folder, shard, is_complete, is_shared, can_be_completed, completion_command }
+        SweepPart { folder, shard, is_complete, can_be_completed, completion_command }
     }
 }
 
@@ -372,65 +395,33 @@ fn completion_commands(
     parts: &[SweepPart<'_>],
     whole: &Sweep,
 ) -> Vec<String> {
-    let mut commands = Vec::new();
+    let mut options = Vec::new();
+    options.extend(metrics.iter().flat_map(|name| ["--metric".to_string(), name.clone()]));
+    options.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_argument(out)]));
+
     let is_comparison = whole.compared.is_some();
-    if is_comparison {
-        commands.extend(parts.iter().filter_map(|part| part.completion_command.clone()));
-    } else {
-        for part in parts.iter().filter(|part| !part.is_complete) {
-            if part.is_shared {
-                commands.extend(part.completion_command.clone());
-            } else {
-                commands.push(sweep_command(whole, part.shard, &[], part.folder));
-            }
-        }
+    let mut shards = Vec::new();
+    for &SweepPart { folder, shard, is_complete, .. } in parts {
+        shards.extend(shard.map(|shard| Part { folder, shard, is_finished: is_complete }));
+    }
+    if !is_comparison && !shards.is_empty() {
+        let command = |shard, folder: &Path| sweep_command(whole, Some(shard), &[], folder);
+        return parts::completion_commands(&shards, &options, &command);
     }
 
-    // Each shard that is missing altogether gets a new folder beside the first.
-    let mut folders = arguments.folders.clone();
-    if !is_comparison {
-        for (number, count) in missing_shards(parts) {
-            if commands.len() >= COMMANDS_MAX {
-                return commands; // The results cannot be merged until the other parts have run.
-            }
-            let folder = new_shard_folder(parts[0].folder, number);
-            commands.push(sweep_command(whole, Some((number, count)), &[], &folder));
-            folders.push(folder);
-        }
-    }
+    let mut commands =
+        Vec::from_iter(parts.iter().filter_map(|part| part.completion_command.clone()));
     // No part can supply the missing runs, so the whole sweep has to be run.
     if commands.is_empty() {
         return vec![sweep_command(whole, None, metrics, out)];
     }
-    let mut words = Vec::from_iter(folders.iter().map(|folder| path_argument(folder)));
-    words.extend(metrics.iter().flat_map(|name| ["--metric".to_string(), name.clone()]));
-    words.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_argument(out)]));
+    let mut words = Vec::from_iter(arguments.folders.iter().map(|folder| path_argument(folder)));
+    words.extend(options);
     if is_comparison {
         words.push("--merge".into());
     }
     commands.push(command_line("compare", &words));
     commands
-}
-
-/// Returns the shards that `parts` lack, in the form of [`SweepPart::shard`]. There are none unless
-/// every part is a shard.
-fn missing_shards(parts: &[SweepPart<'_>]) -> impl Iterator<Item = (u32, u32)> {
-    let present: Option<Vec<_>> = parts.iter().map(|part| part.shard).collect();
-    let present = present.unwrap_or_default();
-    let count = present.first().map_or(0, |&(_, count)| count);
-    (1..=count).map(move |number| (number, count)).filter(move |shard| !present.contains(shard))
-}
-
-/// Returns an unused path beside `sibling` for the shard `number`.
-fn new_shard_folder(sibling: &Path, number: u32) -> PathBuf {
-    let parent = sibling.parent().unwrap_or(Path::new(""));
-    let mut folder = parent.join(format!("part-{number}"));
-    let mut attempt = 1;
-    while folder.exists() {
-        attempt += 1;
-        folder = parent.join(format!("part-{number}-{attempt}"));
-    }
-    folder
 }
 
 /// Returns the last component of the folder's path, or the whole path if there is none.

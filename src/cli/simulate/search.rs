@@ -1,44 +1,43 @@
 //! `winstorm search`: adds single faults, and pairs of faults, to a scenario, one run at a time.
 //!
-//! Finished jobs are saved in blocks, both with `--out` and with `--share`, and the report is always
-//! made from the saved blocks. The report therefore does not depend on threads or interruptions.
-//!
 //! [`main`] first runs the scenario without added faults, which yields the numbered jobs. A
-//! [`SearchWorker`] then works in rounds: it runs the unfinished jobs, and reads all blocks back.
-//! Reading deletes damaged blocks, so the next round repeats their jobs, up to [`ROUNDS_MAX`]
-//! rounds.
+//! [`SearchWorker`] runs those that its folder lacks, and appends each to a [`Journal`]. The journal
+//! may be removed only after the output files have been written.
 //!
-//! The output files are written under the folder's lock. Only afterward may the blocks be removed
-//! or marked as merged, because [`show_folder`] trusts the files of a merged folder.
+//! With `--shard`, every part prepares the same jobs and runs its share of them. [`merge`] joins the
+//! parts.
 
+mod merge;
 mod survival;
 
+pub(crate) use merge::SearchComparison;
+
 use super::memory::{available, ensure_fits, jobs};
+use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
 use super::run_selection::RunSelection;
-use super::share::{ROUNDS_MAX, faulty_disk, remove_damaged, run_blocks, share_failure};
 use super::stored::keep_modes;
 use super::sweep::abandon_runs;
 use crate::cli::exit::{
-    Exit, output_failure, print_json, print_styled, print_warnings, progress_bar, report_fatal,
-    report_invalid_input, style,
+    Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
+    progress_bar, report_fatal, report_invalid_input, style,
 };
 use crate::cli::files::{ensure_output_apart_from, path_below};
 use crate::cli::output::SummaryFormat;
 use crate::cli::signals::Signals;
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, value_parser};
-use indicatif::ProgressBar;
 use std::path::{Component, Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use winstorm_base::figures::{duration, grouped, pluralize};
-use winstorm_base::{SimDuration, SortedMap};
-use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner};
+use winstorm_base::{SimDuration, SortedMap, hash_bytes};
+use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner, in_order};
 use winstorm_report::{
-    EarlyFailure, Folder, MergeGuard, OutputError, SavedSearch, SearchExtras, SearchReport,
-    SummaryExtras, command_line, path_argument, search_files, search_json, search_text,
+    BaselineFailure, EarlyFailure, Folder, Journal, OutputError, SavedSearch, SavedSearchError,
+    SearchExtras, SearchHeader, SearchReport, SummaryExtras, path_argument, search_files,
+    search_json, search_text,
 };
-use winstorm_scenario::metrics::studies::search::{Reproduction, SearchOutline};
+use winstorm_scenario::metrics::studies::search::{SearchOutline, SearchResults};
 use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
 use winstorm_serve::folder_of;
 
@@ -89,11 +88,8 @@ pub(crate) struct SearchArguments {
     /// resumes it [default: `out/NAME-search`, where NAME is the name of the scenario file].
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// Run as one of several workers that share DIR, on this computer or any other that mounts DIR.
-    /// The last worker writes the results to DIR. Exits with code 0 when no runs are left, whatever
-    /// they found; `winstorm compare DIR` exits with the code of the verdict.
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["budget", "until_failure", "out", "exit_zero"])]
-    share: Option<PathBuf>,
+    #[arg(long, value_name = "I/N", requires = "out", value_parser = parse_shard, help = SHARD_HELP)]
+    shard: Option<(u32, u32)>,
     /// Exit with code 0 instead of 1 or 5. Use this with job schedulers that retry a task after any
     /// other exit code.
     #[arg(long)]
@@ -106,37 +102,18 @@ pub(crate) struct SearchArguments {
     format: SummaryFormat,
 }
 
-/// This process's part in a prepared search.
+/// A search, or one part of it, that is ready to run.
 struct SearchWorker<'a> {
     arguments: &'a SearchArguments,
     plugins: &'a Plugins,
     search: &'a Search,
-    saved: &'a SavedSearch,
+    folder: &'a Folder,
     signals: &'a Signals,
     threads: usize,
     /// Returns the wall time since the command started.
     elapsed: &'a (dyn Fn() -> Duration + Sync),
     /// The value of `elapsed` at which the budget runs out.
     deadline: Option<Duration>,
-}
-
-/// The state that the threads of one round share.
-struct Round {
-    /// The last job to run. With `--until-failure`, a finding lowers it. The earlier jobs are still
-    /// finished, so that the first finding is the same with any number of threads.
-    last_job: AtomicU64,
-    /// The number of jobs that this round has saved.
-    saved_jobs: AtomicU64,
-    bar: ProgressBar,
-}
-
-/// The results that have been read from the saved blocks.
-struct Gathered {
-    report: SearchReport,
-    /// The [`SavedSearch::stamp`] of the blocks.
-    stamp: String,
-    /// Whether no block was damaged.
-    is_intact: bool,
 }
 
 /// A scenario that is written to the output folder.
@@ -153,13 +130,15 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     let started = std::time::Instant::now();
     let run = &arguments.run;
     let dir = arguments.folder();
-    let is_shared = arguments.share.is_some();
+    if arguments.shard.is_some() && arguments.budget.is_some() {
+        return Err(refuse_budget());
+    }
     run.ensure_one_seed()?;
     let plan =
         load_sweep(plugins, &run.file, &run.overrides(), &[]).map_err(report_invalid_input)?;
     print_warnings(&plan.plan.notes);
     ensure_fits(plan.plan.memory())?;
-    ensure_output_apart_from(if is_shared { "--share" } else { "--out" }, &dir, &plan.plan.files)?;
+    ensure_output_apart_from(&dir, &plan.plan.files)?;
     if arguments.single_points && !plan.plan.failover_sets().is_empty() {
         return survival::main(arguments, &plan, &|| started.elapsed());
     }
@@ -171,7 +150,8 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     let search = match prepare(&plan, arguments.search_options(), available()?, &signals) {
         Ok(search) => search,
         Err(SearchError::FailsAlready { reproduction, baseline, text }) => {
-            return fails_already(arguments, &reproduction, &baseline, text, &plan.plan.files);
+            let failure = BaselineFailure { reproduction: *reproduction, baseline };
+            return fails_already(arguments, &failure, text, &plan.plan.files);
         }
         Err(
             error @ (SearchError::NoPoints(_)
@@ -188,13 +168,15 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     let empty =
         SearchReport::new(run.name(), arguments.words(), outline, search.baseline_results());
     let threads = jobs(plan.plan.memory(), arguments.jobs, empty.jobs())?;
-    let saved = SavedSearch::join(&dir, &empty, is_shared).map_err(share_failure)?;
-    noteln!("{}", estimate(&empty.outline, preparation, threads));
+    let header = SearchHeader::new(empty, arguments.shard, arguments.until_failure);
+    let folder = Folder::open_for_search(&dir).map_err(output_failure)?;
+    let saved = SavedSearch::resume(header, &folder).map_err(saved_failure)?;
+    noteln!("{}", estimate(search.outline(), arguments.shard, preparation, threads));
     let worker = SearchWorker {
         arguments,
         plugins,
         search: &search,
-        saved: &saved,
+        folder: &folder,
         signals: &signals,
         threads,
         elapsed: &|| started.elapsed(),
@@ -202,7 +184,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
             .budget
             .map(|budget| started.elapsed() + Duration::from_nanos(budget.nanos())),
     };
-    if is_shared { worker.cooperate() } else { worker.work_alone() }
+    worker.main(saved)
 }
 
 /// Runs the scenario without added faults and plans the jobs, while showing the elapsed time.
@@ -221,52 +203,6 @@ fn prepare(
     prepared
 }
 
-/// Prints the result of the search in `dir`, and returns the exit code of its verdict.
-pub(crate) fn show_folder(
-    plugins: &Plugins,
-    dir: &Path,
-    format: SummaryFormat,
-    verbose: bool,
-) -> Result<Exit, Exit> {
-    let saved = SavedSearch::find(dir).map_err(share_failure)?;
-    let unmerged = match &saved {
-        Some(saved) => unmerged_report(saved)?,
-        None => None,
-    };
-    // The summary refers to the files in the folder only if they are up to date.
-    let (mut report, folder) = match unmerged {
-        Some(report) => (report, None),
-        None => (SavedSearch::written_report(dir).map_err(share_failure)?, Some(dir)),
-    };
-    report.catalogue = plugins.catalogue().clone();
-
-    let option = if saved.is_some_and(|saved| saved.is_shared()) { "--share" } else { "--out" };
-    let again = report.command(&[option.into(), path_argument(dir)]);
-    let has_result = report.missing_jobs() == 0 || !report.results.findings.is_empty();
-    if folder.is_none() && has_result {
-        noteln!("note: the files in this folder are not up to date; `{again}` writes them");
-    }
-    let summary =
-        SummaryExtras { resume_commands: vec![again], verbose, ..SummaryExtras::default() };
-    show(&report, &SearchExtras { summary, folder, stop_reason: None }, format)?;
-    Ok(exit_code(&report))
-}
-
-/// Reads the report from the saved blocks, or returns `None` if the written files are up to date.
-/// Unlike [`SearchWorker::gather`], this leaves damaged blocks in place.
-fn unmerged_report(saved: &SavedSearch) -> Result<Option<SearchReport>, Exit> {
-    let list = saved.store.list().map_err(report_fatal)?;
-    if saved.store.is_merged(&SavedSearch::stamp(&list)) {
-        return Ok(None);
-    }
-    let until_failure = false;
-    let (report, damaged) = saved.gather(&list, until_failure).map_err(share_failure)?;
-    for path in damaged {
-        noteln!("warning: `{}` is damaged and was skipped", path.display());
-    }
-    Ok(Some(report))
-}
-
 impl SearchArguments {
     fn search_options(&self) -> SearchOptions {
         SearchOptions {
@@ -282,7 +218,7 @@ impl SearchArguments {
     fn folder(&self) -> PathBuf {
         let mut name = self.run.file.file_stem().unwrap_or_default().to_os_string();
         name.push("-search");
-        self.share.clone().or(self.out.clone()).unwrap_or_else(|| Path::new("out").join(name))
+        self.out.clone().unwrap_or_else(|| Path::new("out").join(name))
     }
 
     /// Returns the options that select the run without added faults.
@@ -329,169 +265,113 @@ impl SearchArguments {
         words
     }
 
-    /// Returns `exit`, as changed by `--exit-zero`.
-    fn exit(&self, exit: Exit) -> Exit {
-        match exit {
-            Exit::Failed | Exit::Inconclusive if self.exit_zero => Exit::Success,
-            exit => exit,
-        }
+    /// Returns the exit code of a search whose result has the code `verdict`.
+    fn exit(&self, verdict: Exit) -> Exit {
+        parts::exit_code(verdict, self.shard, self.exit_zero)
     }
 }
 
 impl SearchWorker<'_> {
-    /// Runs or resumes the search in an output folder, and reports on the jobs that are finished.
-    fn work_alone(&self) -> Result<Exit, Exit> {
-        let guard = self.saved.store.lock_or_refuse().map_err(output_failure)?;
-        let mut gathered = self.gather()?;
-        if gathered.report.results.jobs > 0 {
-            let done = grouped(gathered.report.results.jobs);
-            noteln!("resuming after {done} of {}", gathered.report.outline.planned_jobs());
+    /// Runs the jobs that `saved` lacks, and reports on all that are then finished.
+    fn main(&self, mut saved: SavedSearch) -> Result<Exit, Exit> {
+        let resumed = saved.finished_jobs();
+        if resumed > 0 {
+            let of = match self.arguments.shard {
+                None => self.search.outline().planned_jobs(),
+                Some(_) => format!("{} in this part", resumed + saved.missing().count() as u64),
+            };
+            noteln!("resuming after {} of {of}", grouped(resumed));
         }
+        let mut journal =
+            Journal::create(self.folder, &saved.header.line()).map_err(report_fatal)?;
+        self.signals.interruptible_with(|| self.run(&mut saved, &mut journal), abandon_runs)?;
 
-        // Gathering deletes damaged blocks, so the next round repeats their jobs.
-        let mut done = 0;
-        for _ in 0..ROUNDS_MAX {
-            let findings = gathered.report.results.findings.values().map(|finding| finding.job);
-            let last_job = if self.arguments.until_failure { findings.min() } else { None };
-            done += self.work(last_job)?;
-            gathered = self.gather()?;
-            if gathered.is_intact {
-                break;
-            }
+        let is_incomplete = saved.missing().next().is_some();
+        let interrupted = self.signals.received().filter(|_| is_incomplete);
+        if let Some(exit) = interrupted
+            && self.arguments.shard.is_some()
+        {
+            // The scheduler may have started the part again, and its results must not be replaced.
+            abandon_runs();
+            return Err(exit);
         }
-        let Gathered { report, stamp, is_intact } = gathered;
-        if !is_intact {
-            return Err(faulty_disk(&self.arguments.folder()));
-        }
-
-        let is_complete = report.missing_jobs() == 0;
-        if done == 0 && self.is_budget_spent() && !is_complete {
+        if is_incomplete && saved.finished_jobs() == resumed && self.is_budget_spent() {
             noteln!("warning: the budget was too short for any progress; use a larger one");
         }
-        let interrupted = self.signals.received();
-        self.write_and_show(&report, &guard)?;
-        if is_complete {
-            guard.remove_blocks().map_err(report_fatal)?;
-        } else if let Some(exit) = interrupted {
-            // Without the stamp, an interrupted search keeps other searches out of the folder.
+        let mut report = saved.report();
+        report.catalogue = self.plugins.catalogue().clone();
+        self.write_and_show(&saved, &report)?;
+        if let Some(exit) = interrupted {
+            // The journal of an interrupted search keeps other searches out of the folder.
             return Err(exit);
-        } else {
-            guard.mark_merged(&stamp).map_err(report_fatal)?;
         }
+        journal.remove(self.folder).map_err(report_fatal)?;
         Ok(self.arguments.exit(exit_code(&report)))
-    }
-
-    /// Runs blocks in a shared folder until none is left, then ensures that the results are written.
-    fn cooperate(&self) -> Result<Exit, Exit> {
-        let store = &self.saved.store;
-        let dir = self.arguments.folder();
-        for _ in 0..ROUNDS_MAX {
-            let done = self.work(None)?;
-            noteln!("this process completed {} of {}", done, self.search.outline().planned_jobs());
-            if let Some(exit) = self.signals.received() {
-                noteln!("completed runs are saved; run the same command again to resume");
-                return Err(exit);
-            }
-            let guard = self.signals.interruptible_with(|| store.lock_for_merge(), abandon_runs);
-            let guard = guard.map_err(report_fatal)?;
-            let stamp = SavedSearch::stamp(&store.list().map_err(report_fatal)?);
-            if self.arguments.format == SummaryFormat::Text && store.is_merged(&stamp) {
-                let show = command_line("compare", &[path_argument(&dir)]);
-                noteln!(
-                    "all runs are complete and the results are written; to view them, run `{show}`"
-                );
-                return Ok(Exit::Success);
-            }
-            let Gathered { report, stamp, is_intact } = self.gather()?;
-            if is_intact && report.missing_jobs() == 0 {
-                self.write_and_show(&report, &guard)?;
-                guard.mark_merged(&stamp).map_err(report_fatal)?;
-                return Ok(Exit::Success);
-            }
-        }
-        Err(faulty_disk(&dir))
     }
 
     fn is_budget_spent(&self) -> bool {
         self.deadline.is_some_and(|deadline| (self.elapsed)() >= deadline)
     }
 
-    fn jobs(&self) -> u64 {
-        self.search.outline().single_jobs + self.search.outline().pair_jobs
-    }
+    /// Runs the jobs that `saved` lacks, until the budget runs out or a signal arrives, and adds each
+    /// to `saved` and `journal`.
+    fn run(&self, saved: &mut SavedSearch, journal: &mut Journal) -> Result<(), Exit> {
+        let jobs = Vec::from_iter(saved.missing());
+        let finished = saved.finished_jobs();
+        let template = "{wide_bar} {pos} of {len}, {msg}{eta} left";
+        let bar = progress_bar(finished + jobs.len() as u64, template).with_position(finished);
+        // With `--until-failure`, a finding lowers the last job. The earlier jobs are still finished,
+        // so that the first finding is the same with any number of threads.
+        let last_job = AtomicU64::new(u64::MAX);
+        let has_failed = AtomicBool::new(false);
 
-    /// Runs unfinished jobs, up to `last_job` if it is given, until the budget runs out or a signal
-    /// arrives. Returns the number of jobs that this call has finished.
-    fn work(&self, last_job: Option<u64>) -> Result<u64, Exit> {
-        let Some(last) = last_job.or(self.jobs().checked_sub(1)) else { return Ok(0) };
-        let round = Round {
-            last_job: AtomicU64::new(last),
-            saved_jobs: AtomicU64::new(0),
-            bar: progress_bar(self.jobs(), "{wide_bar} {pos} of {len}, {msg}{eta} left"),
-        };
-        let outcome =
-            run_blocks(self.threads, self.signals, &|stopped| self.run_block(&round, stopped));
-        round.bar.finish_and_clear();
-        outcome.map(|()| round.saved_jobs.into_inner())
-    }
-
-    /// Claims, runs and saves one block of jobs. Returns whether this thread should claim another.
-    fn run_block(&self, round: &Round, stopped: &(dyn Fn() -> bool + Sync)) -> Result<bool, Exit> {
-        let Round { last_job, saved_jobs, bar } = round;
-        let wanted = 0..=last_job.load(Ordering::Relaxed);
-        let claim = self.saved.store.claim(&wanted).map_err(report_fatal)?;
-        let Some((claim, unfinished)) = claim else { return Ok(false) };
-        // The bar also counts the jobs that other processes have finished.
-        bar.set_position(bar.position().max(wanted.end() + 1 - unfinished));
-
-        // Saved rows are numbered from the start of the block, so no job may be skipped.
-        let mut rows = Vec::new();
-        let mut outcome = Ok(());
-        for job in claim.block.from..=claim.block.until {
-            let is_cancelled =
-                || stopped() || self.is_budget_spent() || job > last_job.load(Ordering::Relaxed);
-            if is_cancelled() || claim.is_superseded() {
-                break;
-            }
-            let results = match self.search.run_job(job, &TrialRunner::new(1, &is_cancelled)) {
-                Ok(results) => results,
-                Err(SearchError::Stopped) => break,
-                Err(error) => {
-                    // The finished jobs are saved before the error is returned.
-                    outcome = Err(report_fatal(error));
-                    break;
-                }
+        let work = |index: u64| {
+            let job = jobs[index as usize];
+            let is_cancelled = || {
+                self.signals.received().is_some()
+                    || self.is_budget_spent()
+                    || has_failed.load(Ordering::Relaxed)
+                    || job > last_job.load(Ordering::Relaxed)
             };
-            if !results.findings.is_empty() {
-                bar.set_message("with findings, ");
-                if self.arguments.until_failure {
-                    last_job.fetch_min(job, Ordering::Relaxed);
-                }
+            if is_cancelled() {
+                return None;
             }
-            rows.push(SavedSearch::row(&results));
-            bar.inc(1);
-        }
-        claim.finish(&rows).map_err(report_fatal)?;
-        saved_jobs.fetch_add(rows.len() as u64, Ordering::Relaxed);
-        outcome.map(|()| !self.is_budget_spent())
-    }
-
-    /// Reads the saved jobs, and deletes damaged blocks.
-    fn gather(&self) -> Result<Gathered, Exit> {
-        let list = self.saved.store.list().map_err(report_fatal)?;
-        let gather = || self.saved.gather(&list, self.arguments.until_failure);
-        let (mut report, damaged) =
-            self.signals.interruptible_with(gather, abandon_runs).map_err(share_failure)?;
-        remove_damaged(&damaged)?;
-        report.catalogue = self.plugins.catalogue().clone();
-        Ok(Gathered { report, stamp: SavedSearch::stamp(&list), is_intact: damaged.is_empty() })
+            match self.search.run_job(job, &TrialRunner::new(1, &is_cancelled)) {
+                Err(SearchError::Stopped) => None,
+                Ok(results) if self.arguments.until_failure && !results.findings.is_empty() => {
+                    last_job.fetch_min(job, Ordering::Relaxed);
+                    Some(Ok(results))
+                }
+                outcome => Some(outcome),
+            }
+        };
+        let mut outcome = Ok(());
+        in_order(self.threads, jobs.len() as u64, work, |index, results| {
+            let job = jobs[index as usize];
+            if outcome.is_err() || job > last_job.load(Ordering::Relaxed) {
+                return;
+            }
+            outcome = match results.unwrap_or_else(|panic| Err(SearchError::Internal(panic))) {
+                Ok(results) => {
+                    if !results.findings.is_empty() {
+                        bar.set_message("with findings, ");
+                    }
+                    bar.inc(1);
+                    journal.append(&saved.add(job, &results)).map_err(report_fatal)
+                }
+                Err(error) => Err(report_fatal(error)),
+            };
+            has_failed.store(outcome.is_err(), Ordering::Relaxed);
+        });
+        bar.finish_and_clear();
+        outcome
     }
 
     /// Writes the report, the tables and the scenarios that reproduce the findings.
     fn write_files(
         &self,
+        saved: &SavedSearch,
         report: &SearchReport,
-        guard: &MergeGuard<'_>,
     ) -> Result<Vec<PathBuf>, OutputError> {
         let home = folder_of(&self.arguments.run.file);
         let mut files = search_files(report);
@@ -503,27 +383,34 @@ impl SearchWorker<'_> {
             scenarios.push(ScenarioFile { name: file.name, text });
         }
         files.extend(with_inputs(scenarios, home, self.search.files())?);
-        let written = guard.folder()?.replace(&files, Vec::new())?;
+        // The jobs come last, because they tell that the other files have been written.
+        files.extend(saved.file(report));
+        let written = self.folder.replace(&files, Vec::new())?;
         keep_modes(self.search.files(), &written);
         Ok(written)
     }
 
     /// Writes the output files and prints the summary, even if the files could not be written.
-    fn write_and_show(&self, report: &SearchReport, guard: &MergeGuard<'_>) -> Result<(), Exit> {
+    fn write_and_show(&self, saved: &SavedSearch, report: &SearchReport) -> Result<(), Exit> {
         let arguments = self.arguments;
         let dir = arguments.folder();
-        let written = self.signals.finishing(|| self.write_files(report, guard));
+        let written = self.signals.finishing(|| self.write_files(saved, report));
 
         let has_stopped = arguments.until_failure && !report.results.findings.is_empty();
-        let stop_reason = match self.signals.received() {
-            Some(_) => "interrupted",
-            None if has_stopped => "stopped at the first finding",
-            None => "the time budget ran out",
+        let mut resume_commands = vec![report.command(&arguments.resume_words(has_stopped))];
+        let stop_reason = match (arguments.shard, self.signals.received()) {
+            (Some((number, count)), _) => {
+                resume_commands.clear();
+                &format!("this is part {number} of {count}, to be merged with `compare`")
+            }
+            (None, Some(_)) => "interrupted",
+            (None, None) if has_stopped => "stopped at the first finding",
+            (None, None) => "the time budget ran out",
         };
         let summary = SummaryExtras {
-            wall_s: arguments.share.is_none().then(|| (self.elapsed)().as_secs_f64()),
+            wall_s: Some((self.elapsed)().as_secs_f64()),
             files: written.as_ref().cloned().unwrap_or_default(),
-            resume_commands: vec![report.command(&arguments.resume_words(has_stopped))],
+            resume_commands,
             verbose: arguments.verbose,
             ..SummaryExtras::default()
         };
@@ -551,37 +438,80 @@ fn exit_code(report: &SearchReport) -> Exit {
     if report.has_internal_error() { Exit::Fault } else { report.verdict().into() }
 }
 
+fn saved_failure(error: SavedSearchError) -> Exit {
+    match error {
+        SavedSearchError::Output(error) => output_failure(error),
+        SavedSearchError::Differs(_) => not_deterministic(&error),
+        SavedSearchError::Searches => usage_error!("cannot merge these folders: {error}"),
+        SavedSearchError::Unreadable(_) | SavedSearchError::Version(..) => usage_error!("{error}"),
+    }
+}
+
 /// Reports a failure without an added fault. `text` is the failing scenario, which may check more
 /// invariants than the original, and `files` are the original and the files that it reads.
 fn fails_already(
     arguments: &SearchArguments,
-    reproduction: &Reproduction,
-    baseline: &str,
+    failure: &BaselineFailure,
     text: String,
     files: &[PathBuf],
 ) -> Result<Exit, Exit> {
     let dir = arguments.folder();
     let home = folder_of(&arguments.run.file);
-    let written = SavedSearch::discard(&dir).and_then(|()| {
+    let part = arguments.shard.and_then(|_| failed_part(arguments, failure, &text));
+    let written = Folder::open_for_search(&dir).and_then(|folder| {
         let scenario = ScenarioFile { name: BASELINE_FILE.into(), text };
-        let files = with_inputs(vec![scenario], home, &files[1..])?;
-        Ok(Folder::open_finished(&dir)?.replace(&files, Vec::new())?)
+        let mut files = with_inputs(vec![scenario], home, &files[1..])?;
+        files.extend(part);
+        folder.without_journals()?.replace(&files, Vec::new())
     });
     let written = written.inspect(|written| keep_modes(files, written));
-    // The failure matters more than a folder that cannot be used.
     let (file, options) = match written {
-        Ok(_) => (dir.join(BASELINE_FILE).components().collect(), Vec::new()),
+        Ok(_) => (dir.join(BASELINE_FILE), Vec::new()),
+        // The folder is the only place from which `compare` learns of the failure.
+        Err(error) if arguments.shard.is_some() => return Err(output_failure(error)),
+        // The failure matters more than a folder that cannot be used.
         Err(error) => {
             noteln!("warning: the failing scenario was not saved: {error}");
             (arguments.run.file.clone(), arguments.run_words())
         }
     };
-    let failure = EarlyFailure::new(reproduction, baseline, &file, &options);
-    match arguments.format {
-        SummaryFormat::Json => print_json(&failure.json())?,
-        SummaryFormat::Text => print_styled(&failure.text(style()))?,
-    }
+    show_baseline_failure(failure, &file, &options, arguments.format)?;
     Ok(arguments.exit(Exit::Failed))
+}
+
+/// Returns the file that marks a folder as a part whose scenario, `text`, fails without an added fault.
+fn failed_part(
+    arguments: &SearchArguments,
+    failure: &BaselineFailure,
+    text: &str,
+) -> Option<(String, Vec<u8>)> {
+    // The comments have the name of the scenario file, which may differ between the parts.
+    let keys = String::from_iter(text.lines().skip_while(|line| line.starts_with('#')));
+    let outline = SearchOutline { digest: hash_bytes(keys.as_bytes()), ..SearchOutline::default() };
+    let report = SearchReport::new(
+        arguments.run.name(),
+        arguments.words(),
+        outline,
+        SearchResults::default(),
+    );
+    let mut header = SearchHeader::new(report.clone(), arguments.shard, arguments.until_failure);
+    header.baseline_failure = Some(failure.clone());
+    SavedSearch::new(header).file(&report)
+}
+
+/// Prints `failure`, which the scenario `file` shows when it is run with `options`.
+fn show_baseline_failure(
+    failure: &BaselineFailure,
+    file: &Path,
+    options: &[String],
+    format: SummaryFormat,
+) -> Result<(), Exit> {
+    let file = PathBuf::from_iter(file.components());
+    let failure = EarlyFailure::new(&failure.reproduction, &failure.baseline, &file, options);
+    match format {
+        SummaryFormat::Json => print_json(&failure.json()),
+        SummaryFormat::Text => print_styled(&failure.text(style())),
+    }
 }
 
 /// Returns the `scenarios` as (relative name, contents), together with a copy of each of `inputs`
@@ -627,12 +557,18 @@ fn name_beside(home: &Path, file: &Path) -> String {
     Vec::from_iter(parts.map(|part| part.as_os_str().to_string_lossy())).join("/")
 }
 
-/// Returns the size of a search, and its duration as extrapolated from that of the `preparation`,
-/// whose runs are slower because they record the points.
-fn estimate(outline: &SearchOutline, preparation: Duration, threads: usize) -> String {
+/// Returns the size of a search or of its part `shard`, and the duration as extrapolated from that of
+/// the `preparation`, whose runs are slower because they record the points.
+fn estimate(
+    outline: &SearchOutline,
+    shard: Option<(u32, u32)>,
+    preparation: Duration,
+    threads: usize,
+) -> String {
     let points = pluralize(outline.classes.iter().map(|class| class.points).sum(), "single fault");
     let classes = pluralize(outline.classes.len() as u64, "class");
     let runs = outline.single_jobs + outline.pair_jobs.saturating_mul(outline.runs_per_pair_job);
+    let runs = runs.div_ceil(shard.map_or(1, |(_, count)| count.into()));
     let each = preparation.as_secs_f64() / outline.preparation_runs.max(1) as f64;
     let time = duration((each * runs as f64 / threads as f64).ceil());
     let runs = pluralize(runs, "run");

@@ -1,16 +1,17 @@
 //! `winstorm sweep`: runs every combination of the varied values with every seed.
 //!
-//! [`main`] plans the sweep, and hands it to a [`SharedSweepWorker`] for `--share`, or else to a
-//! [`LocalSweep`]. A local sweep appends each finished run to a [`RowLog`], from which the same
-//! command resumes. The log may be removed only after the output files have been written.
+//! [`main`] plans the sweep, and hands it to a [`PlannedSweep`]. That appends each finished run to a
+//! [`Journal`], from which the same command resumes. The journal may be removed only after the output
+//! files have been written. A part of `--shard` writes these files only when it has all its runs.
 //!
-//! A sweep can stop in two ways. A signal or an unwritable log leaves planned runs missing.
+//! A sweep can stop in two ways. A signal or an unwritable journal leaves planned runs missing.
 //! `--budget` and `--until-failure` instead end the range of seeds early.
 
+use super::compare::read_rows;
 use super::memory::jobs;
+use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
 use super::run::SEED_HELP;
 use super::run_selection::seed_override;
-use super::share::SharedSweepWorker;
 use super::stored::{InputCopies, ScenarioInput, StoredInputs, input_files, keep_modes};
 use crate::cli::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
@@ -22,8 +23,6 @@ use crate::cli::reference::metrics::MetricSelection;
 use crate::cli::signals::Signals;
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
-use std::fs::File;
-use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -31,18 +30,16 @@ use std::time::Duration;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
-use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
-use winstorm_scenario::metrics::FaultSpan;
+use winstorm_report::{Folder, Journal, RowWriter, SummaryExtras, resume_rows};
+use winstorm_scenario::metrics::studies::merge::MergeError;
 use winstorm_scenario::metrics::studies::sweep::Sweep;
 use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
 
 /// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to
 /// produce.
-pub(crate) const RUNS_MAX: u64 = 10_000_000;
+const RUNS_MAX: u64 = 10_000_000;
 /// The last of the default seeds, which are enough for a useful confidence interval of a median.
 const DEFAULT_SEEDS: u64 = 20;
-/// Maximum number of shards.
-const SHARDS_MAX: u32 = 100_000;
 
 #[derive(Args, Debug)]
 #[command(after_help = SEED_HELP)]
@@ -55,10 +52,10 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "A..B", value_parser = parse_seeds)]
     seeds: Option<RangeInclusive<u64>>,
     /// Stop after this much real time, such as `10min`. The seed in progress is finished first.
-    #[arg(long, value_name = "TIME", conflicts_with = "shard", value_parser = parse_interval)]
+    #[arg(long, value_name = "TIME", value_parser = parse_interval)]
     budget: Option<SimDuration>,
     /// Stop after the first seed that fails.
-    #[arg(long, conflicts_with = "shard")]
+    #[arg(long)]
     until_failure: bool,
     /// Try these values instead of those in the file, as in `link.wan.delay=5ms,50ms` or
     /// `"host.wins-*.wins.pull_interval=5min..60min step 5min"`, or select some of the file's named
@@ -72,15 +69,8 @@ pub(crate) struct SweepArguments {
     /// the memory is too small for that many runs.
     #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     jobs: Option<usize>,
-    /// Run only part I of N equal parts. `winstorm compare` merges the output folders of the parts.
-    #[arg(long, value_name = "I/N", requires = "out", value_parser = parse_shard)]
+    #[arg(long, value_name = "I/N", requires = "out", value_parser = parse_shard, help = SHARD_HELP)]
     shard: Option<(u32, u32)>,
-    /// Run as one of several workers that share DIR, on this computer or any other that mounts DIR.
-    /// Workers can join later and can add seeds. The last worker writes the tables, report and charts
-    /// to DIR. Exits with code 0 when no runs are left, whatever their verdicts; `winstorm compare DIR`
-    /// exits with the code of the verdict.
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "budget", "until_failure", "out", "exit_zero"])]
-    share: Option<PathBuf>,
     #[command(flatten)]
     metrics: MetricSelection,
     /// Count which messages and timers each protocol handles in which state. The summary gets a line
@@ -108,8 +98,8 @@ struct SweepInput {
     varied: Vec<String>,
 }
 
-/// A planned sweep that this process runs alone.
-struct LocalSweep<'a> {
+/// A sweep, or one part of it, that is ready to run.
+struct PlannedSweep<'a> {
     arguments: &'a SweepArguments,
     input: &'a SweepInput,
     plan: &'a SweepPlan,
@@ -117,7 +107,7 @@ struct LocalSweep<'a> {
     /// The resolved arguments of `--metric`.
     metrics: &'a [String],
     signals: &'a Signals,
-    /// Set when a row cannot be logged, which stops the runs through [`SweepOptions::stopped`].
+    /// Set when a row cannot be saved, which stops the runs through [`SweepOptions::stopped`].
     unwritable: &'a AtomicBool,
     /// Returns the wall time since the scenario was loaded.
     elapsed: &'a dyn Fn() -> Duration,
@@ -173,7 +163,16 @@ impl SweepArguments {
 }
 
 pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
-    let &SweepArguments { shard, report, .. } = arguments;
+    let shard = arguments.shard;
+    if shard.is_some() && arguments.budget.is_some() {
+        return Err(refuse_budget());
+    }
+    if shard.is_some() && arguments.until_failure {
+        return Err(usage_error!(
+            "--until-failure cannot be used with --shard, because each part would end at another \
+             seed; run all seeds, and `compare` names the first that fails"
+        ));
+    }
     let metrics = &arguments.metrics.resolve(plugins)?;
     let input = arguments.input()?;
     let SweepInput { file, overrides, varied } = &input;
@@ -210,21 +209,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let need = needs.into_iter().max_by_key(|need| need.bytes).expect("a sweep has a combination");
     options.threads = jobs(need, arguments.jobs, begun.planned())?;
 
-    if let Some(dir) = &arguments.share {
-        ensure_output_apart_from("--share", dir, &plan.plan.files)?;
-        let worker = SharedSweepWorker {
-            dir,
-            plan: &plan,
-            options: &options,
-            empty_sweep: &begun,
-            signals: &signals,
-            metrics,
-            report,
-        };
-        return worker.main();
-    }
-
-    let local = LocalSweep {
+    let planned = PlannedSweep {
         arguments,
         input: &input,
         plan: &plan,
@@ -234,44 +219,89 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         unwritable: &unwritable,
         elapsed: &|| started.elapsed(),
     };
-    local.main(begun)
+    planned.main(begun)
 }
 
-impl LocalSweep<'_> {
+impl PlannedSweep<'_> {
     /// Runs or resumes the sweep `begun`, which has no rows yet, and reports on it.
     fn main(&self, mut begun: Sweep) -> Result<Exit, Exit> {
         let arguments = self.arguments;
         let out = arguments.out.clone().unwrap_or_else(|| default_folder(&self.input.file));
-        ensure_output_apart_from("--out", &out, &self.plan.plan.files)?;
+        ensure_output_apart_from(&out, &self.plan.plan.files)?;
         let folder = Folder::open(&out).map_err(output_failure)?;
-        let mut log = RowLog::resume(&folder, &mut begun)?;
-        let swept = self.signals.interruptible_with(|| self.run(begun, &mut log), abandon_runs)?;
+        // Take the header first: resumed rows add metrics and faults, which would change it.
+        let header = RowWriter::header(&begun);
+        begun = self.resume(begun, &header, &folder)?;
+        let mut journal = Journal::create(&folder, &header).map_err(report_fatal)?;
+        let run = || self.run(begun, &mut journal);
+        let swept = self.signals.interruptible_with(run, abandon_runs)?;
+        if let Some(exit) = self.signals.received()
+            && swept.shard.is_some()
+            && swept.missing() > 0
+        {
+            // The scheduler may have started the part again, and its results must not be replaced.
+            abandon_runs();
+            return Err(exit);
+        }
         self.report(&swept, &folder, &out)?;
 
         match self.signals.received() {
             Some(exit) if arguments.may_end_early() => {
-                log.remove(&folder)?;
+                journal.remove(&folder).map_err(report_fatal)?;
                 return Err(exit);
             }
             // Keep the rows, from which the same command resumes.
             Some(exit) if swept.missing() > 0 => return Err(exit),
-            _ => log.remove(&folder)?,
+            _ => journal.remove(&folder).map_err(report_fatal)?,
         }
-        Ok(match sweep_exit_code(&swept) {
-            Exit::Failed | Exit::Inconclusive if arguments.exit_zero => Exit::Success,
-            exit => exit,
-        })
+        Ok(parts::exit_code(sweep_exit_code(&swept), arguments.shard, arguments.exit_zero))
     }
 
-    /// Executes the runs that `begun` still lacks, while showing a progress bar, and logs each.
-    fn run(&self, begun: Sweep, log: &mut RowLog) -> Result<Sweep, Exit> {
+    /// Adds the runs that earlier attempts have left in `folder` to `sweep`, whose header line is
+    /// `header`.
+    fn resume(&self, mut sweep: Sweep, header: &str, folder: &Folder) -> Result<Sweep, Exit> {
+        for journal in Journal::read_all(folder.path()).map_err(report_fatal)? {
+            if !resume_rows(&mut sweep, header, &journal) {
+                return Err(output_failure(folder.refused_as_unfinished(&journal)));
+            }
+        }
+        // A finished part is not run again, so that a whole array can be submitted a second time.
+        if sweep.shard.is_some()
+            && let Ok(written) = read_rows(&self.plan.plan.plugins, folder.path())
+            && written.is_same_sweep(&sweep)
+        {
+            folder.ensure_same_part(written.shard, sweep.shard).map_err(output_failure)?;
+            if (written.shard, &written.options) == (sweep.shard, &sweep.options) {
+                match Sweep::merge(vec![sweep.clone(), written]) {
+                    Ok(merged) => sweep = merged,
+                    Err(error @ MergeError::Differs { .. }) => {
+                        return Err(not_deterministic(&error));
+                    }
+                    // The results of another version are replaced.
+                    Err(_) => {}
+                }
+                sweep.shard = self.arguments.shard;
+            }
+        }
+        sort_by_key(&mut sweep.rows, |row| (row.combination, row.seed));
+        sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
+        if !sweep.rows.is_empty() {
+            let planned = pluralize(sweep.planned(), "run");
+            noteln!("resuming after {} of {planned}", sweep.rows.len());
+        }
+        Ok(sweep)
+    }
+
+    /// Executes the runs that `begun` still lacks, while showing a progress bar, and saves each.
+    fn run(&self, begun: Sweep, journal: &mut Journal) -> Result<Sweep, Exit> {
         let template = match self.arguments.budget {
             None => "{wide_bar} {pos} of {len} runs, {msg}{eta} left",
             Some(_) => "{pos} runs, {msg}{elapsed}",
         };
         let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
         let mut failed = 0u64;
-        let mut logged = Ok(());
+        let mut writer = RowWriter::default();
+        let mut saved = Ok(());
         let swept = sweep(self.plan, self.options, begun, |sweep, faults| {
             bar.inc(1);
             failed += u64::from(has_just_failed(sweep));
@@ -279,14 +309,14 @@ impl LocalSweep<'_> {
                 bar.set_message(format!("{failed} failed, "));
             }
             // No row may follow a lost one, which may have declared metrics that later rows use.
-            if logged.is_ok() {
-                logged = log.write(sweep, faults);
-                self.unwritable.store(logged.is_err(), Ordering::Relaxed);
+            if saved.is_ok() {
+                saved = journal.append(&writer.row(sweep, faults));
+                self.unwritable.store(saved.is_err(), Ordering::Relaxed);
             }
         });
         bar.finish_and_clear();
         let swept = swept.map_err(sweep_failure)?;
-        if let Err(error) = logged {
+        if let Err(error) = saved {
             noteln!("the finished runs are saved; run the same command again to resume");
             return Err(report_fatal(error));
         }
@@ -331,8 +361,7 @@ fn default_folder(file: &Path) -> PathBuf {
     folder
 }
 
-/// Reports that the runs in progress were too large to wait for, and returns `true` to end the
-/// process.
+/// Reports that the runs in progress are given up, and returns `true` to end the process.
 pub(crate) fn abandon_runs() -> bool {
     noteln!("interrupted; the finished runs are saved; run the same command again to resume");
     true
@@ -342,61 +371,10 @@ fn has_just_failed(sweep: &Sweep) -> bool {
     sweep.rows.last().is_some_and(|row| !row.failures.is_empty())
 }
 
-pub(crate) fn sweep_failure(error: SweepError) -> Exit {
+fn sweep_failure(error: SweepError) -> Exit {
     match error {
         SweepError::Changed(errors) => report_invalid_input(errors),
         SweepError::Build(why) => report_fatal(why),
-    }
-}
-
-/// The file to which the rows of a sweep are appended as runs finish.
-struct RowLog {
-    path: PathBuf,
-    file: File,
-    writer: RowWriter,
-}
-
-impl RowLog {
-    /// Loads the rows left by an earlier invocation of the same command, and creates a file for new
-    /// rows.
-    fn resume(folder: &Folder, sweep: &mut Sweep) -> Result<RowLog, Exit> {
-        // Take the header first: resumed rows add metrics and faults, which would change it.
-        let head = RowWriter::header(sweep);
-        for path in folder.unfinished() {
-            let text = std::fs::read_to_string(path);
-            let text = text.map_err(|e| report_fatal(OutputError::other("read", path, &e)))?;
-            resume_rows(sweep, &head, &text, folder.path())
-                .map_err(|why| output_failure(folder.refused(&why)))?;
-        }
-        sort_by_key(&mut sweep.rows, |row| (row.combination, row.seed));
-        sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
-        if !sweep.rows.is_empty() {
-            let planned = pluralize(sweep.planned(), "run");
-            noteln!("resuming after {} of {planned}", sweep.rows.len());
-        }
-        let (path, file) = folder.create_rows().map_err(report_fatal)?;
-        let mut rows = RowLog { path, file, writer: RowWriter::default() };
-        rows.append(&head).map_err(report_fatal)?;
-        Ok(rows)
-    }
-
-    /// Appends the latest row of `sweep`.
-    fn write(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> Result<(), OutputError> {
-        let line = self.writer.row(sweep, faults);
-        self.append(&line)
-    }
-
-    fn append(&mut self, line: &str) -> Result<(), OutputError> {
-        let written = self.file.write_all(line.as_bytes());
-        written.map_err(|e| OutputError::other("write", &self.path, &e))
-    }
-
-    /// Removes the row files once the sweep's tables have been written.
-    fn remove(self, folder: &Folder) -> Result<(), Exit> {
-        for path in folder.unfinished().iter().chain([&self.path]) {
-            winstorm_report::remove(path).map_err(report_fatal)?;
-        }
-        Ok(())
     }
 }
 
@@ -433,7 +411,7 @@ pub(crate) fn write_and_show(
 
 /// Prints a note for each setting whose runs had exactly the same history as those of another
 /// setting, which means that the varied value had no effect.
-pub(crate) fn print_identical_settings(sweep: &Sweep) {
+fn print_identical_settings(sweep: &Sweep) {
     let mut known = SortedMap::new();
     for (place, combination) in sweep.combinations.iter().enumerate() {
         let runs = sweep.rows_of(place).iter();
@@ -468,34 +446,17 @@ fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
     Ok(from..=until)
 }
 
-fn parse_shard(text: &str) -> Result<(u32, u32), String> {
-    let number = |text: &str| text.trim().parse::<u32>().ok();
-    let numbers = text.split_once('/').and_then(|(part, count)| number(part).zip(number(count)));
-    let (part, count) = numbers.ok_or("expected I/N, such as 2/5 for the second of five parts")?;
-    if count > SHARDS_MAX {
-        return Err(format!("a sweep can have at most {SHARDS_MAX} parts"));
-    }
-    if !(1..=count).contains(&part) {
-        return Err(format!("the part must be from 1/{count} to {count}/{count}"));
-    }
-    Ok((part, count))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn seed_ranges_and_shards_include_both_ends() {
+    fn seed_ranges_include_both_ends() {
         assert_eq!(parse_seeds("3..7"), Ok(3..=7));
         assert_eq!(parse_seeds("9"), Ok(9..=9));
         assert!(parse_seeds("7..3").unwrap_err().contains("3..7"));
         for bad in ["1..many", "..", "-1..4"] {
             assert!(parse_seeds(bad).is_err(), "{bad} passed");
-        }
-        assert_eq!(parse_shard("2/5"), Ok((2, 5)));
-        for bad in ["0/5", "6/5", "2", "a/b", "1/0", "1/999999"] {
-            assert!(parse_shard(bad).is_err(), "{bad} passed");
         }
     }
 }

@@ -13,9 +13,11 @@
 
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "locks output folders")]
 
+use super::journal::{Journal, is_journal, journals_in};
 use super::output::{
     Batch, OutputError, PendingFile, RealDisk, create_dir, ensure_not_in_use, failed, write_batch,
 };
+use crate::search::{SAVED_JOBS, unfinished_search_message};
 use crate::sweep::unfinished_sweep_message;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -25,16 +27,6 @@ use std::path::{Path, PathBuf};
 pub(crate) const MANIFEST: &str = "files.txt";
 /// The start of the manifest's first line, which is the same in every version.
 const MANIFEST_MARK: &str = "Written by winstorm";
-/// The prefix and suffix of the numbered files that hold the rows of an unfinished sweep.
-const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
-/// The subfolder that holds the rows of a shared sweep or of a search.
-pub(crate) const BLOCKS: &str = "blocks";
-/// The prefix of the temporary name that the `blocks` subfolder has while it is being created.
-pub(crate) const BLOCKS_TEMP_PREFIX: &str = ".blocks-";
-/// The name of the file that describes a shared sweep. The file is in the `blocks` subfolder.
-pub(crate) const SWEEP_HEAD: &str = "sweep.json";
-/// The name of the file that describes a search. The file is in the `blocks` subfolder.
-pub(crate) const SEARCH_HEAD: &str = "search.jsonl";
 /// The maximum number of processes that can write into one folder.
 const WRITERS_MAX: u32 = 1000;
 
@@ -52,7 +44,7 @@ pub struct Folder {
 struct FolderContents {
     /// The files that an earlier command wrote, relative to the folder.
     old: Vec<String>,
-    unfinished: Vec<PathBuf>,
+    journals: Vec<PathBuf>,
     /// Temporary files and locks, each with the number of its writer, which may have exited.
     temporary: Vec<(u32, PathBuf)>,
 }
@@ -63,25 +55,26 @@ impl Folder {
     ///
     /// # Errors
     ///
-    /// Returns an error if the folder is not writable, or if it contains saved blocks, files
-    /// that winstorm did not write, or results that another program has open
+    /// Returns an error if the folder is not writable, or if it contains the saved jobs of a search,
+    /// files that winstorm did not write, or results that another program has open
     /// ([`OutputError::is_refusal`]).
     pub fn open(dir: &Path) -> Result<Folder, OutputError> {
-        let folder = Folder::open_beside_blocks(dir)?;
-        if let Some(head) = blocks_head(dir) {
-            return Err(foreign_blocks(dir, head));
+        let folder = Folder::open_for_search(dir)?;
+        if folder.found.old.iter().any(|name| name == SAVED_JOBS) {
+            return Err(folder.refused(
+                "it contains the saved progress of a search; choose another folder, or delete this \
+                 folder",
+            ));
         }
-        ensure_not_in_use(&RealDisk, dir, &folder.found.old)?;
         Ok(folder)
     }
 
-    /// Opens `dir` for writing the results of its blocks. Unlike [`Folder::open_finished`],
-    /// this accepts a folder that already contains blocks.
-    pub(crate) fn open_shared(dir: &Path) -> Result<Folder, OutputError> {
-        Folder::open_beside_blocks(dir)?.without_rows()
-    }
-
-    fn open_beside_blocks(dir: &Path) -> Result<Folder, OutputError> {
+    /// Opens `dir` like [`Folder::open`], but accepts the saved jobs of a search.
+    ///
+    /// # Errors
+    ///
+    /// Fails under the other conditions of [`Folder::open`].
+    pub fn open_for_search(dir: &Path) -> Result<Folder, OutputError> {
         create_dir(&mut RealDisk, dir)?;
         ensure_no_links(dir, dir)?;
         let (writer, lock) = acquire_writer(dir).map_err(failed("write to", dir))?;
@@ -94,30 +87,43 @@ impl Folder {
                 let _ = std::fs::remove_file(path); // Another process may have removed it.
             }
         }
+        ensure_not_in_use(&RealDisk, dir, &folder.found.old)?;
         Ok(folder)
     }
 
-    /// Opens `dir` like [`Folder::open`], for a command that cannot resume an unfinished sweep.
+    /// Opens `dir` like [`Folder::open`], for a command that cannot resume unfinished work.
     ///
     /// # Errors
     ///
     /// Fails under the same conditions as [`Folder::open`], and if the folder contains an
-    /// unfinished sweep.
+    /// unfinished sweep or search.
     pub fn open_finished(dir: &Path) -> Result<Folder, OutputError> {
-        Folder::open(dir)?.without_rows()
+        Folder::open(dir)?.without_journals()
     }
 
-    fn without_rows(self) -> Result<Folder, OutputError> {
-        match self.unfinished().first() {
-            Some(rows) => Err(self.refused(&how_to_finish(rows, &self.dir))),
+    /// Returns this folder, if it has no unfinished sweep or search.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error that says how to finish that work.
+    pub fn without_journals(self) -> Result<Folder, OutputError> {
+        match Journal::read_all(&self.dir)?.first() {
+            Some(journal) => Err(self.refused_as_unfinished(journal)),
             None => Ok(self),
         }
     }
 
-    /// Returns a message on how to resume the unfinished sweep in `dir`, if there is one. Does not
+    /// Returns a message on how to resume the unfinished work in `dir`, if there is any. Does not
     /// write anything.
     pub fn unfinished_in(dir: &Path) -> Option<String> {
-        Some(how_to_finish(FolderContents::of(dir).ok()?.unfinished.first()?, dir))
+        Some(how_to_finish(Journal::read_all(dir).ok()?.first()?, dir))
+    }
+
+    /// Returns whether `dir` does not exist, or has only what a process leaves that is killed before
+    /// it has saved anything.
+    pub fn is_unused(dir: &Path) -> bool {
+        let has_no_results = FolderContents::of(dir).is_ok_and(|found| found.old.is_empty());
+        !dir.exists() || has_no_results && Folder::unfinished_in(dir).is_none()
     }
 
     /// Returns the path of the folder, as it was given.
@@ -125,32 +131,9 @@ impl Folder {
         &self.dir
     }
 
-    /// Returns the paths of the files in which unfinished sweeps have stored their result rows so
-    /// far. Such a sweep may have been interrupted or may still be running.
-    pub fn unfinished(&self) -> &[PathBuf] {
-        &self.found.unfinished
-    }
-
-    /// Returns whether an earlier command left results in the folder.
-    pub(crate) fn has_results(&self) -> bool {
-        self.found.old.iter().any(|name| name != MANIFEST)
-    }
-
-    /// Creates a uniquely named file to which the rows of a sweep are appended.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the file cannot be created.
-    pub fn create_rows(&self) -> Result<(PathBuf, File), OutputError> {
-        for number in 1..=WRITERS_MAX {
-            let path = self.dir.join(format!("{}{number}{}", ROWS.0, ROWS.1));
-            match File::create_new(&path) {
-                Ok(file) => return Ok((path, file)),
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(failed("write", &path)(error)),
-            }
-        }
-        Err(self.refused("it contains too many unfinished sweeps (the limit is 1,000)"))
+    /// Returns the paths of the journals that the folder had when it was opened.
+    pub(super) fn journals(&self) -> &[PathBuf] {
+        &self.found.journals
     }
 
     /// Creates a file that is written incrementally, and gets its final name when it is passed to
@@ -183,6 +166,35 @@ impl Folder {
     pub fn refused(&self, why: &str) -> OutputError {
         refused(&self.dir, why)
     }
+
+    /// Creates the error that rejects this folder because of other work, whose journal has the text
+    /// `journal`.
+    pub fn refused_as_unfinished(&self, journal: &str) -> OutputError {
+        self.refused(&how_to_finish(journal, &self.dir))
+    }
+
+    /// Checks that the part `new` of a sweep or search may replace the part `old` of the same work,
+    /// which the folder holds. A part is given as I and N of `--shard I/N`, and the whole as `None`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if they are different parts of one job array.
+    pub fn ensure_same_part(
+        &self,
+        old: Option<(u32, u32)>,
+        new: Option<(u32, u32)>,
+    ) -> Result<(), OutputError> {
+        match (old, new) {
+            (Some((number, count)), Some((own, own_count)))
+                if number != own && count == own_count =>
+            {
+                Err(self.refused(&format!(
+                    "it contains part {number} of {count}; give each part its own --out"
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
 }
 
 impl Drop for Folder {
@@ -193,10 +205,16 @@ impl Drop for Folder {
 
 impl FolderContents {
     fn of(dir: &Path) -> Result<FolderContents, OutputError> {
-        let mut found = FolderContents::default();
         ensure_no_links(dir, dir)?;
-        found.scan(dir, "", &listed(dir))?;
-        Ok(found)
+        loop {
+            let mut found = FolderContents::default();
+            let known = listed_files(dir);
+            match found.scan(dir, "", &known) {
+                // Another process has written its results meanwhile, which then seemed foreign.
+                Err(_) if listed_files(dir) != known => {}
+                scanned => return scanned.map(|()| found),
+            }
+        }
     }
 
     /// Classifies the entries of the subfolder `inside`: known files, leftovers of killed
@@ -213,11 +231,6 @@ impl FolderContents {
         for (name, is_dir) in winstorm_base::sorted_by_key(names, Clone::clone) {
             let relative = format!("{inside}{name}");
             let path = dir.join(&relative);
-            if relative.starts_with(BLOCKS_TEMP_PREFIX)
-                || relative == BLOCKS && blocks_head(dir).is_some()
-            {
-                continue;
-            }
             if is_dir && known.iter().any(|known| known.starts_with(&format!("{relative}/"))) {
                 ensure_no_links(dir, &path)?;
                 self.scan(dir, &format!("{relative}/"), known)?;
@@ -227,21 +240,18 @@ impl FolderContents {
                 continue;
             } else if !is_dir && let Some(writer) = writer_of(&name) {
                 self.temporary.push((writer, path));
-            } else if !is_dir && inside.is_empty() && is_rows(&name) {
-                self.unfinished.push(path);
+            } else if !is_dir && inside.is_empty() && is_journal(&name) {
+                self.journals.push(path);
             } else if is_dir && is_empty(&path) {
                 // A process that was killed before it wrote a manifest may have left temporary
                 // files here. An unreadable folder, such as `lost+found`, is harmless.
                 let _ = self.scan(dir, &format!("{relative}/"), known);
             } else {
-                // Emptying a shared folder would lose its runs.
-                let advice = match blocks_head(dir) {
-                    Some(SEARCH_HEAD) => "move the file elsewhere",
-                    Some(_) => {
-                        "move the file elsewhere, or run `winstorm compare` with `--out` to write \
-                         to another folder"
-                    }
-                    None => "choose another folder, or empty this folder",
+                // Emptying a folder with saved progress would lose its runs.
+                let advice = if journals_in(dir).is_empty() && !dir.join(SAVED_JOBS).exists() {
+                    "choose another folder, or empty this folder"
+                } else {
+                    "move the file elsewhere"
                 };
                 let name = relative.replace('/', std::path::MAIN_SEPARATOR_STR);
                 let why = format!("it contains `{name}`, which winstorm did not write; {advice}");
@@ -262,33 +272,13 @@ pub fn is_desktop_file(name: &str) -> bool {
 
 /// Returns whether winstorm has written results into `dir`.
 pub fn is_results_folder(dir: &Path) -> bool {
-    !listed(dir).is_empty()
-}
-
-/// Returns whether results can be written into `dir`. May wrongly return `false` while another
-/// process is writing its results there.
-pub(crate) fn is_replaceable(dir: &Path) -> bool {
-    FolderContents::of(dir).is_ok_and(|found| found.unfinished.is_empty())
+    !listed_files(dir).is_empty()
 }
 
 /// Returns whether `dir` has a manifest and every file that it lists.
 pub(crate) fn is_complete(dir: &Path) -> bool {
-    let names = listed(dir);
+    let names = listed_files(dir);
     !names.is_empty() && names.iter().all(|name| dir.join(name).exists())
-}
-
-/// Returns the name of the header of the blocks in `dir`, or `None` if `dir` has no blocks.
-pub(crate) fn blocks_head(dir: &Path) -> Option<&'static str> {
-    [SWEEP_HEAD, SEARCH_HEAD].into_iter().find(|head| dir.join(BLOCKS).join(head).exists())
-}
-
-/// Returns the error that refuses `dir` because of its blocks, whose header has the name `head`.
-pub(crate) fn foreign_blocks(dir: &Path, head: &str) -> OutputError {
-    let work = match head {
-        SWEEP_HEAD => "a sweep that was started with `--share`",
-        _ => "the saved progress of a search",
-    };
-    refused(dir, &format!("it contains {work}; choose another folder, or delete this folder"))
 }
 
 /// Returns the text of a manifest that lists `names`.
@@ -301,7 +291,7 @@ pub(crate) fn list(names: &[String]) -> String {
 }
 
 /// Returns the names in the manifest of `dir`, or nothing if it has none.
-fn listed(dir: &Path) -> Vec<String> {
+pub fn listed_files(dir: &Path) -> Vec<String> {
     // Without a readable manifest, every file counts as foreign and none is replaced.
     let list = std::fs::read_to_string(dir.join(MANIFEST)).unwrap_or_default();
     let names = list.strip_prefix(MANIFEST_MARK).unwrap_or_default().lines().skip(1);
@@ -310,7 +300,7 @@ fn listed(dir: &Path) -> Vec<String> {
 
 /// Fails if `here`, which is the output folder `dir` or one of its subfolders, contains a symbolic
 /// link, a pipe or a device.
-pub(crate) fn ensure_no_links(dir: &Path, here: &Path) -> Result<(), OutputError> {
+fn ensure_no_links(dir: &Path, here: &Path) -> Result<(), OutputError> {
     // The caller reports an unreadable folder when it uses the folder.
     let mut entries = std::fs::read_dir(here).into_iter().flatten().flatten();
     let found =
@@ -323,7 +313,7 @@ pub(crate) fn ensure_no_links(dir: &Path, here: &Path) -> Result<(), OutputError
 
 /// Opens the lock file at `path`, creating it if necessary. Never creates or changes a file through
 /// a symbolic link, even if the link appears after the folder was checked.
-pub(crate) fn open_lock(path: &Path) -> io::Result<File> {
+fn open_lock(path: &Path) -> io::Result<File> {
     loop {
         match File::create_new(path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
@@ -344,21 +334,20 @@ fn refused(dir: &Path, why: &str) -> OutputError {
     failed("replace", dir)(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why))
 }
 
-fn how_to_finish(rows: &Path, dir: &Path) -> String {
-    let rows = std::fs::read_to_string(rows).unwrap_or_default();
-    unfinished_sweep_message(rows.lines().next().unwrap_or_default(), dir)
+fn how_to_finish(journal: &str, dir: &Path) -> String {
+    let header = journal.lines().next().unwrap_or_default();
+    unfinished_search_message(header, dir).unwrap_or_else(|| unfinished_sweep_message(header, dir))
 }
 
-fn is_rows(name: &str) -> bool {
-    let number = name.strip_prefix(ROWS.0).and_then(|rest| rest.strip_suffix(ROWS.1));
-    number.is_some_and(|number| number.parse::<u32>().is_ok())
-}
-
-/// Returns whether `dir` is empty, apart from temporary files, locks and desktop files.
+/// Returns whether `dir` and its subfolders are empty, apart from temporary files, locks and desktop
+/// files.
 fn is_empty(dir: &Path) -> bool {
     let mut entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    let is_ignored = |name: &str| writer_of(name).is_some() || is_desktop_file(name);
-    entries.all(|entry| is_ignored(&entry.file_name().to_string_lossy()))
+    entries.all(|entry| {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
+        writer_of(&name).is_some() || is_desktop_file(&name) || is_dir && is_empty(&entry.path())
+    })
 }
 
 fn lock_name(writer: u32) -> String {
@@ -469,7 +458,7 @@ mod tests {
         let text = "Written by winstorm, which replaces this folder whole when it writes into it \
                     again:\r\na\r\n";
         std::fs::write(dir.path().join(MANIFEST), text).expect("written");
-        assert_eq!(listed(dir.path()), ["a"]);
+        assert_eq!(listed_files(dir.path()), ["a"]);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Output folders, and the file formats that other tools read.
 
 pub(crate) mod folder;
+pub(crate) mod journal;
 pub(crate) mod json;
 pub(crate) mod output;
 pub(crate) mod parquet;

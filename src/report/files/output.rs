@@ -167,11 +167,7 @@ pub(crate) fn failed<'a>(
 }
 
 /// Removes a file, succeeding if it does not exist.
-///
-/// # Errors
-///
-/// Returns an error if the file cannot be removed.
-pub fn remove(path: &Path) -> Result<(), OutputError> {
+pub(super) fn remove(path: &Path) -> Result<(), OutputError> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed("remove", path)(error)),
         _ => Ok(()),

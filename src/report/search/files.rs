@@ -16,6 +16,8 @@ use winstorm_scenario::metrics::studies::single_points::SinglePoint;
 
 /// The name of the file from which `winstorm compare` reads a [`SearchReport`].
 pub(crate) const SAVED_REPORT: &str = "search-state.json";
+/// The name of the file with the jobs of a part, or of a search that stopped early.
+pub(crate) const SAVED_JOBS: &str = "search-jobs.jsonl";
 
 /// The JSON summary. The digest is sixteen hex digits, as in the summary of a run.
 #[derive(Serialize)]

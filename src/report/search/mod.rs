@@ -5,11 +5,14 @@
 
 mod files;
 mod result;
+mod saved;
 mod single_points;
 mod text;
 
-pub(crate) use files::SAVED_REPORT;
+pub(crate) use files::{SAVED_JOBS, SAVED_REPORT};
 pub use files::{search_files, search_json};
 pub use result::{OutcomeKind, ReproductionFile, SearchReport};
+pub(crate) use saved::unfinished_search_message;
+pub use saved::{BaselineFailure, SavedSearch, SavedSearchError, SearchHeader};
 pub(crate) use text::lookups_section;
 pub use text::{EarlyFailure, SearchExtras, search_text};

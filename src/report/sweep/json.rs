@@ -378,6 +378,15 @@ impl SweepHeader {
         }
     }
 
+    /// Returns this definition without the path of the scenario, which may differ between computers.
+    pub(super) fn without_paths(mut self) -> SweepHeader {
+        self.scenario.clear();
+        for combination in &mut self.combinations {
+            combination.scenario.clear();
+        }
+        self
+    }
+
     /// Returns the versions of winstorm that ran the combinations.
     pub(super) fn versions(&self) -> impl Iterator<Item = &str> {
         self.combinations.iter().map(|combination| combination.version.as_str())

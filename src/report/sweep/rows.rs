@@ -134,13 +134,7 @@ pub fn read_sweep(
 ) -> Result<Sweep, ReadError> {
     let text = read(ROWS).map_err(ReadError)?;
     let mut lines = text.lines();
-    let header: SweepHeader = serde_json::from_str(lines.next().unwrap_or_default())
-        .map_err(|e| ReadError(format!("the first line is not a valid header: {e}")))?;
-    let metrics = header.units.clone();
-    let mut sweep = header.sweep(catalogue.clone());
-    if sweep.combinations.iter().any(|setting| setting.values.len() != sweep.axes.len()) {
-        return Err(ReadError("a setting does not have one value for each varied key".to_string()));
-    }
+    let (mut sweep, metrics) = read_header(catalogue, lines.next().unwrap_or_default())?;
 
     let mut rows = Vec::new();
     for (number, line) in (2_u64..).zip(lines) {
@@ -155,22 +149,32 @@ pub fn read_sweep(
     Ok(sweep)
 }
 
-/// Parses `text`, the row file of an unfinished sweep, and adds its rows to `sweep`. The file must
-/// begin with the header line `head`. A truncated last line is ignored.
-///
-/// # Errors
-///
-/// If the rows belong to another sweep, returns a message that tells the user what to do with
-/// `folder`, the folder that contains the file.
-pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Result<(), String> {
-    let Some((first, lines)) = text.split_once('\n') else {
-        return Ok(()); // The process was killed before it wrote the header.
+/// Reads the runs in the `journals` of an unfinished part of a sweep. Returns `None` if they are not
+/// the journals of such a part. A run that two journals have appears twice.
+pub fn read_unfinished_part(catalogue: &Catalogue, journals: &[String]) -> Option<Sweep> {
+    let head = journals.first()?.lines().next()?;
+    let (mut part, _) = read_header(catalogue, head).ok()?;
+    if part.shard.is_none() || !journals.iter().all(|text| resume_rows(&mut part, head, text)) {
+        return None;
+    }
+    part.finish();
+    Some(part)
+}
+
+/// Adds the rows in `journal` to `sweep`, whose header line is `head`. Returns `false`, and adds
+/// nothing, if the journal belongs to other work.
+#[must_use]
+pub fn resume_rows(sweep: &mut Sweep, head: &str, journal: &str) -> bool {
+    let identity = |line: &str| {
+        let header: SweepHeader = serde_json::from_str(line).ok()?;
+        Some(compact(&header.without_paths()))
     };
-    if first != head.trim_end() {
-        return Err(unfinished_sweep_message(first, folder));
+    let mut lines = journal.lines();
+    if lines.next().and_then(identity) != identity(head) {
+        return false;
     }
     let (mut metrics, mut rows) = (Vec::new(), Vec::new());
-    for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
+    for line in lines {
         // The runs from a damaged line onwards are executed again.
         let Some(read) = read_row(line, sweep, metrics.len()) else { break };
         metrics.extend(read.new_metrics);
@@ -178,7 +182,26 @@ pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> 
         rows.push(read.row);
     }
     sweep.append(metrics, rows, 0);
-    Ok(())
+    true
+}
+
+/// Returns the sweep that the header `line` defines, and the name and unit of each metric that the
+/// line declares.
+fn read_header(
+    catalogue: &Catalogue,
+    line: &str,
+) -> Result<(Sweep, Vec<(String, String)>), ReadError> {
+    let header: SweepHeader = serde_json::from_str(line)
+        .map_err(|e| ReadError(format!("the first line is not a valid header: {e}")))?;
+    let metrics = header.units.clone();
+    let sweep = header.sweep(catalogue.clone());
+    if sweep.combinations.iter().any(|setting| setting.values.len() != sweep.axes.len()) {
+        return Err(ReadError("a setting does not have one value for each varied key".to_string()));
+    }
+    if sweep.shard.is_some_and(|(number, count)| !(1..=count).contains(&number)) {
+        return Err(ReadError("the number of the part is out of range".to_string()));
+    }
+    Ok((sweep, metrics))
 }
 
 /// Returns a message explaining that `folder` holds an unfinished sweep and how to resume it.

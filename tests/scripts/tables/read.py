@@ -123,19 +123,19 @@ def questions_have_the_right_answers(runs):
     assert not answers, f"nothing checks {list(answers)}"
 
 
-def an_edited_file_is_distinguished_in_a_comparison_and_in_shared_folders():
+def an_edited_file_is_distinguished_in_a_comparison_and_in_separate_folders():
     text = (ROOT / "scenarios/basics/two-hosts.toml").read_text()
-    os.makedirs("edited/shared")
+    os.makedirs("edited/swept")
     os.chdir("edited")
     for name, duration in [("before", "11min"), ("after", "12min")]:
         Path("net.toml").write_text(re.sub(r"(?m)^duration *=.*", f'duration = "{duration}"', text, count=1))
-        sweep = ["sweep", "net.toml", "--seeds", "1..3", "--vary", "title=a,b", "--share", f"shared/out/{name}"]
+        sweep = ["sweep", "net.toml", "--seeds", "1..3", "--vary", "title=a,b", "--out", f"swept/out/{name}"]
         subprocess.run([WINSTORM, *sweep, "--all-files"], check=True, capture_output=True)
-    chart = ["compare", "shared/out/before", "shared/out/after", "--out", "compared/out/both"]
+    chart = ["compare", "swept/out/before", "swept/out/after", "--out", "compared/out/both"]
     subprocess.run([WINSTORM, *chart, "--all-files"], check=True, capture_output=True)
     varied = [("title", "a", 0, 6), ("title", "b", 0, 6)]
     folders = [("folder", "after", 0, 6), ("folder", "before", 0, 6)]
-    for place, counted in [("shared", varied), ("../compared", folders + varied)]:
+    for place, counted in [("swept", varied), ("../compared", folders + varied)]:
         os.chdir(place)
         assert read("runs").select("plan", "duration").n_unique() == read("runs")["plan"].n_unique() > 1
         assert duckdb.sql(block("sql").split(";")[0]).fetchall() == counted, place
@@ -170,5 +170,5 @@ with tempfile.TemporaryDirectory() as folder:
     assert len(printed) == 13
     rows_are_what_the_runs_print(printed)
     questions_have_the_right_answers(printed)
-    an_edited_file_is_distinguished_in_a_comparison_and_in_shared_folders()
+    an_edited_file_is_distinguished_in_a_comparison_and_in_separate_folders()
 print(f"DuckDB {duckdb.__version__} and polars {pl.__version__} read {len(TABLES)} tables of {len(printed)} runs")

@@ -136,7 +136,7 @@ fn links_in_an_output_folder_are_not_followed() {
         ("run --out", "charts", "../elsewhere"),
         ("run --out", "registry/wins.reg", "../../elsewhere/x"),
         ("sweep --seeds 1..1 --out", "unfinished-1.jsonl", "../elsewhere/x"),
-        ("sweep --seeds 1..1 --share", "blocks", "../elsewhere"),
+        ("search --out", "unfinished-1.jsonl", "../elsewhere/x"),
     ] {
         let folder = temp_dir();
         let here = folder.path();

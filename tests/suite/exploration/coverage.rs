@@ -130,11 +130,10 @@ fn counts_of_another_layout_are_not_read() {
 }
 
 #[test]
-fn coverage_survives_shards_sharing_and_resuming() {
+fn coverage_survives_shards_and_resuming() {
     let dir = temp_dir();
-    let [whole, one, two, merged, shared, resumed, plain] =
-        ["whole", "one", "two", "merged", "shared", "resumed", "plain"]
-            .map(|name| dir.path().join(name));
+    let [whole, one, two, merged, resumed, plain] =
+        ["whole", "one", "two", "merged", "resumed", "plain"].map(|name| dir.path().join(name));
     let run = |code, rest: &[&str]| {
         expect_code(code, &[&["sweep", TWO_HOSTS, "--seeds", "1..4"], rest].concat())
     };
@@ -144,8 +143,6 @@ fn coverage_survives_shards_sharing_and_resuming() {
     run(0, &["--coverage", "--shard", "2/2", "--out", arg(&two)]);
     let text = output_of(0, &["compare", arg(&one), arg(&two), "--out", arg(&merged)]);
     assert_contains(&text, &["state coverage of 4 runs\n  WINS server: "]);
-    run(0, &["--coverage", "--share", arg(&shared)]);
-    assert_contains(&run(2, &["--share", arg(&shared)]).stderr, &["was started with --coverage"]);
 
     let plan = load_sweep(&winstorm::plugins(), Path::new(TWO_HOSTS), &[], &[]).unwrap();
     let options = SweepOptions {
@@ -169,7 +166,7 @@ fn coverage_survives_shards_sharing_and_resuming() {
     let messages = run(0, &["--coverage", "--out", arg(&resumed)]).stderr;
     insta::assert_snapshot!(messages, @"resuming after 2 of 4 runs");
 
-    for folder in [merged, shared, resumed] {
+    for folder in [merged, resumed] {
         let [own, expected] =
             [&folder, &whole].map(|folder| read_file(folder.join("coverage.csv")));
         assert_eq!(own, expected, "{}", folder.display());
@@ -217,8 +214,8 @@ fn a_sweep_fails_only_if_no_run_of_a_setting_reaches_the_condition() {
 
     // Neither a shard nor a sweep that ended early knows about the other seeds.
     let never = "--set=host.pc.boot=5min";
-    assert_contains(&sweep(5, &one, &[never, "--shard", "1/2"]), &["a run that is missing"]);
-    sweep(5, &two, &[never, "--shard", "2/2"]);
+    assert_contains(&sweep(0, &one, &[never, "--shard", "1/2"]), &["a run that is missing"]);
+    sweep(0, &two, &[never, "--shard", "2/2"]);
     output_of(5, &["compare", arg(&one), "--out", arg(&merged)]);
     assert_contains(
         &output_of(1, &["compare", arg(&one), arg(&two), "--out", arg(&merged)]),

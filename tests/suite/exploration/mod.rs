@@ -2,10 +2,10 @@
 
 mod coverage;
 mod injected_bugs;
+mod parts;
 #[cfg(unix)]
 mod search;
 mod search_command;
-mod share;
 mod shrink;
 mod survival;
 mod swarms;

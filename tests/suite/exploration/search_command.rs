@@ -6,15 +6,14 @@ use crate::support::files::{assert_same_files, contents, read_file, temp_dir};
 use crate::support::program::{CommandExt, Finished, PROGRAM, send_signal, wait_for, winstorm};
 use serde_json::{Value, json};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Command};
-use winstorm_base::hash_bytes;
 use winstorm_report::{SearchReport, search_json};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::studies::search::{SearchOutline, SearchResults};
 
 /// Two sites with one WINS server. The client at the far site depends on the routers and the link.
-const SITES: &str = r#"title = "two sites"
+pub(super) const SITES: &str = r#"title = "two sites"
 duration = "20min"
 subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24" }
 router = { north-gate = { on = "north" }, south-gate = { on = "south" } }
@@ -57,16 +56,16 @@ invariants_hold = true
 "#;
 
 /// A bug that shows only if the power fails just after the server has sent an acknowledgment.
-const BUG: &str = "--set host.dhcp-1.dhcp_server.injected_bugs=[\"acks-before-write\"]";
+pub(super) const BUG: &str = "--set host.dhcp-1.dhcp_server.injected_bugs=[\"acks-before-write\"]";
 
 /// A working directory that contains the scenarios, and whose name needs quotes in a shell.
-struct Workspace {
+pub(super) struct Workspace {
     _root: tempfile::TempDir,
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
 }
 
 impl Workspace {
-    fn new() -> Workspace {
+    pub(super) fn new() -> Workspace {
         let root = temp_dir();
         let dir = root.path().join("it's here");
         fs::create_dir_all(dir.join("hosts")).expect("a folder");
@@ -77,17 +76,17 @@ impl Workspace {
         workspace
     }
 
-    fn write(&self, name: &str, text: &str) {
+    pub(super) fn write(&self, name: &str, text: &str) {
         fs::write(self.dir.join(name), text).expect("a writable folder");
     }
 
     /// Starts the program with the space-separated `arguments`.
-    fn start(&self, arguments: &str) -> Child {
+    pub(super) fn start(&self, arguments: &str) -> Child {
         winstorm(&Vec::from_iter(arguments.split(' '))).current_dir(&self.dir).start()
     }
 
     #[track_caller]
-    fn run(&self, code: i32, arguments: &str) -> Finished {
+    pub(super) fn run(&self, code: i32, arguments: &str) -> Finished {
         Finished::wait(self.start(arguments)).expect_code(code)
     }
 
@@ -98,29 +97,16 @@ impl Workspace {
 
     /// Runs a printed command in a shell.
     #[track_caller]
-    fn paste(&self, code: i32, line: &str) -> Finished {
+    pub(super) fn paste(&self, code: i32, line: &str) -> Finished {
         let line = line.strip_prefix("winstorm ").expect("a command");
         let mut shell = Command::new("sh");
         shell.args(["-c", &format!("\"$0\" {line}"), PROGRAM]).current_dir(&self.dir);
         shell.finish().expect_code(code)
     }
 
-    /// Returns the paths of the finished blocks in `folder`, in order of name.
-    fn blocks(&self, folder: &str) -> Vec<PathBuf> {
-        let entries = fs::read_dir(self.dir.join(folder).join("blocks")).into_iter().flatten();
-        let names = entries.flatten().map(|entry| entry.path());
-        let is_block = |path: &PathBuf| {
-            let name = path.file_name().expect("a name").to_string_lossy();
-            name.starts_with("1_") && name.ends_with(".jsonl")
-        };
-        winstorm_base::sorted_by_key(names.filter(is_block), PathBuf::clone)
-    }
-
     #[track_caller]
     fn assert_same_results(&self, a: &str, b: &str) {
-        let [mut a, mut b] = [a, b].map(|folder| contents(&self.dir.join(folder)));
-        a.retain(|name, _| !name.starts_with("blocks/"));
-        b.retain(|name, _| !name.starts_with("blocks/"));
+        let [a, b] = [a, b].map(|folder| contents(&self.dir.join(folder)));
         assert!(a.contains_key("search.json"));
         assert_same_files(&a, &b);
     }
@@ -132,14 +118,6 @@ fn printed<'a>(output: &'a Finished, verb: &str) -> &'a str {
     let start = output.stdout.find(&format!("winstorm {verb} "));
     let start = start.unwrap_or_else(|| panic!("no `{verb}` in:\n{}", output.stdout));
     output.stdout[start..].lines().next().expect("a line")
-}
-
-/// Saves `text` as a finished block of the jobs `jobs`, beside the block `neighbor`.
-fn save_block(neighbor: &Path, jobs: &str, text: &str) -> PathBuf {
-    let path =
-        neighbor.with_file_name(format!("1_{jobs}.{:016x}.jsonl", hash_bytes(text.as_bytes())));
-    fs::write(&path, text).expect("a writable folder");
-    path
 }
 
 fn says_all(text: &str) -> bool {
@@ -162,7 +140,7 @@ fn only_an_exhaustive_search_says_all() {
     assert_contains(&sampled.stdout, &["PASS", "no bugs in", "--exhaustive tries the rest"]);
     assert!(!says_all(&sampled.stdout), "{}", sampled.stdout);
     assert!(
-        !here.dir.join("out/sites-search/blocks").exists(),
+        !here.dir.join("out/sites-search/search-jobs.jsonl").exists(),
         "a complete search keeps no progress"
     );
     let summary: Value =
@@ -250,16 +228,13 @@ fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it(
     assert_eq!(whole["findings"][0]["first_run"], first["runs"]);
 
     // Saved jobs that follow the first finding are ignored too.
-    here.run(0, &format!("{search} --share shared"));
-    here.run(5, &format!("{search} --budget 1ms --out later"));
-    for block in here.blocks("shared") {
-        let name = block.file_name().expect("a name").to_string_lossy().into_owned();
-        let text = read_file(&block).replacen("\"is_shared\":true", "\"is_shared\":false", 1);
-        let jobs = name[2..].split('.').next().expect("a range");
-        save_block(&here.dir.join("later/blocks/x"), jobs, &text);
-    }
-    here.run(1, &format!("{search} --until-failure --out later"));
-    here.assert_same_results("later", "many");
+    here.run(0, &format!("{search} --shard 1/1 --out later"));
+    let jobs = read_file(here.dir.join("later/search-jobs.jsonl"));
+    here.write("later/search-jobs.jsonl", &jobs.replacen("\"shard\":[1,1]", "\"shard\":null", 1));
+    let later = here.run(1, &format!("{search} --until-failure --out later"));
+    assert_contains(&later.stderr, &["resuming after"]);
+    let report = |folder: &str| read_file(here.dir.join(folder).join("search-state.json"));
+    assert_eq!(report("later"), report("many"));
 }
 
 #[test]
@@ -269,11 +244,14 @@ fn an_interrupted_search_resumes_and_keeps_other_searches_out() {
     // The search must last long enough to be interrupted twice.
     let size = if cfg!(debug_assertions) { "" } else { " --exhaustive --set duration=2h" };
     let search = format!("search sites.toml{size} --jobs 1 --out");
-    for (signal, code) in [("KILL", None), ("INT", Some(130))] {
-        let (saved, child) = (here.blocks("cut").len(), here.start(&format!("{search} cut")));
-        wait_for("a block", || here.blocks("cut").len() > saved);
+    for (attempt, signal, code) in [(1, "KILL", None), (2, "INT", Some(130))] {
+        let child = here.start(&format!("{search} cut"));
+        let journal = here.dir.join(format!("cut/unfinished-{attempt}.jsonl"));
+        wait_for("a job", || {
+            fs::read_to_string(&journal).is_ok_and(|jobs| jobs.lines().count() > 2)
+        });
         send_signal(&child, "STOP");
-        assert_contains(&here.run(2, "search office.toml --out cut").stderr, &["another process"]);
+        here.run(2, "search office.toml --out cut");
         send_signal(&child, signal);
         send_signal(&child, "CONT");
         assert_eq!(Finished::wait(child).code, code);
@@ -285,45 +263,6 @@ fn an_interrupted_search_resumes_and_keeps_other_searches_out() {
     assert_contains(&here.run(0, &format!("{search} cut")).stderr, &["resuming after"]);
     here.run(0, &format!("{search} whole"));
     here.assert_same_results("cut", "whole");
-}
-
-#[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
-fn two_workers_give_the_bytes_of_one_process_and_count_each_job_once() {
-    let here = Workspace::new();
-    let search = format!("search office.toml {BUG} --exhaustive --jobs 1");
-    let share = format!("{search} --share shared");
-    for worker in [here.start(&share), here.start(&share)] {
-        Finished::wait(worker).expect_code(0);
-    }
-    here.run(1, &format!("{search} --out alone"));
-    here.assert_same_results("shared", "alone");
-    here.run(1, "chart shared");
-    insta::assert_snapshot!(
-        here.run(2, "search sites.toml --share shared").stderr,
-        @"error: `shared` contains a search of a different scenario or with different options; choose another folder, or delete this folder"
-    );
-    insta::assert_snapshot!(
-        here.run(2, &format!("{search} --out shared")).stderr,
-        @"error: `shared` contains a search that was started with `--share`; choose another folder, or delete this folder"
-    );
-    here.run(2, "sweep sites.toml --seeds 1 --share shared");
-
-    // Add a block that overlaps the first two jobs, and damage another block.
-    let blocks = here.blocks("shared");
-    let (first, second) = (read_file(&blocks[0]), read_file(&blocks[1]));
-    let mut lines = Vec::from_iter(first.split_inclusive('\n'));
-    lines.extend(second.split_inclusive('\n').skip(1));
-    save_block(&blocks[0], "0-0", &lines[..2].concat());
-    save_block(&blocks[0], "0-1", &lines[..3].concat());
-    fs::write(blocks.last().expect("a block"), "damaged").expect("written");
-    assert_contains(&here.run(0, &share).stderr, &["which is damaged"]);
-    here.assert_same_results("shared", "alone");
-
-    save_block(&blocks[0], "0-0", &lines[..2].concat().replace("\"jobs\":1", "\"jobs\":2"));
-    for command in [&share, "chart shared"] {
-        assert_contains(&here.run(3, command).stderr, &["NOT DETERMINISTIC: job 0"]);
-    }
 }
 
 #[test]
@@ -369,9 +308,8 @@ fn bad_input_is_a_usage_error() {
     for options in [
         "--depth 3",
         "--single-points --depth 2",
-        "--share a --out b",
-        "--share a --budget 1s",
-        "--share a --until-failure",
+        "--shard 1/2",
+        "--shard 3/2 --out a",
         "--seed 1 --set seed=2",
         "--out .",
     ] {

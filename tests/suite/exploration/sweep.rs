@@ -64,8 +64,8 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     let out = |name: &str| folder.path().join(name);
     let charts = sized(&[][..], &FEW_CHARTS);
     let sweep = |name: &str, more: &[&str]| {
-        // The failing seed is in only one of the parts.
-        let code = if name == "2-3" || name == "1-3" { 0 } else { 1 };
+        // A part leaves the verdict to `compare`.
+        let code = if more[0] == "--shard" { 0 } else { 1 };
         let dir = out(name);
         let mut all = vec!["sweep", arg(&path), "--seeds", "1..9", "--out", arg(&dir)];
         all.extend(more.iter().chain(charts));
@@ -109,7 +109,7 @@ fn parts_are_identified_by_what_they_simulated_not_by_file_name() {
     let part = |file: &Path, shard: &str, name: &str| {
         let dir = out(name);
         let part = ["sweep", arg(file), "--seeds", "1..4", "--shard", shard, "--out", arg(&dir)];
-        winstorm(&part).arg("--exit-zero").args(FEW_CHARTS).finish();
+        winstorm(&part).args(FEW_CHARTS).finish();
         dir
     };
     let (one, two) = (part(&path, "1/2", "one"), part(&copy, "2/2", "two"));

@@ -142,7 +142,7 @@ fn keys_that_a_program_would_ignore_are_errors() {
 fn ctrl_c_does_not_wait_for_a_run_that_cannot_stop() {
     for (command, message) in [
         ("sweep --seeds=1 --out", "interrupted; the finished runs are saved"),
-        ("sweep --seeds=1 --share", "interrupted; the finished runs are saved"),
+        ("sweep --seeds=1 --shard=1/1 --out", "interrupted; the finished runs are saved"),
         ("run --out", "interrupted; the run in progress was discarded"),
     ] {
         let outside = tempfile::tempdir().unwrap();

@@ -40,17 +40,15 @@ fn output(code: i32, command: &str, scenario: &str, options: &[&str]) -> String 
 #[test]
 fn a_sweep_does_not_pass_if_one_setting_is_always_inconclusive() {
     let folder = temp_dir();
-    let [shared, one, two, all] = ["shared", "1", "2", "all"].map(|name| folder.path().join(name));
+    let [one, two, all] = ["1", "2", "all"].map(|name| folder.path().join(name));
     let sweep = |code, more: &[&str]| {
         let vary = ["--seeds", "1..2", "--vary", "host.wins.wins.migrate_on=false,true"];
         output(code, "sweep", PAYROLL, &[&vary, more].concat())
     };
-    sweep(0, &["--shard", "1/2", "--exit-zero", "--out", arg(&one)]);
-    sweep(0, &["--shard", "2/2", "--exit-zero", "--out", arg(&two)]);
+    sweep(0, &["--shard", "1/2", "--out", arg(&one)]);
+    sweep(0, &["--shard", "2/2", "--out", arg(&two)]);
     let merged = output_of(5, &["compare", arg(&one), arg(&two), "--out", arg(&all)]);
-    // A worker always exits with code 0, and `chart` reports the verdict.
-    let worker = sweep(0, &["--share", arg(&shared)]);
-    for text in [sweep(5, &[]), merged, worker, output_of(5, &["compare", arg(&shared)])] {
+    for text in [sweep(5, &[]), merged] {
         assert_contains(&text, &["INCONCLUSIVE", "inconclusive  migrate_on = false: found"]);
         assert!(!text.contains("migrate_on = true: found"), "{text}");
     }

@@ -224,9 +224,6 @@ fn verbose_prints_what_the_short_summary_omits() {
         let full = output_of(0, &[&command[..], &["-v"]].concat());
         assert!(!full.contains("--verbose") && full.contains(omitted), "{full}");
     }
-    let shared = folder.path().join("shared");
-    let full = output_of(0, &[&sweep[..], &["--share", arg(&shared), "-v"]].concat());
-    assert_contains(&full, &["coverage"]);
     let old =
         ["compare", arg(&swept), "--out", arg(&charted), "--all-files", "--measure", "net.bytes"];
     assert_contains(&output_of(0, &old), &["`--measure` has been renamed; use `--metric`"]);
@@ -286,20 +283,14 @@ fn folder_of_version_0_2(dir: &Path, header_file: &str) {
 
 #[test]
 fn unfinished_sweeps_of_another_version_are_refused_and_left_intact() {
-    for (header_file, option) in [("unfinished-1.jsonl", "--out"), ("blocks/sweep.json", "--share")]
-    {
-        let folder = temp_dir();
-        let (old, out) = (folder.path().join("old"), folder.path().join("out"));
-        folder_of_version_0_2(&old, header_file);
-        let before = contents(&old);
-        let resume = vec!["sweep", TWO_HOSTS, "--seeds", "1..4", option, arg(&old)];
-        for command in [resume, vec!["compare", arg(&old), "--out", arg(&out)]] {
-            assert_contains(
-                &output_of(2, &command),
-                &["winstorm 0.2.0", env!("CARGO_PKG_VERSION")],
-            );
-            assert_same_files(&before, &contents(&old));
-        }
+    let folder = temp_dir();
+    let (old, out) = (folder.path().join("old"), folder.path().join("out"));
+    folder_of_version_0_2(&old, "unfinished-1.jsonl");
+    let before = contents(&old);
+    let resume = vec!["sweep", TWO_HOSTS, "--seeds", "1..4", "--out", arg(&old)];
+    for command in [resume, vec!["compare", arg(&old), "--out", arg(&out)]] {
+        assert_contains(&output_of(2, &command), &["winstorm 0.2.0", env!("CARGO_PKG_VERSION")]);
+        assert_same_files(&before, &contents(&old));
     }
 }
 

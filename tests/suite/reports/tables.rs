@@ -239,7 +239,7 @@ fn rows_keep_everything_and_damaged_ones_are_refused() {
     let (sweep, rows) = three_runs();
     let mut resumed = over(&["1s"]);
     let head = RowWriter::header(&resumed);
-    resume_rows(&mut resumed, &head, &rows, "out".as_ref()).expect("its own");
+    assert!(resume_rows(&mut resumed, &head, &rows));
     resumed.finish();
     assert_eq!(resumed, sweep);
     let files = sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All);

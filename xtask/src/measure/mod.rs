@@ -23,7 +23,7 @@ topics (see results/README.md):
   cluster [SEEDS]              what the cluster swarms find, and what they cover
   cluster-versions             the cost of an event in Server 2022 against Server 2003
   early-end bugs | SEED COUNT  the findings of searches with and without --run-to-end
-  engines [ENGINE..]           one sweep on GNU parallel, HyperQueue and Slurm
+  engines [ENGINE..]           a sweep and a search on HyperQueue and Slurm
   failover-clients SEED        predicted outages against those of six real SQL Server clients
   failure                      the cost of a large run that fails, beside one that passes
   import [RECORDS]             an import from a live WINS server

@@ -6,15 +6,12 @@ use super::{ScenarioFile, SearchArguments, name_beside, with_inputs};
 use crate::cli::exit::{Exit, output_failure, print_json, print_styled, style};
 use crate::cli::output::SummaryFormat;
 use crate::cli::signals::Signals;
-use crate::cli::simulate::share::share_failure;
 use crate::cli::simulate::stored::keep_modes;
 use crate::cli::trials::{JobsOption, with_runner};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use winstorm_explore::{Search, SearchError, SearchOptions, SurvivalStudy, TrialRunner};
-use winstorm_report::{
-    Folder, OutputError, SavedSearch, SearchReport, SummaryExtras, SurvivalReport,
-};
+use winstorm_report::{Folder, OutputError, SearchReport, SummaryExtras, SurvivalReport};
 use winstorm_scenario::SweepPlan;
 use winstorm_serve::folder_of;
 
@@ -25,8 +22,13 @@ pub(super) fn main(
     loaded: &SweepPlan,
     elapsed: &dyn Fn() -> Duration,
 ) -> Result<Exit, Exit> {
+    if arguments.shard.is_some() {
+        return Err(usage_error!(
+            "--shard does not apply to the survival table of a cluster, because its pairs and its \
+             advice are chosen from the results of all earlier runs; use --jobs on one computer"
+        ));
+    }
     for (option, is_given) in [
-        ("--share", arguments.share.is_some()),
         ("--budget", arguments.budget.is_some()),
         ("--until-failure", arguments.until_failure),
         ("--exhaustive", arguments.exhaustive),
@@ -36,8 +38,8 @@ pub(super) fn main(
         }
     }
     let dir = arguments.folder();
-    SavedSearch::discard(&dir).map_err(share_failure)?;
-    let folder = Folder::open_finished(&dir).map_err(output_failure)?;
+    let folder = Folder::open_for_search(&dir).and_then(Folder::without_journals);
+    let folder = folder.map_err(output_failure)?;
 
     let signals = Signals::listen();
     let outcome =
