@@ -3,7 +3,7 @@
 
     cargo xtask measure engines [hyperqueue] [slurm] > results/engines/printed.txt
 
-Needs root (for slurmd and namespaces), Debian's slurmctld, slurmd, slurm-client and munge, and `pip install hyperqueue`.
+Needs root, Debian's slurmctld, slurmd, slurm-client and munge, and `pip install hyperqueue`.
 WINSTORM names the program; a faster one than the debug build may finish its parts before the kills.
 Every daemon is started here, with its files in a temporary folder, and ended here.
 
@@ -11,15 +11,18 @@ Each worker has a mount namespace in which `parts` is its disk. The two workers 
 """
 
 import contextlib
+import itertools
 import os
 import re
 import shlex
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import time
+from importlib.metadata import version
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -104,7 +107,8 @@ def merge():
     for disk in Path().glob("disk*"):
         shutil.copytree(disk, "copied" / disk)
     parts = sorted(Path("copied").glob("*/*"))
-    merged = subprocess.run([WINSTORM, "compare", *parts, "--out", "whole"], capture_output=True, text=True, check=False)
+    command = [WINSTORM, "compare", *parts, "--out", "whole"]
+    merged = subprocess.run(command, capture_output=True, text=True, check=False)
     print("  compare", *(part.relative_to("copied") for part in parts), "exits with", merged.returncode)
     return merged
 
@@ -248,7 +252,7 @@ def main():
     if "hyperqueue" in chosen:
         print("HyperQueue", version("hyperqueue"))
     if "slurm" in chosen:
-        print(said("sbatch", "--version"))
+        print(said("slurmd", "-V"))
     with tempfile.TemporaryDirectory() as top:
         for kind, study in STUDIES.items():
             enter_new_folder(Path(top, kind))

@@ -294,8 +294,11 @@ fn merge(
     }
     let mut inputs = InputCopies::default();
     if are_parts(&Vec::from_iter(sweeps.iter().map(|(_, sweep)| sweep))) {
-        // An unfinished part has no inputs yet.
-        if let Some(folder) = arguments.folders.iter().find(|folder| StoredInputs::is_in(folder)) {
+        // The folder of an unfinished part has no inputs, or those of an earlier sweep.
+        let mut written = parts.iter().filter(|part| part.is_complete || part.shard.is_none());
+        if let Some(SweepPart { folder, .. }) =
+            written.find(|part| StoredInputs::is_in(part.folder))
+        {
             inputs = StoredInputs::copy(folder)?;
         }
     } else {

@@ -7,9 +7,9 @@ use winstorm_report::{Folder, command_line, path_argument};
 
 /// The help of `--shard`.
 pub(super) const SHARD_HELP: &str = "\
-Run only part I of N, as one task of a job array. I may count from 1 or from 0, because 0/N is part N. Each part \
-needs its own --out, and the same command resumes it. A finished part exits with code 0 whatever it found; \
-`winstorm compare` merges the parts and exits with the code of the verdict";
+Run only part I of N, as one task of a job array. Parts may be numbered from 1 or from 0, because 0/N is \
+part N. Each part needs its own --out, and the same command resumes it. A finished part exits with code 0 \
+whatever it found; `winstorm compare` merges the parts and exits with the code of the verdict";
 
 /// The maximum number of parts.
 const SHARDS_MAX: u32 = 100_000;

@@ -278,7 +278,7 @@ impl SearchWorker<'_> {
         if resumed > 0 {
             let of = match self.arguments.shard {
                 None => self.search.outline().planned_jobs(),
-                Some(_) => format!("{} in this part", resumed + saved.missing().count() as u64),
+                Some(_) => pluralize(resumed + saved.missing().count() as u64, "job"),
             };
             noteln!("resuming after {} of {of}", grouped(resumed));
         }
@@ -443,7 +443,9 @@ fn saved_failure(error: SavedSearchError) -> Exit {
         SavedSearchError::Output(error) => output_failure(error),
         SavedSearchError::Differs(_) => not_deterministic(&error),
         SavedSearchError::Searches => usage_error!("cannot merge these folders: {error}"),
-        SavedSearchError::Unreadable(_) | SavedSearchError::Version(..) => usage_error!("{error}"),
+        SavedSearchError::Unreadable(_) | SavedSearchError::Version { .. } => {
+            usage_error!("{error}")
+        }
     }
 }
 

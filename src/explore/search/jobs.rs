@@ -20,6 +20,7 @@ use super::recorder::{Recorder, Scope};
 use super::trial::{Finding, Trial, distinct_titles, failures, first_of, reached, titles_of};
 use super::verdict::{has_changed_course, is_bug};
 use crate::execution::early_end::EarlyEnd;
+use crate::plan_digest::plan_digest;
 use crate::run::{InternalOptions, RunOptions};
 use crate::runner::{TrialError, TrialRunner};
 use crate::shrink::{comment, pretty_toml_of};
@@ -580,8 +581,10 @@ impl Search {
         }
         let mut digest = Digest::default();
         digest.fold_bytes(format!("{:?}", SearchOptions { seed: None, ..options }).as_bytes());
-        for BaselineRun { document, result, .. } in &self.baselines {
+        for BaselineRun { document, plan, result, .. } in &self.baselines {
             digest.fold_bytes(document.text(&[]).as_bytes());
+            // A file or program that the scenario names may matter only after a fault.
+            digest.fold(plan_digest(plan).unwrap_or_default());
             digest.fold(result.digest);
         }
         outline.digest = digest.value();

@@ -63,9 +63,18 @@ pub enum SavedSearchError {
     /// A file is damaged, or has the format of another version.
     #[error("`{}` is damaged or was written by another version of winstorm", .0.display())]
     Unreadable(PathBuf),
-    /// The folder was written by the given version.
-    #[error("`{}` contains a search from winstorm {}, but this is version {VERSION}; use the same version", .0.display(), .1)]
-    Version(PathBuf, String),
+    /// The folder was written by another version.
+    #[error(
+        "`{}` contains a search from winstorm {version}, but this is version {VERSION}; use the same \
+         version",
+        dir.display()
+    )]
+    Version {
+        /// The path of the folder.
+        dir: PathBuf,
+        /// The version that wrote the folder.
+        version: String,
+    },
     /// The parts belong to different searches.
     #[error(
         "the parts come from different scenarios or options, or the scenario file was changed \
@@ -114,7 +123,7 @@ impl SearchHeader {
         let line = text.lines().next().unwrap_or_default();
         let Ok(Signature { version, .. }) = serde_json::from_str(line) else { return Ok(None) };
         if version != VERSION {
-            return Err(SavedSearchError::Version(dir.into(), version));
+            return Err(SavedSearchError::Version { dir: dir.into(), version });
         }
         match serde_json::from_str::<SearchHeader>(line) {
             Ok(header) if header.shard.is_none_or(|(i, n)| (1..=n).contains(&i)) => {

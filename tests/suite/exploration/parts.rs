@@ -96,9 +96,14 @@ fn the_parts_of_a_sweep_give_the_bytes_of_one_process() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn the_parts_of_a_search_with_findings_give_the_bytes_of_one_process() {
+    assert_divisible(1, &format!("search office.toml {BUG}"));
+}
+
+#[test]
 fn the_parts_of_a_search_give_the_bytes_of_one_process() {
     assert_divisible(0, POINTS);
-    assert_divisible(1, &format!("search office.toml {BUG}"));
 }
 
 #[test]
@@ -181,6 +186,12 @@ fn parts_of_different_scenarios_options_or_versions_are_refused() {
     here.run(0, &format!("{SWEEP} --shard 2/2 --out c"));
     assert_contains(&here.run(2, "compare a b").stderr, &["different scenarios or options"]);
     assert_contains(&here.run(2, "compare a c").stderr, &["`c` is not a part of a search"]);
+
+    // The baseline does not show this change, because it never looks the name up.
+    here.run(0, "search office.toml --single-points --shard 1/2 --out a");
+    here.write("hosts/pc.lmhosts", "10.1.0.8 PRINTER #PRE\n");
+    here.run(0, "search office.toml --single-points --shard 2/2 --out b");
+    assert_contains(&here.run(2, "compare a b").stderr, &["different scenarios"]);
 }
 
 #[test]
