@@ -40,8 +40,9 @@ decided, as for a metric that only one side has; otherwise 0, also for cured and
 
 When folders are merged, the exit code is that of their runs, or 5 instead of 0 if runs are missing.")]
 pub(crate) struct CompareArguments {
-    /// Output folders. The parts of a sweep or search that `--shard` has made are merged. Otherwise two folders
-    /// of `sweep` or `run` are BASE and NEW, and more are shown side by side. One folder is shown again.
+    /// Output folders. The parts of a sweep or search that `--shard` has made are merged. Otherwise
+    /// two folders of `sweep` or `run` are BASE and NEW, and more are shown side by side. One folder is
+    /// shown again.
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     /// Fail if a metric changes by more than this from BASE to NEW, as in `'failover.time>+10%'`,
