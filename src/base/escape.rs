@@ -1,4 +1,4 @@
-//! Escaping of untrusted text for terminals and logs.
+//! Escaping of untrusted text for terminals, logs and spreadsheets.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -13,6 +13,22 @@ pub fn escape_controls(text: &str) -> Cow<'_, str> {
 /// meaning of the document does not change.
 pub fn escape_json_controls(json: &str) -> Cow<'_, str> {
     escape_with(json, |c| format!("\\u{:04x}", u32::from(c)))
+}
+
+/// Prefixes `'` to a cell of a table if a spreadsheet would evaluate the cell as a formula. Negative
+/// numbers are unchanged.
+///
+/// Every text cell of a CSV file needs this, because it may hold a name that any host on a network
+/// can choose.
+pub fn escape_formula(cell: &str) -> Cow<'_, str> {
+    // Some spreadsheets ignore leading white space.
+    let starts_like_formula = cell.trim_start().starts_with(['=', '+', '-', '@']);
+    let is_negative_number = cell.starts_with('-') && cell.parse().is_ok_and(f64::is_finite);
+    if starts_like_formula && !is_negative_number {
+        Cow::Owned(format!("'{cell}"))
+    } else {
+        Cow::Borrowed(cell)
+    }
 }
 
 fn escape_with(text: &str, escape: fn(char) -> String) -> Cow<'_, str> {
@@ -46,6 +62,16 @@ impl<W: Write> Write for EscapingWriter<W> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn formulas_become_text_and_negative_numbers_do_not() {
+        for formula in ["=1+1", "+1", "-1+1", "@a", "\t=1", "-inf"] {
+            assert_eq!(escape_formula(formula), format!("'{formula}"));
+        }
+        for harmless in ["-1.5", "-2e-7", "a=b", ""] {
+            assert_eq!(escape_formula(harmless), harmless);
+        }
+    }
 
     #[test]
     fn control_characters_are_escaped() {

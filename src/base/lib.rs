@@ -18,9 +18,7 @@
 //! ```
 
 mod bytes;
-pub mod columnar;
 mod coverage;
-mod csv;
 mod digest;
 mod enum_names;
 mod escape;
@@ -32,7 +30,6 @@ mod large_pages;
 mod machine;
 mod order;
 pub mod parse;
-pub mod pixels;
 mod prefetch;
 mod prefix;
 mod profile;
@@ -47,16 +44,15 @@ pub use bytes::{
     BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput, leading_bytes,
 };
 pub use coverage::{CellCounts, CoverageRecorder, MachineState, StateMachine};
-pub use csv::csv_row;
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use enum_names::{EnumNames, keyword_of};
-pub use escape::{EscapingWriter, escape_controls, escape_json_controls};
+pub use escape::{EscapingWriter, escape_controls, escape_formula, escape_json_controls};
 pub use files::{NAMED_BYTES_MAX, file_mode, read_bytes};
 pub use fork::{Fork, ForkGuard};
 pub use hash_index::{HashIndex, NameHash, NameInterner};
 pub use large_pages::reserve_in_large_pages;
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
-pub use order::{sort_by_key, sort_floats, sorted_by_key, unique_in_order};
+pub use order::{sort_by_key, sorted_by_key, unique_in_order};
 pub use prefetch::{prefetch, prefetch_all};
 pub use prefix::Prefix;
 pub use rng::{Odds, RngFactory, RngStream, RngStreamPool, SuspendedRngStream};

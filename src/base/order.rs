@@ -26,12 +26,6 @@ pub fn sorted_by_key<T, K: Ord>(
     items
 }
 
-/// Sorts `values` in the ascending order of [`f64::total_cmp`]. This function is not generic, so it
-/// is fast even if its caller is not optimized.
-pub fn sort_floats(values: &mut [f64]) {
-    values.sort_unstable_by(f64::total_cmp);
-}
-
 /// Sorts `len` items by swapping them. `compare` takes the indices that the items had at first.
 fn sort_indices(
     len: usize,

@@ -44,6 +44,7 @@ pub use recording::tracer::{Timetable, TraceLine, Tracer};
 pub use recording::tracked_value::read_tracked_value;
 pub use results::exports::exports;
 pub use results::investigation::Investigation;
+pub use results::lookups;
 pub use results::state::state;
 pub use run::{InternalOptions, RunOptions, first_difference, run, run_keeping_world};
 pub use runner::{TrialCounts, TrialError, TrialRunner};

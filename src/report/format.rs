@@ -105,7 +105,7 @@ pub(super) fn title_of(result: &RunResult) -> &str {
 /// Returns `values` in ascending order.
 pub(super) fn ascending(values: impl IntoIterator<Item = f64>) -> Vec<f64> {
     let mut values = Vec::from_iter(values);
-    winstorm_base::sort_floats(&mut values);
+    winstorm_scenario::metrics::distribution::sort_samples(&mut values);
     values
 }
 

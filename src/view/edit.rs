@@ -1,11 +1,16 @@
-//! Edits of a scenario's text that leave all other characters, including comments, unchanged.
+//! Edits of a scenario's text that keep its comments and layout.
+//!
+//! `toml_edit` attaches each comment to the key or table that follows it. The functions here move
+//! comments so that they stay at their place in the text.
 
 use crate::client::Answer;
 use serde::{Deserialize, Serialize};
-use std::ops::Range;
+use toml_edit::{
+    Array, ArrayOfTables, Decor, DocumentMut, Item, Key, RawString, Table, TableLike, Value,
+};
 use ts_rs::TS;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_language::document::{self, Item, Table, Toml, quoted};
+use winstorm_language::document::{self, quoted};
 use winstorm_language::tables::{FaultKeys, ScenarioKeys};
 use winstorm_scenario::metrics::EntryKind;
 use winstorm_scenario::{Diagnostics, amounts};
@@ -38,34 +43,29 @@ pub(crate) fn append(text: &str, entry: &NewEntry) -> Answer<String> {
     }
     keys.extend([entry.keys.clone(), "manual = true".into()]);
 
-    let root = parse(text)?;
-    let has_header = |node: &Item| text[node.span.start as usize..].starts_with("[[");
-    let Some(node) = root.get(list).filter(|node| !has_header(node)) else {
-        let end_of_line = if text.ends_with('\n') { "" } else { "\n" };
-        return Ok(format!("{text}{end_of_line}\n[[{list}]]\n{}\n", keys.join("\n")));
-    };
+    let keys = keys.join("\n");
+    let keys: DocumentMut =
+        keys.parse().map_err(|_| format!("`{}` is not valid TOML", entry.keys))?;
+    let mut table = keys.into_table();
 
-    let mut text = text.to_string();
-    let inline = format!("{{ {} }}", keys.join(", "));
-    let Range { start, end } = range_of(node);
-    match &node.value {
-        Toml::List(items) => {
-            // Only white space, comments and one comma can follow the last item.
-            let after = items.last().map_or(start + 1, |item| item.span.end as usize);
-            let tail = &text[after..end - 1];
-            let has_comma = tail.lines().any(|line| line.trim_start().starts_with(','));
-            match tail.rfind('\n') {
-                Some(line) => text.insert_str(after + line, &format!("\n    {inline},")),
-                None => text.insert_str(end - 1, &format!(" {inline}")),
+    let mut document = parse(text)?;
+    let mut last_comments = text_of(Some(document.trailing())).to_string();
+    match document.entry(list).or_insert(Item::ArrayOfTables(ArrayOfTables::new())) {
+        Item::ArrayOfTables(tables) => {
+            if !last_comments.is_empty() && !last_comments.ends_with('\n') {
+                last_comments.push('\n');
             }
-            if !has_comma && !items.is_empty() {
-                text.insert(after, ',');
-            }
+            table.decor_mut().set_prefix(last_comments + "\n");
+            table.set_position(Some(isize::MAX));
+            tables.push(table);
+            document.set_trailing("");
+            return Ok(render(&document, text)?.trim_end().to_string() + "\n");
         }
-        _ if text[start..].starts_with('{') => {
-            // A single inline table becomes a list of two.
-            text.insert_str(end, &format!(", {inline}]"));
-            text.insert(start, '[');
+        Item::Value(Value::Array(array)) => push(array, table.into_inline_table().into()),
+        Item::Value(single @ Value::InlineTable(_)) => {
+            let mut both = Array::from_iter([single.clone(), table.into_inline_table().into()]);
+            both.fmt();
+            replace(single, both.into());
         }
         _ => {
             return Err(format!(
@@ -74,7 +74,25 @@ pub(crate) fn append(text: &str, entry: &NewEntry) -> Answer<String> {
             .into());
         }
     }
-    Ok(text)
+    render(&document, text)
+}
+
+/// Appends `value` to `array`, on a line of its own if the closing bracket has one.
+fn push(array: &mut Array, value: Value) {
+    let mut tail = String::new();
+    if let Some(last) = array.iter_mut().last() {
+        tail += text_of(last.decor().suffix());
+        last.decor_mut().set_suffix("");
+    }
+    tail += text_of(Some(array.trailing()));
+    if let Some((comments, indent)) = tail.rsplit_once('\n') {
+        array.push_formatted(value.decorated(format!("{comments}\n    "), ""));
+        array.set_trailing_comma(true);
+        array.set_trailing(format!("\n{indent}"));
+    } else {
+        array.push(value);
+        array.set_trailing(tail);
+    }
 }
 
 /// Formats a time in microseconds as a scenario writes it.
@@ -94,74 +112,126 @@ pub(crate) fn with_entry_key(
     key: &str,
     value: &str,
 ) -> Answer<String> {
-    let root = parse(text)?;
-    let mut text = text.to_string();
-    let entry = entry_at(&root, list, start)?;
-    if let Some(old) = entry.keys().get(key) {
-        text.replace_range(range_of(old), value);
-        return Ok(text);
+    let mut document = parse(text)?;
+    let index = index_of(text, list, start)?;
+    let entry = match &mut document[list] {
+        entries @ (Item::ArrayOfTables(_) | Item::Value(Value::Array(_))) => &mut entries[index],
+        single => single,
+    };
+    let is_inline = entry.is_inline_table();
+    let entry = entry.as_table_like_mut().ok_or(format!("the {list} is not a table"))?;
+    let value: Value = value.parse().expect("the caller passes a TOML value");
+    match entry.get_mut(key).and_then(Item::as_value_mut) {
+        Some(old) => replace(old, value),
+        None => insert_after_start(entry, is_inline, key, value)?,
     }
-    let at = range_of(entry.keys().get(FaultKeys::AT).ok_or("the entry has no `at`")?);
-    if is_inline(&text, entry) {
-        text.insert_str(at.end, &format!(", {key} = {value}"));
+    render(&document, text)
+}
+
+/// Inserts the key `name` after the key `at` of `entry`, with the same indentation.
+fn insert_after_start(
+    entry: &mut dyn TableLike,
+    is_inline: bool,
+    name: &str,
+    mut value: Value,
+) -> Answer<()> {
+    let Some((at, Item::Value(at_value))) = entry.get_key_value_mut(FaultKeys::AT) else {
+        return Err("the entry has no `at`".into());
+    };
+    let mut key = Key::new(name);
+    if is_inline {
+        // The space before a closing brace must follow the new value.
+        value.decor_mut().set_suffix(text_of(at_value.decor().suffix()));
+        at_value.decor_mut().set_suffix("");
     } else {
-        let line = lines_of(&text, at);
-        let indent = text[line.clone()].chars().take_while(|c| [' ', '\t'].contains(c));
-        let new = format!("\n{}{key} = {value}", String::from_iter(indent));
-        text.insert_str(line.end - usize::from(text[line].ends_with('\n')), &new);
+        let indent = text_of(at.leaf_decor().prefix()).rsplit('\n').next().unwrap_or_default();
+        key.leaf_decor_mut().set_prefix(indent);
     }
-    Ok(text)
+
+    // A key can be inserted only at the end, so the later keys are inserted again.
+    let names =
+        entry.iter().map(|(name, _)| name).skip_while(|name| *name != FaultKeys::AT).skip(1);
+    let later_keys = Vec::from_iter(names.filter_map(|name| entry.key(name)).cloned());
+    entry.entry_format(&key).or_insert(value.into());
+    for key in later_keys {
+        let item = entry.remove(key.get()).expect("the key is in the entry");
+        entry.entry_format(&key).or_insert(item);
+    }
+    Ok(())
 }
 
 /// Returns `text` without the entry of `list` that begins at the byte `start`. Comments on lines of
 /// their own stay.
 pub(crate) fn without_entry(text: &str, list: &str, start: u32) -> Answer<String> {
-    let root = parse(text)?;
-    let entry = entry_at(&root, list, start)?;
-    let mut removed = if is_inline(text, entry) {
-        ranges_of_inline_entry(text, entry)
+    let mut document = parse(text)?;
+    let index = index_of(text, list, start)?;
+    match &mut document[list] {
+        Item::Value(Value::Array(array)) => remove(array, index),
+        Item::Value(single) => replace(single, Array::new().into()),
+        Item::ArrayOfTables(tables) => {
+            let removed = tables.remove(index);
+            keep_comments(removed, &mut document);
+        }
+        single => {
+            let removed = std::mem::take(single).into_table().expect("the entry is a table");
+            keep_comments(removed, &mut document);
+        }
+    }
+    render(&document, text)
+}
+
+/// Removes an element from `array`, and keeps the comments around it.
+fn remove(array: &mut Array, index: usize) {
+    let removed = array.remove(index);
+    let before = text_of(removed.decor().prefix());
+    let next = array.get(index).map_or(Some(array.trailing()), |next| next.decor().prefix());
+    let after = [text_of(removed.decor().suffix()), text_of(next)].concat();
+    let gap = if after.contains('\n') {
+        let (earlier_lines, _indent) = before.rsplit_once('\n').unwrap_or_default();
+        [earlier_lines, &after].concat()
+    } else if index == array.len() && !before.contains('#') {
+        after
     } else {
-        ranges_of_headed_entry(text, entry)
+        before.to_string()
     };
-
-    // Remove from the end, so that the earlier offsets stay valid.
-    let mut text = text.to_string();
-    let mut kept_from = text.len();
-    removed.sort_by_key(|range| range.end);
-    for range in removed.into_iter().rev() {
-        // Ranges may overlap.
-        text.replace_range(range.start.min(kept_from)..range.end.min(kept_from), "");
-        kept_from = kept_from.min(range.start);
+    match array.get_mut(index) {
+        Some(next) => next.decor_mut().set_prefix(gap),
+        None => array.set_trailing(gap),
     }
-    Ok(text)
 }
 
-/// Returns the parts of `text` that belong to an entry in braces: the entry, its comma, and the
-/// rest of its lines if they hold nothing else.
-fn ranges_of_inline_entry(text: &str, entry: &Item) -> Vec<Range<usize>> {
-    let own = range_of(entry);
-    let comma = following_comma(text, own.end);
-    let lines = lines_of(text, own.clone());
-    let rest = [&text[lines.start..own.start], &text[own.end..lines.end]].concat();
-    let is_alone = matches!(rest.trim(), "" | ",");
-    let mut ranges = vec![if is_alone { lines } else { own }];
-    if let Some(comma) = comma {
-        ranges.push(comma..comma + 1);
-    }
-    ranges
-}
+/// Puts the comment lines of the table `removed` before whatever followed it in `document`.
+fn keep_comments(mut removed: Table, document: &mut DocumentMut) {
+    let mut comments = String::new();
+    let mut keep = |decor: &Decor| {
+        let lines = text_of(decor.prefix());
+        if lines.contains('#') {
+            comments += lines.trim_end();
+            comments.push('\n');
+        }
+    };
+    for_each_table(&mut removed, &mut |table| {
+        keep(table.decor());
+        for key in table.iter().filter_map(|(name, _)| table.key(name)) {
+            keep(key.leaf_decor());
+        }
+    });
 
-/// Returns the lines of `text` that belong to an entry under a `[[header]]`.
-fn ranges_of_headed_entry(text: &str, entry: &Item) -> Vec<Range<usize>> {
-    // The tables below an entry need not follow it directly, so each key is removed by itself.
-    let mut ranges = Vec::new();
-    collect_lines(text, entry, &mut ranges);
-    ranges.sort_by_key(|lines| lines.start);
-    // The empty line before the entry would otherwise double the one after it.
-    if text[..ranges[0].start].ends_with("\n\n") {
-        ranges[0].start -= 1;
+    let mut positions = Vec::new();
+    for_each_table(document, &mut |table| positions.extend(table.position()));
+    let start = removed.position().unwrap_or(0);
+    match positions.into_iter().filter(|&position| position > start).min() {
+        Some(next) => for_each_table(document, &mut |table| {
+            if table.position() == Some(next) {
+                let lines = [&comments, text_of(table.decor().prefix())].concat();
+                table.decor_mut().set_prefix(lines);
+            }
+        }),
+        None => {
+            comments += text_of(Some(document.trailing()));
+            document.set_trailing(comments);
+        }
     }
-    ranges
 }
 
 /// Returns `text` with its `seed` key set.
@@ -174,10 +244,11 @@ pub(crate) fn with_seed(text: &str, seed: &str) -> Answer<String> {
 /// Returns `text` with a top-level key set to the TOML `value`. A new key follows the opening comment.
 pub(crate) fn with_key(text: &str, key: &str, value: &str) -> String {
     // A text with syntax errors gets the key too, so that it has it once they are corrected.
+    // `toml_edit` cannot read such a text.
     let root = document::parse(text, &mut Diagnostics::default());
     let mut text = text.to_string();
     if let Some(old) = root.get(key) {
-        text.replace_range(range_of(old), value);
+        text.replace_range(old.span.start as usize..old.span.end as usize, value);
     } else {
         let is_comment = |line: &&str| line.trim_start().starts_with('#') || line.trim().is_empty();
         let head =
@@ -187,51 +258,61 @@ pub(crate) fn with_key(text: &str, key: &str, value: &str) -> String {
     text
 }
 
-fn entry_at<'a>(root: &'a Table, list: &str, start: u32) -> Answer<&'a Item> {
-    let entries = root.get(list).map_or(&[][..], Item::items);
-    let entry = entries.iter().find(|entry| entry.span.start == start);
-    Ok(entry.ok_or(format!("the text has no such {list}"))?)
+/// Returns the index in `list` of the entry that begins at the byte `start` of `text`.
+fn index_of(text: &str, list: &str, start: u32) -> Answer<usize> {
+    let root = document::parse(text, &mut Diagnostics::default());
+    let entries = root.get(list).map_or(&[][..], document::Item::items);
+    let index = entries.iter().position(|entry| entry.span.start == start);
+    Ok(index.ok_or(format!("the text has no such {list}"))?)
 }
 
-fn range_of(item: &Item) -> Range<usize> {
-    item.span.start as usize..item.span.end as usize
+/// Replaces a value, and keeps the white space and the comment around it.
+fn replace(old: &mut Value, mut new: Value) {
+    *new.decor_mut() = old.decor().clone();
+    *old = new;
 }
 
-/// Returns whether `table` is written in braces, rather than under a header.
-fn is_inline(text: &str, table: &Item) -> bool {
-    text[range_of(table)].starts_with('{')
-}
-
-/// Extends `range` to whole lines, including the last line break.
-fn lines_of(text: &str, range: Range<usize>) -> Range<usize> {
-    let start = text[..range.start].rfind('\n').map_or(0, |previous| previous + 1);
-    start..text[range.end..].find('\n').map_or(text.len(), |next| range.end + next + 1)
-}
-
-/// Appends the lines on which `item` and all its keys are written.
-fn collect_lines(text: &str, item: &Item, lines: &mut Vec<Range<usize>>) {
-    lines.push(lines_of(text, range_of(item)));
-    let children = item.keys().entries.iter().map(|entry| &entry.node);
-    let elements = if matches!(item.value, Toml::List(_)) { item.items() } else { &[] };
-    for child in children.chain(elements) {
-        collect_lines(text, child, lines);
+/// Calls `visit` for `table` and for all tables below it that are not written in braces.
+fn for_each_table(table: &mut Table, visit: &mut dyn FnMut(&mut Table)) {
+    visit(table);
+    for (_, item) in table.iter_mut() {
+        match item {
+            Item::Table(child) => for_each_table(child, visit),
+            Item::ArrayOfTables(children) => {
+                children.iter_mut().for_each(|child| for_each_table(child, visit));
+            }
+            Item::None | Item::Value(_) => {}
+        }
     }
 }
 
-/// Returns the offset of the comma that follows the array element that ends at `end`, if it has one.
-fn following_comma(text: &str, end: usize) -> Option<usize> {
-    let mut rest = text[end..].trim_start();
-    while rest.starts_with('#') {
-        let (_comment, next_lines) = rest.split_once('\n')?;
-        rest = next_lines.trim_start();
-    }
-    rest.starts_with(',').then(|| text.len() - rest.len())
+/// Returns the white space and comments that `toml_edit` has kept in `raw`.
+fn text_of(raw: Option<&RawString>) -> &str {
+    raw.and_then(RawString::as_str).unwrap_or_default()
 }
 
-fn parse(text: &str) -> Answer<Table> {
-    let mut errors = Diagnostics::default();
-    let root = document::parse(text, &mut errors);
-    if errors.is_empty() { Ok(root) } else { Err("correct the errors in the text first".into()) }
+/// Returns the text of `document`, which is an edited form of `original`.
+///
+/// `toml_edit` moves dotted keys next to the first key with the same prefix, and ends the last line.
+/// To avoid both, only the lines that the edit has changed are taken from its output, provided that
+/// this gives the same document.
+fn render(document: &DocumentMut, original: &str) -> Answer<String> {
+    let (before, after) = (parse(original)?.to_string(), document.to_string());
+    let [old, new, own] = [&*before, &*after, original].map(|text| Vec::from_iter(text.lines()));
+    let head = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
+    let from_the_end = old[head..].iter().rev().zip(new[head..].iter().rev());
+    let tail = from_the_end.take_while(|(old, new)| old == new).count();
+    if own.len() != old.len() {
+        return Ok(after);
+    }
+    let lines = [&own[..head], &new[head..new.len() - tail], &own[own.len() - tail..]].concat();
+    let spliced = lines.join("\n") + if original.ends_with('\n') { "\n" } else { "" };
+    let is_same = parse(&spliced).is_ok_and(|document| document.to_string() == after);
+    Ok(if is_same { spliced } else { after })
+}
+
+fn parse(text: &str) -> Answer<DocumentMut> {
+    text.parse().map_err(|_| "correct the errors in the text first".into())
 }
 
 #[cfg(test)]
@@ -245,11 +326,12 @@ mod tests {
         for (before, after) in [
             ("a = 1 # c", "a = 1 # c\n\nTABLE"),
             ("[[fault]]\na = 1\n[b]\n", "[[fault]]\na = 1\n[b]\n\nTABLE"),
-            ("fault = []", "fault = [ INLINE]"),
+            ("fault = []", "fault = [INLINE]"),
             ("fault = [{}] # ü", "fault = [{}, INLINE] # ü"),
             ("fault = [\n  {}, # a ]\n]", "fault = [\n  {}, # a ]\n    INLINE,\n]"),
             ("fault = [\n  {} # a, b\n]", "fault = [\n  {}, # a, b\n    INLINE,\n]"),
-            ("fault = {}", "fault = [{}, INLINE]"),
+            ("fault = {} # c", "fault = [{}, INLINE] # c"),
+            ("[b]\n# c", "[b]\n# c\n\nTABLE"),
         ] {
             let after = after
                 .replace("TABLE", "[[fault]]\nat = \"00:01\"\nk = 1\nmanual = true\n")
@@ -261,7 +343,7 @@ mod tests {
 
     /// Returns the offset of the fault that has the key `x`.
     fn marked(text: &str) -> u32 {
-        let root = parse(text).unwrap();
+        let root = document::parse(text, &mut Diagnostics::default());
         let faults = root.get("fault").unwrap().items();
         faults.iter().find(|fault| fault.keys().get("x").is_some()).unwrap().span.start
     }
@@ -271,6 +353,8 @@ mod tests {
         for (before, after) in [
             ("[[fault]]\nk = 1 # ü\nx = 1", "[[fault]]\nk = 2 # ü\nx = 1"),
             ("[[fault]]\n  at = 1 # c\nx = 1", "[[fault]]\n  at = 1 # c\n  k = 2\nx = 1"),
+            ("[fault]\nat = 1\n# c\nx.y = 1", "[fault]\nat = 1\nk = 2\n# c\nx.y = 1"),
+            ("fault = { x = 1, at = 1 }", "fault = { x = 1, at = 1, k = 2 }"),
             ("[[fault]]\nx = 1\nat = 1", "[[fault]]\nx = 1\nat = 1\nk = 2"),
             (
                 "fault = [{ k = 1 }, { at = 1, x = 1 }]",
@@ -285,15 +369,26 @@ mod tests {
     fn an_entry_is_removed_and_all_other_text_stays() {
         for (before, after) in [
             ("a = 1\n\n[[fault]]\nx = 1 # c\n\n# d\n[b]\n", "a = 1\n\n# d\n[b]\n"),
+            ("# a\n[[fault]]\n# b\nx.y = 1\n\n[c.d]\n", "# a\n# b\n\n[c.d]\n"),
+            ("[b]\n\n# c\n\n[fault]\nx = 1\n# d\n", "[b]\n\n# c\n# d\n"),
+            ("# a\nfault = { x = 1 } # b", "# a\nfault = [] # b"),
+            ("fault = [\n  {}, # a\n  # b\n  { x = 1 },\n]", "fault = [\n  {}, # a\n  # b\n]"),
             ("[[fault]]\nx = [\n 1,\n 2,\n]\n[[fault]]\ny = 1", "[[fault]]\ny = 1"),
             ("[[fault]]\nx = 1\n[b]\nc = 1\n[fault.loss]\non.a = 1\n", "[b]\nc = 1\n"),
-            ("fault = [{ x = 1 }, { y = 1 }]", "fault = [ { y = 1 }]"),
-            ("fault = [{ y = 1 }, { x = 1 }] # c", "fault = [{ y = 1 }, ] # c"),
+            ("fault = [{ x = 1 }, { y = 1 }]", "fault = [{ y = 1 }]"),
+            ("fault = [{ y = 1 }, { x = 1 }] # c", "fault = [{ y = 1 }] # c"),
             ("fault = [\n  { x = 1 },\n  { y = 1 },\n]", "fault = [\n  { y = 1 },\n]"),
             ("fault = [{ x = 1 } # a, b\n, { y = 1 }]", "fault = [ # a, b\n { y = 1 }]"),
         ] {
             assert_eq!(without_entry(before, "fault", marked(before)).unwrap(), after);
         }
+    }
+
+    #[test]
+    fn dotted_keys_elsewhere_keep_their_order() {
+        let text = "a.x = 1\nb = 1\na.y = 1\n[[fault]]\nx = 1\n[c]\na.x = 1\nb = 1\na.y = 1\n";
+        let changed = with_entry_key(text, "fault", marked(text), "x", "2").unwrap();
+        assert_eq!(changed, text.replace("]]\nx = 1", "]]\nx = 2"));
     }
 
     #[test]

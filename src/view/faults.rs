@@ -76,8 +76,8 @@ pub(crate) fn entries(plan: &Plan) -> Vec<FaultEntry> {
     entries
 }
 
-/// Returns the text of `plan` after `change` to the fault with this `label`. All other text, including
-/// comments, stays as it is.
+/// Returns the text of `plan` after `change` to the fault with this `label`. Comments and layout
+/// stay as they are.
 ///
 /// # Errors
 ///

@@ -7,7 +7,6 @@
 
 use crate::client::{Answer, Client, Message, ensure_wanted, report_progress};
 use crate::folder::Folder;
-use crate::lookups::Lookups;
 use crate::reply::{Launch, LookupChanges, Reply, RunSummary};
 use crate::{actions, edit, examples, faults, inspect, jobs, lookups, messages, settings, victims};
 use serde::Deserialize;
@@ -16,6 +15,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
+use winstorm_explore::lookups::Lookups;
 use winstorm_explore::{RunOptions, Snapshots, TrialRunner, catch_panic, flattened};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_report::data;
@@ -413,9 +413,10 @@ impl Run {
         let current = Lookups::of(plan, result);
         let before = previous.and_then(|run| Lookups::of(&run.plan, &run.result));
         let changes = current.as_ref().zip(before).map(|(current, before)| LookupChanges {
-            lost: current.lost_since(&before),
-            regained: before.regained_in(current),
+            lost: lookups::rows(plan, current.lost_since(&before)),
+            regained: lookups::rows(before.plan(), before.regained_in(current)),
         });
+        let problems = current.as_ref().map(Lookups::problems).unwrap_or_default();
         let picture = data::picture(result, plan, SPANS_MAX);
         let protocols =
             plan.plugins.iter().filter(|plugin| !plugin.reporting.packets.kinds.is_empty());
@@ -432,7 +433,7 @@ impl Run {
             symptom: plan.kb.as_ref().map(|article| article.symptom.clone()),
             has_lookups: result.activity.lookup_log.as_ref().is_some_and(|log| !log.is_empty()),
             are_lookups_estimated: lookups::are_estimated(plan),
-            lookup_problems: current.as_ref().map(Lookups::problems).unwrap_or_default(),
+            lookup_problems: lookups::rows(plan, problems),
             lookup_changes: changes,
             lookup_caveats: lookups::caveats(plan, result),
         }

@@ -1,10 +1,10 @@
 //! Says who was hurt in the period at which the page opens, and for how long.
 
-use crate::lookups::name_text;
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_explore::lookups::name_text;
 use winstorm_report::data::{Opening, micros};
 use winstorm_scenario::metrics::lookups::Harm;
 use winstorm_scenario::metrics::{LostName, RunResult};

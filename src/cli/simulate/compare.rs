@@ -221,9 +221,12 @@ fn compare_with_baseline(
     if let Some(out) = &arguments.out {
         ensure_apart_from_inputs(out, arguments)?;
         let both = join_sides(base, new)?;
-        let files = comparison.files(&both, &extras, arguments.report.file_set());
+        let set = arguments.report.file_set();
+        let files = comparison.files(&both, &extras, set);
         let folder = Folder::open_finished(out).map_err(output_failure)?;
-        extras.files = folder.replace(&files, Vec::new()).map_err(report_fatal)?;
+        let tables =
+            winstorm_report::write_long_tables(&both, set, &folder).map_err(report_fatal)?;
+        extras.files = folder.replace(&files, tables).map_err(report_fatal)?;
     } else if arguments.report.all_files {
         return Err(usage_error!("--all-files needs --out"));
     }

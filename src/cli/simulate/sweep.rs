@@ -396,8 +396,8 @@ pub(crate) fn write_and_show(
     let mut files = winstorm_report::sweep_files(sweep, &extras, options.file_set());
     files.extend(inputs.files);
     // Print the summary even if the files could not be written.
-    let written = folder
-        .replace(&files, Vec::new())
+    let written = winstorm_report::write_long_tables(sweep, options.file_set(), folder)
+        .and_then(|tables| folder.replace(&files, tables))
         .inspect(|written| keep_modes(&inputs.originals, written));
     let extras = SummaryExtras { files: written.as_ref().cloned().unwrap_or_default(), ..extras };
     match options.format {

@@ -4,7 +4,7 @@ use super::clients::{AuditedClient, Dependence, EvaluatedQuestion, NoiseCount, W
 use crate::traffic::SeenAnswers;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
-use winstorm_base::csv_row;
+use winstorm_base::escape_formula;
 use winstorm_wire::CodePage;
 
 const CLIENT_COLUMNS: [&str; 12] = [
@@ -60,9 +60,7 @@ impl WinsAudit<'_> {
     /// Returns the audit's notes, because the table has no place for them.
     pub fn csv(&self, out: &mut dyn FnMut(&str)) -> Vec<String> {
         let mut row = |left: &[String], right: &[String]| {
-            let mut line = String::new();
-            csv_row(&mut line, left.iter().chain(right));
-            out(&line);
+            out(&csv_line(left.iter().chain(right)));
         };
         row(&CLIENT_COLUMNS.map(String::from), &QUESTION_COLUMNS.map(String::from));
         for client in &self.clients {
@@ -174,6 +172,15 @@ fn open_array_in(object: &Value, key: &str) -> String {
 
 fn comma(at: usize) -> &'static str {
     if at == 0 { "" } else { "," }
+}
+
+/// Returns one row of CSV, with its line break.
+fn csv_line<'a>(cells: impl Iterator<Item = &'a String>) -> String {
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    let cells = cells.map(|cell| escape_formula(cell).into_owned());
+    writer.write_record(cells).expect("writing to memory cannot fail");
+    let line = writer.into_inner().expect("writing to memory cannot fail");
+    String::from_utf8(line).expect("all cells are text")
 }
 
 fn cell(value: &Value) -> String {

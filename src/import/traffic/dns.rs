@@ -286,3 +286,16 @@ fn text_of(name: &Name) -> String {
     bytes.pop();
     String::from_utf8(bytes).unwrap_or_else(|_| name.to_ascii())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_outside_ascii_is_kept_as_it_was_sent() {
+        let text = |label: &[u8]| text_of(&Name::from_labels([label, b"Corp"]).unwrap());
+        assert_eq!(text("Müller".as_bytes()), "müller.corp");
+        assert_eq!(text(b"xn--mller-kva"), "xn--mller-kva.corp");
+        assert_eq!(text(b"m\xFCller"), "m\\374ller.Corp.");
+    }
+}

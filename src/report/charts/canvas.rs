@@ -5,9 +5,9 @@
 //! coordinates, and the PNG is downsampled, which smooths its edges. The font is bundled, so no
 //! system font library is needed. SVG text remains text, in the viewer's sans-serif font.
 
+use super::pixels::halve;
 use plotters::prelude::*;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
-use winstorm_base::pixels::halve;
 
 /// The supersampling factor: drawn pixels per image pixel, in each direction.
 const SUPERSAMPLING: u32 = 2;
@@ -109,13 +109,14 @@ impl PngRenderer {
         assert!(is_white, "the buffer is white, so the background need not be painted");
 
         let len = fine_width as usize * fine_height as usize * 3;
-        let missing = len.saturating_sub(self.supersampled.len());
+        self.supersampled.clear();
         // `resize` would write one byte at a time, because this crate is not optimized.
-        for start in (0..missing).step_by(BLANK.len()) {
-            self.supersampled.extend_from_slice(&BLANK[..BLANK.len().min(missing - start)]);
+        for start in (0..len).step_by(BLANK.len()) {
+            self.supersampled.extend_from_slice(&BLANK[..BLANK.len().min(len - start)]);
         }
-        let buffer = &mut self.supersampled[..len];
+        let buffer = &mut self.supersampled[..];
         draw(BitMapBackend::with_buffer(buffer, (fine_width, fine_height)), &shapes[1..], false);
+        self.image.clear();
         halve(buffer, fine_width as usize, &mut self.image);
 
         let mut bytes = Vec::new();

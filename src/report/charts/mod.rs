@@ -8,6 +8,7 @@ pub(crate) mod focus;
 mod overview;
 pub(crate) mod panels;
 mod paths;
+mod pixels;
 pub(crate) mod selection;
 pub(crate) mod strips;
 pub(crate) mod ticks;

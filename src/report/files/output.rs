@@ -32,7 +32,7 @@ const CREATE: &str = "create the folder";
 pub enum FileSet {
     /// The report, the results as text and JSON, and at most five charts as SVG.
     Main,
-    /// Also the other charts, all charts as PNG, and the Parquet tables.
+    /// Also the other charts, all charts as PNG, and the long-format tables.
     All,
 }
 

@@ -4,12 +4,13 @@ use super::result::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};
 use super::single_points;
 use super::text::page;
 use crate::charts::chart::{Chart, chart_files};
+use crate::files::csv::{CsvTable, csv_text};
 use crate::files::json::{OrderedObject, compact, indented};
 use crate::files::output::FileSet;
 use crate::sections::coverage::{coverage_files, coverage_json};
 use serde::Serialize;
+use std::io;
 use std::path::Path;
-use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::studies::search::{AddedFault, PointKind};
 use winstorm_scenario::metrics::studies::single_points::SinglePoint;
@@ -90,8 +91,8 @@ pub fn search_files(report: &SearchReport) -> Vec<(String, Vec<u8>)> {
     let texts = [
         ("report.html", page(report, &charts)),
         ("search.json", indented(&summary(report, Some(Path::new("")), None))),
-        ("classes.csv", classes_csv(report)),
-        ("single-points.csv", single_points_csv(report)),
+        ("classes.csv", csv_text(|table| write_classes(report, table))),
+        ("single-points.csv", csv_text(|table| write_single_points(report, table))),
         (SAVED_REPORT, compact(report) + "\n"),
     ];
     let texts = texts.map(|(name, text)| (name.to_string(), text.into_bytes()));
@@ -168,25 +169,23 @@ fn summary<'a>(
     }
 }
 
-fn classes_csv(report: &SearchReport) -> String {
-    let mut out = String::new();
-    csv_row(&mut out, ["kind", "class", "baseline", "points", "planned", "tried"]);
+fn write_classes(report: &SearchReport, table: &mut CsvTable<'_>) -> io::Result<()> {
+    table.text_row(["kind", "class", "baseline", "points", "planned", "tried"])?;
     for (index, class) in report.outline.classes.iter().enumerate() {
         let baseline =
             report.outline.baselines.get(class.baseline).map_or("", |run| &run.description);
         let counts = [class.points, class.planned, report.tried(index)].map(|n| n.to_string());
         let texts = [class.kind.title(), &class.description, baseline];
-        csv_row(&mut out, texts.into_iter().chain(counts.iter().map(String::as_str)));
+        table.text_row(texts.into_iter().chain(counts.iter().map(String::as_str)))?;
     }
-    out
+    Ok(())
 }
 
-/// Returns the table of the single points of failure. A value that was not measured is empty.
-fn single_points_csv(report: &SearchReport) -> String {
-    let mut out = String::new();
+/// Writes the table of the single points of failure. A value that was not measured is empty.
+fn write_single_points(report: &SearchReport, table: &mut CsvTable<'_>) -> io::Result<()> {
     let head = "rank,kind,name,hosts_cut_off,hosts_interrupted,hosts_slowed,names_lost,\
                 lookups_are_guessed,services_interrupted,effects";
-    csv_row(&mut out, head.split(','));
+    table.text_row(head.split(','))?;
     for (rank, point) in (1_u64..).zip(report.single_points()) {
         let mut cells = vec![rank.to_string(), point.kind.clone(), point.name.clone()];
         if let Some(lookups) = &point.lookups {
@@ -202,7 +201,7 @@ fn single_points_csv(report: &SearchReport) -> String {
         cells.resize(8, String::new());
         cells.push(point.services.count.to_string());
         cells.push(single_points::effects(point, usize::MAX, usize::MAX).join("; "));
-        csv_row(&mut out, cells);
+        table.text_row(cells)?;
     }
-    out
+    Ok(())
 }

@@ -4,11 +4,11 @@
 //! input are left out. Every function takes the catalogue that declares the state machines.
 
 use crate::document::{Document, Text, TextKind, row};
+use crate::files::csv::csv_text;
 use crate::format::{pluralize, unique_in_order};
 use crate::limits::Limits;
 use crate::style::Paint;
 use serde_json::{Value, json};
-use winstorm_base::csv_row;
 use winstorm_scenario::metrics::{Catalogue, Coverage, CoverageCell, CoverageMatrix};
 
 /// The name of the page that shows the matrices.
@@ -71,8 +71,8 @@ pub fn coverage_files(
     if matrices.is_empty() {
         return Vec::new();
     }
-    let mut csv = String::new();
-    csv_row(&mut csv, ["machine", "state", "input", "count", "status", "reason"]);
+    let mut rows =
+        vec![["machine", "state", "input", "count", "status", "reason"].map(String::from)];
     let mut page = Document::without_verdict("State coverage", vec![facts.into()]);
     page.paragraph(LEGEND);
     for violation in coverage_violations(coverage, catalogue) {
@@ -82,11 +82,14 @@ pub fn coverage_files(
         for cell in matrix.cells() {
             let (count, reason) = (cell.count.to_string(), cell.impossible.unwrap_or_default());
             let name = matrix.machine.name;
-            csv_row(&mut csv, [name, cell.state, cell.input, &count, status(cell), reason]);
+            rows.push(
+                [name, cell.state, cell.input, &count, status(cell), reason].map(String::from),
+            );
         }
         let reasons = unique_in_order(matrix.cells().filter_map(|cell| cell.impossible));
         matrix_section(&mut page, matrix, &reasons);
     }
+    let csv = csv_text(|table| rows.iter().try_for_each(|cells| table.text_row(cells)));
     vec![("coverage.csv".into(), csv.into_bytes()), (PAGE.into(), page.html().into_bytes())]
 }
 

@@ -160,6 +160,7 @@ impl Comparison {
     }
 
     /// Renders the output folder: this comparison, and the charts and tables of `both` sides.
+    /// The long-format tables are left to [`write_long_tables`](crate::write_long_tables).
     pub fn files(
         &self,
         both: &Sweep,

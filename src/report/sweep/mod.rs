@@ -33,6 +33,7 @@ pub use charts::{is_measured, printed_name};
 pub use compare::{are_parts, compare_sweeps};
 pub use interactive::{SweepChart, sweep_charts};
 pub use json::sweep_json;
+pub use long::{LONG_TABLES, LongTable, write_long_tables};
 pub(super) use rows::unfinished_sweep_message;
 pub use rows::{ReadError, RowWriter, read_sweep, read_unfinished_part, resume_rows};
 pub use stats::without_occurrence;
@@ -48,7 +49,8 @@ use winstorm_scenario::metrics::studies::sweep::{
 };
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
-/// Renders the files of a sweep as (relative name, contents).
+/// Renders the files of a sweep as (relative name, contents). The long-format tables can be too
+/// large for memory, and are left to [`write_long_tables`].
 pub fn sweep_files(sweep: &Sweep, extras: &SummaryExtras, set: FileSet) -> Vec<(String, Vec<u8>)> {
     files_with_page(sweep, extras, set, |report, charts| report.page(charts))
 }
@@ -69,7 +71,7 @@ fn files_with_page(
         ("runs.csv".to_string(), tables::runs_csv(sweep).into_bytes()),
         ("failures.csv".to_string(), tables::failures_csv(sweep).into_bytes()),
     ];
-    files.extend(tables_of(sweep, set));
+    files.extend(tables_of(sweep));
     let facts = format!("{} · {}", text::facts(sweep), state_coverage::title(sweep));
     files.extend(coverage_files(&sweep.coverage(), &sweep.catalogue, &facts));
     files.extend(chart_files(charts, set));
@@ -78,13 +80,18 @@ fn files_with_page(
 
 /// Renders the tables of a single run, which have the same format as those of a sweep.
 pub(super) fn run_files(result: &RunResult, set: FileSet) -> Vec<(String, Vec<u8>)> {
-    tables_of(&whole_run(result), set)
+    let sweep = whole_run(result);
+    let mut files = tables_of(&sweep);
+    if set == FileSet::All {
+        files
+            .extend(LONG_TABLES.iter().map(|table| (table.file.to_string(), table.render(&sweep))));
+    }
+    files
 }
 
 /// Renders the files common to runs and sweeps.
-fn tables_of(sweep: &Sweep, set: FileSet) -> Vec<(String, Vec<u8>)> {
-    let mut files = if set == FileSet::All { long::long_tables(sweep) } else { Vec::new() };
-    files.push((rows::ROWS.to_string(), rows::all_rows(sweep).into_bytes()));
+fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
+    let mut files = vec![(rows::ROWS.to_string(), rows::all_rows(sweep).into_bytes())];
     files.extend(tables::impact_csv(sweep).map(|table| ("impact.csv".into(), table.into_bytes())));
     files
 }

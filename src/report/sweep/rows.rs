@@ -17,7 +17,6 @@ use crate::files::json::compact;
 use serde::{Deserialize, Serialize};
 use std::fmt::{Display, Write};
 use std::path::Path;
-use winstorm_base::columnar::runs_of;
 use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::studies::failures::RowFailure;
@@ -394,7 +393,8 @@ fn decode_series((chart, line, unit, from, until, values): StoredSeries) -> Opti
 /// `-` for a missing value.
 fn pack_values(values: &[f32]) -> String {
     let mut text = String::new();
-    for (value, count) in runs_of(values) {
+    for same in values.chunk_by(|a, b| a.to_bits() == b.to_bits()) {
+        let (value, count) = (same[0], same.len());
         let space = if text.is_empty() { "" } else { " " };
         let whole = value as i32;
         let value: &dyn Display = if !value.is_finite() {

@@ -7,9 +7,10 @@
 //! failed in a run.
 
 use super::advice::replay_command;
+use crate::files::csv::Cell::{Empty, Plain, Text};
+use crate::files::csv::{CsvTable, csv_text};
 use crate::style::verdict_name;
-use std::fmt::{self, Write};
-use winstorm_base::csv_row;
+use std::io;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::studies::failures::RowFailure;
 use winstorm_scenario::metrics::studies::sweep::{MetricValues, Row, Sweep};
@@ -59,9 +60,9 @@ fn metric_headings(sweep: &Sweep, columns: &[MetricColumns]) -> Vec<String> {
     headings
 }
 
-/// Appends a row's cells for the metric columns, each after a comma. A cell is empty if the run did
+/// Appends a row's cells for the metric columns. A cell is empty if the run did
 /// not record the metric.
-fn metric_cells(out: &mut String, row: &Row, columns: &[MetricColumns]) -> fmt::Result {
+fn metric_cells(table: &mut CsvTable<'_>, row: &Row, columns: &[MetricColumns]) -> io::Result<()> {
     let mut recorded = &row.figures[..];
     for (id, columns) in (0u32..).zip(columns) {
         let figures = match recorded {
@@ -72,29 +73,28 @@ fn metric_cells(out: &mut String, row: &Row, columns: &[MetricColumns]) -> fmt::
             _ => None,
         };
         match (figures, columns.is_single) {
-            (None, true) => out.push(','),
-            (None, false) => out.push_str(",,,,,,"),
-            (Some(f), true) => write!(out, ",{}", f.max)?,
+            (None, true) => table.cells(&[Empty])?,
+            (None, false) => table.cells(&[Empty; FIGURES.len()])?,
+            (Some(f), true) => table.cells(&[Plain(&f.max)])?,
             (Some(MetricValues { n, min, p50, p90, p99, max, .. }), false) => {
-                write!(out, ",{n},{min},{p50},{p90},{p99},{max}")?;
+                table.cells(&[
+                    Plain(n),
+                    Plain(min),
+                    Plain(p50),
+                    Plain(p90),
+                    Plain(p99),
+                    Plain(max),
+                ])?;
             }
         }
         if columns.has_lower_bound {
-            out.push_str(
-                figures.map_or(",", |f| if f.is_lower_bound { ",true" } else { ",false" }),
-            );
+            table.cells(&[figures.map_or(Empty, |f| Plain(&f.is_lower_bound))])?;
         }
         if columns.has_caveat {
-            csv_cells(out, ["", figures.and_then(|f| f.caveat.as_deref()).unwrap_or_default()]);
+            table.cells(&[figures.and_then(|f| f.caveat.as_deref()).map_or(Empty, Text)])?;
         }
     }
     Ok(())
-}
-
-/// Appends `cells` like [`csv_row`], but does not end the line.
-fn csv_cells<'a>(out: &mut String, cells: impl IntoIterator<Item = &'a str>) {
-    csv_row(out, cells);
-    out.pop();
 }
 
 /// Returns the verdict of a run as a single word, or `panic` if the run panicked.
@@ -114,7 +114,10 @@ pub(crate) fn describe_failures(sweep: &Sweep, row: &Row) -> String {
 
 /// Returns the contents of `runs.csv`.
 pub(crate) fn runs_csv(sweep: &Sweep) -> String {
-    let mut out = String::new();
+    csv_text(|table| write_runs(sweep, table))
+}
+
+fn write_runs(sweep: &Sweep, table: &mut CsvTable<'_>) -> io::Result<()> {
     let fixed = ["combination"].map(String::from).into_iter();
     let axes = sweep.axes.iter().map(|axis| format!("vary.{axis}"));
     let run = ["seed", "verdict", "digest", "events", "failed"].map(String::from);
@@ -122,7 +125,7 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
     let columns = metric_columns(sweep);
     let head =
         fixed.chain(axes).chain(run).chain(expectations).chain(metric_headings(sweep, &columns));
-    csv_row(&mut out, head);
+    table.text_row(head)?;
     for row in &sweep.rows {
         let combination = &sweep.combinations[row.combination as usize];
         let mut cells = vec![(row.combination + 1).to_string()];
@@ -139,19 +142,24 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
             verdicts[*id as usize] = verdict_name(*verdict).to_string();
         }
         cells.extend(verdicts);
-        csv_cells(&mut out, cells.iter().map(String::as_str));
-        metric_cells(&mut out, row, &columns).expect("writing to memory cannot fail");
-        out.push('\n');
+        for cell in &cells {
+            table.cells(&[Text(cell)])?;
+        }
+        metric_cells(table, row, &columns)?;
+        table.end_row()?;
     }
-    out
+    Ok(())
 }
 
 /// Returns the contents of `failures.csv`.
 pub(crate) fn failures_csv(sweep: &Sweep) -> String {
-    let mut out = String::new();
+    csv_text(|table| write_failures(sweep, table))
+}
+
+fn write_failures(sweep: &Sweep, table: &mut CsvTable<'_>) -> io::Result<()> {
     let head =
         ["combination", "seed", "expectation", "what", "detail", "rerun", "verdict", "cause"];
-    csv_row(&mut out, head);
+    table.text_row(head)?;
     for row in &sweep.rows {
         let failed = row.failures.iter().map(|failure| {
             (failure.expectation, row.signature_of(failure), &failure.detail, Verdict::Fail)
@@ -164,21 +172,24 @@ pub(crate) fn failures_csv(sweep: &Sweep) -> String {
             let (number, again) = ((c + 1).to_string(), replay_command(sweep, c, seed));
             let verdict = verdict_name(verdict);
             let cause = row.cause_of(expectation).map_or("", |cause| &cause.summary);
-            csv_row(
-                &mut out,
-                [&number, &seed.to_string(), name, what, detail, &again, verdict, cause],
-            );
+            table.text_row([
+                &number,
+                &seed.to_string(),
+                name,
+                what,
+                detail,
+                &again,
+                verdict,
+                cause,
+            ])?;
         }
     }
-    out
+    Ok(())
 }
 
 /// Returns the contents of `impact.csv`, or `None` if the scenario has no impact analysis.
 pub(crate) fn impact_csv(sweep: &Sweep) -> Option<String> {
     let all = Some(sweep.impacts()).filter(|all| !all.is_empty())?;
-    let mut out = String::new();
-    for cells in crate::sections::impact::cells(&all) {
-        csv_row(&mut out, cells);
-    }
-    Some(out)
+    let rows = crate::sections::impact::cells(&all);
+    Some(csv_text(|table| rows.iter().try_for_each(|cells| table.text_row(cells))))
 }

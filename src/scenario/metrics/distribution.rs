@@ -246,6 +246,11 @@ impl Distribution {
     }
 }
 
+/// Sorts `samples` in the ascending order of [`f64::total_cmp`], so that percentiles can be read off.
+pub fn sort_samples(samples: &mut [f64]) {
+    samples.sort_unstable_by(f64::total_cmp);
+}
+
 /// Returns the lower and upper edge of `bin`, which must not exceed [`BIN_MAX`], in seconds. All
 /// distributions share these edges, so counts from different runs can be added.
 pub fn edges(bin: u16) -> (f64, f64) {

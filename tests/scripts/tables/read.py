@@ -5,6 +5,7 @@
 Also reads the XML of `run --junit`. Needs duckdb, polars and junitparser, as .ci/run installs them.
 """
 
+import csv
 import glob
 import json
 import math
@@ -23,39 +24,113 @@ import polars as pl
 ROOT = Path(__file__).resolve().parents[3]
 PAGE = (ROOT / "docs/tables.md").read_text()
 WINSTORM = os.path.abspath(sys.argv[1])
-TABLES = re.findall(r"^## (\w+)\.parquet$", PAGE, re.M)
+TABLES = re.findall(r"^## (\w+)\.csv$", PAGE, re.M)
 KEY = ["scenario", "setting", "seed"]
+# The types of the page, in DuckDB and in polars.
+TYPES = {
+    "text": ("VARCHAR", pl.String),
+    "integer": ("BIGINT", pl.Int64),
+    "unsigned integer": ("UBIGINT", pl.UInt64),
+    "decimal": ("DOUBLE", pl.Float64),
+    "boolean": ("BOOLEAN", pl.Boolean),
+}
 
 
-def block(language):
-    return re.search(f"```{language}\n(.*?)```", PAGE, re.S)[1]
+def blocks(language):
+    return re.findall(f"```{language}\n(.*?)```", PAGE, re.S)
 
 
-def read(table):
-    return pl.read_parquet(f"out/*/{table}.parquet")
+[COMMANDS] = blocks("sh")
+VIEWS, QUERIES = blocks("sql")
+READER, SCRIPT = blocks("python")
 
 
-def columns_named(text):
-    return [name for cell in re.findall(r"^\| (`.*?) \|", text, re.M) for name in re.findall(r"`(\w+)`", cell)]
+def database():
+    """Returns a connection with the page's views of the tables below the current folder."""
+    return duckdb.connect().execute(VIEWS)
+
+
+def variables_after(script):
+    variables = {}
+    exec(READER + script, variables)
+    return variables
+
+
+read = variables_after("")["read_table"]
+
+
+def documented_types(table):
+    """Returns the page's type for each column of `table`, in the order of the columns."""
+    head, *sections = PAGE.split("\n## ")
+    rows = re.findall(r"^\| (`.*?) \| (.*?) \|", head + sections[TABLES.index(table)], re.M)
+    return {name: kind for names, kind in rows for name in re.findall(r"`(\w+)`", names)}
+
+
+def assert_types(types, duck, frame, columns):
+    assert frame.columns == duck.columns == list(types), frame.columns
+    for name, in_duckdb, in_polars in zip(types, duck.types, frame.dtypes):
+        assert name not in columns or (str(in_duckdb), in_polars) == TYPES[types[name]], (name, in_duckdb, in_polars)
 
 
 def alone(scenario, setting, seed):
     """Returns the JSON output of the run that a row describes."""
-    sets = [word for one in setting.split("; ") if one for word in ("--set", one)]
+    sets = [word for one in setting.split("; ") if one != "none" for word in ("--set", one)]
     command = [WINSTORM, "run", scenario, "--seed", str(seed), "--format", "json", *sets]
     return json.loads(subprocess.run(command, stdout=subprocess.PIPE).stdout)
 
 
-def both_read_the_columns_of_the_page_and_the_same_values():
-    assert sorted(glob.glob("*.parquet", root_dir="out/run")) == sorted(f"{table}.parquet" for table in TABLES)
-    head, *sections = PAGE.split("\n## ")
-    for table, section in zip(TABLES, sections):
-        frame, duck = read(table), duckdb.sql(f"FROM 'out/*/{table}.parquet'")
-        assert frame.columns == duck.columns == columns_named(head) + columns_named(section), table
+def both_read_the_types_of_the_page_and_the_same_values():
+    assert sorted(os.listdir("out/run/tables")) == sorted(f"{table}.csv" for table in TABLES)
+    for table in TABLES:
+        frame, duck, types = read(table), database().table(table), documented_types(table)
+        assert_types(types, duck, frame, types)
         assert frame.height > 0 and frame.rows() == duck.fetchall(), table
-        assert [name for name, kind in frame.schema.items() if kind.is_unsigned_integer()] == ["seed"], table
         floats = [name for name, kind in frame.schema.items() if kind.is_float()]
         assert not any(frame[name].is_nan().any() for name in floats), table
+
+
+def a_join_keeps_runs_without_overrides():
+    joined = database().sql("FROM runs SEMI JOIN metrics USING (scenario, combination, setting, seed)")
+    assert len(joined) == read("runs").height and "none" in read("runs")["setting"]
+
+
+def guessed_types_are_right_apart_from_the_cases_on_the_page():
+    for table in TABLES:
+        types = documented_types(table)
+        for path in glob.glob(f"out/*/tables/{table}.csv"):
+            frame = pl.read_csv(path)
+            if frame.height > 0:
+                assert_types(types, duckdb.read_csv(path), frame, set(types) - {"plan", "digest", "seed"})
+
+
+def stated_types_hold_where_guesses_fail():
+    os.chdir(tempfile.mkdtemp(dir="."))
+    scenario = str(ROOT / "scenarios/basics/two-hosts.toml")
+    title = 'a, "b"'
+    for command in [
+        ["run", scenario, "--seed", str(2**64 - 1), "--set", f"title='{title}'", "--out", "out/run"],
+        # In the first 100 rows, `value` looks like a number in one sweep, and `number` is empty in the other.
+        ["sweep", scenario, "--seeds", "1..101", "--vary", "title='1',a", "--out", "out/numbers-first"],
+        ["sweep", scenario, "--seeds", "1..101", "--vary", "title=a,5s", "--out", "out/names-first"],
+    ]:
+        subprocess.run([WINSTORM, *command, "--all-files"], check=True, capture_output=True)
+
+    # One digest in a thousand looks like a number.
+    path = Path("out/run/tables/runs.csv")
+    [run] = csv.DictReader(path.read_text().splitlines())
+    path.write_text(path.read_text().replace(run["digest"], "00345678901234e5"))
+
+    both_read_the_types_of_the_page_and_the_same_values()
+    single = read("runs").filter(pl.col("plan").is_null())
+    assert single.select("seed", "digest", "setting").rows() == [(2**64 - 1, "00345678901234e5", f"title='{title}'")]
+    os.chdir("..")
+
+
+def duckdb_finds_a_quote_after_its_sample():
+    header, row = Path("out/run/tables/runs.csv").read_text().splitlines()
+    late = '"a, ""b"".toml"' + row[row.index(",") :]
+    Path("late.csv").write_text("\n".join([header, *[row] * 30_000, late, ""]))
+    assert duckdb.sql("SELECT scenario FROM 'late.csv'").fetchall()[-1] == ('a, "b".toml',)
 
 
 def rows_are_what_the_runs_print(runs):
@@ -63,21 +138,24 @@ def rows_are_what_the_runs_print(runs):
         printed = runs[tuple(run[column] for column in KEY)]
         assert all(run[column] == printed[column] for column in ["verdict", "digest", "events"]), run
     seen = 0
+    histograms = read("histograms").rows_by_key([*KEY, "metric"], named=True)
     for row in read("metrics").iter_rows(named=True):
         printed = runs[tuple(row[column] for column in KEY)]["metrics"].get(row["metric"])
         seen += printed is not None
+        row["unit"] = row["unit"] or "1"
         assert all(row[figure] == value for figure, value in (printed or {"max": 0}).items()), row
         assert row["min"] <= row["mean"] <= row["max"], row
-        if bins := row["histogram"]:
+        if bins := histograms.pop(tuple(row[column] for column in [*KEY, "metric"]), None):
             assert sum(one["count"] for one in bins) == row["n"], row
             assert bins[0]["low"] <= row["min"] < bins[0]["high"], row
             assert bins[-1]["low"] <= row["max"] < bins[-1]["high"], row
     assert seen == sum(len(run["metrics"]) for run in runs.values())
+    assert not histograms, histograms
 
 
 def questions_have_the_right_answers(runs):
-    queries = re.findall(r"-- (.*?)\n(.*?);", block("sql"), re.S)
-    answers = {title: duckdb.sql(query).fetchall() for title, query in queries}
+    queries = re.findall(r"-- (.*?)\n(.*?);", QUERIES, re.S)
+    answers = {title: database().sql(query).fetchall() for title, query in queries}
     delays = ["500ms", "10s", "2s"]
     swept = {delay: [run for key, run in sorted(runs.items()) if key[1].endswith(f"={delay}")] for delay in delays}
 
@@ -99,8 +177,7 @@ def questions_have_the_right_answers(runs):
     additional = answers.pop("Additional events, compared with the first setting on the same seed")
     assert [answer[2] for answer in additional] == more
 
-    python = {}
-    exec(block("python"), python)
+    python = variables_after(SCRIPT)
     medians = answers.pop("The histogram bin that contains the median over all runs")
     assert sorted(medians) == sorted(python["medians"].rows())
     assert python["wide"].height == len(runs)
@@ -138,10 +215,8 @@ def an_edited_file_is_distinguished_in_a_comparison_and_in_separate_folders():
     for place, counted in [("swept", varied), ("../compared", folders + varied)]:
         os.chdir(place)
         assert read("runs").select("plan", "duration").n_unique() == read("runs")["plan"].n_unique() > 1
-        assert duckdb.sql(block("sql").split(";")[0]).fetchall() == counted, place
-        python = {}
-        exec(block("python"), python)
-        assert python["wide"].height == 12, place
+        assert database().sql(QUERIES.split(";")[0]).fetchall() == counted, place
+        assert variables_after(SCRIPT)["wide"].height == 12, place
 
 
 def the_junit_file_has_the_verdicts():
@@ -162,10 +237,14 @@ def the_junit_file_has_the_verdicts():
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     os.symlink(ROOT / "scenarios", "scenarios")
-    script = 'winstorm() { "$0" "$@"; }\n' + block("sh")
+    script = 'winstorm() { "$0" "$@"; }\n' + COMMANDS
     subprocess.run(["sh", "-ec", script, WINSTORM], check=True, stdout=subprocess.DEVNULL)
     the_junit_file_has_the_verdicts()
-    both_read_the_columns_of_the_page_and_the_same_values()
+    both_read_the_types_of_the_page_and_the_same_values()
+    a_join_keeps_runs_without_overrides()
+    guessed_types_are_right_apart_from_the_cases_on_the_page()
+    stated_types_hold_where_guesses_fail()
+    duckdb_finds_a_quote_after_its_sample()
     printed = {key: alone(*key) for key in read("runs").select(KEY).rows()}
     assert len(printed) == 13
     rows_are_what_the_runs_print(printed)

@@ -335,7 +335,7 @@ fn the_output_folder_gets_well_formed_files() {
     for name in [
         "summary.json",
         "report.html",
-        "metrics.parquet",
+        "tables/metrics.csv",
         "events.jsonl",
         "packets.pcapng",
         "charts/resolution.svg",
@@ -386,7 +386,7 @@ fn the_output_folder_gets_well_formed_files() {
                     bytes.starts_with(b"\x89PNG\r\n\x1a\n") && bytes.ends_with(b"IEND\xaeB`\x82")
                 );
             }
-            "parquet" => assert!(bytes.starts_with(b"PAR1") && bytes.ends_with(b"PAR1")),
+            "csv" => assert!(csv::Reader::from_reader(&bytes[..]).records().all(|row| row.is_ok())),
             "pcapng" => assert!(bytes.starts_with(b"\x0a\x0d\x0d\x0a") && bytes.len() > 1000),
             "reg" => assert!(bytes.starts_with(b"\xff\xfe"), "{name}: as Windows exports it"),
             // A run in which nothing remarkable happens has an empty timeline.

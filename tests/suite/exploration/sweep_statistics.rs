@@ -1,7 +1,7 @@
 //! Tests the statistics of sweeps: confidence intervals, values that are only lower bounds, and the
 //! notes on seeds or settings that made no difference.
 
-use crate::reports::tables::{Files, bytes, over, shown, table};
+use crate::reports::tables::{Files, bytes, long_tables, over, shown};
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_file};
 use crate::support::program::output_of;
@@ -150,7 +150,7 @@ fn a_setting_that_never_converges_is_shown_as_such_everywhere() {
     assert_eq!(json["difference"]["median"], json!({ "low": 3570.0, "high": null }));
     let heading = format!("{METRIC},{METRIC}.is_lower_bound");
     assert_contains(&file(&files, "runs.csv"), &[&heading, ",30,false", ",3600,true"]);
-    let rows = shown(&table(&files, "metrics.parquet"), &["max", "is_lower_bound"]);
+    let rows = shown(&long_tables(&whole), "metrics", &["max", "is_lower_bound"]);
     assert_eq!(rows[2..4], ["30.0 false", "3600.0 true"]);
     // Shards that were saved, read back and merged give the same files.
     let shard = |number: u32| {
@@ -163,6 +163,7 @@ fn a_setting_that_never_converges_is_shown_as_such_everywhere() {
     };
     let merged = compare_sweeps(vec![shard(2), shard(1)]).expect("parts of one sweep");
     assert!(sweep_files(&merged, &Default::default(), winstorm_report::FileSet::All) == files);
+    assert!(long_tables(&merged) == long_tables(&whole));
 }
 
 #[test]

@@ -271,13 +271,13 @@ fn folder_of_version_0_2(dir: &Path, header_file: &str) {
         "\n"
     );
     const MANIFEST: &str = "Written by winstorm, which replaces this folder whole when it writes \
-                            into it again:\nmeasures.parquet\nrows.jsonl\n";
+                            into it again:\nmeasures.csv\nrows.jsonl\n";
     let path = dir.join(header_file);
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::write(path, HEADER).unwrap();
     if header_file == "rows.jsonl" {
         fs::write(dir.join("files.txt"), MANIFEST).unwrap();
-        fs::write(dir.join("measures.parquet"), "PAR1").unwrap();
+        fs::write(dir.join("measures.csv"), "n\n").unwrap();
     }
 }
 
@@ -300,7 +300,7 @@ fn a_finished_folder_of_version_0_2_is_replaced_like_any_other() {
         let folder = temp_dir();
         folder_of_version_0_2(folder.path(), "rows.jsonl");
         expect_code(0, &[command, &["--all-files", "--out", arg(folder.path())]].concat());
-        assert!(folder.path().join("metrics.parquet").exists());
-        assert!(!folder.path().join("measures.parquet").exists());
+        assert!(folder.path().join("tables/metrics.csv").exists());
+        assert!(!folder.path().join("measures.csv").exists());
     }
 }

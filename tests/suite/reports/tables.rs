@@ -3,11 +3,8 @@
 //! `tests/scripts/tables/read.py` tests them with DuckDB and polars. `sweep.rs` checks that threads, parts
 //! and interruptions do not change their bytes.
 
-use parquet::file::reader::{FileReader, SerializedFileReader};
-use parquet::record::{Field, Row, RowAccessor};
-use std::io::Write;
 use winstorm_base::{SimDuration, SortedMap};
-use winstorm_report::{RowWriter, read_sweep, render_all, resume_rows, sweep_files};
+use winstorm_report::{LONG_TABLES, RowWriter, read_sweep, render_all, resume_rows, sweep_files};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::TIME;
 use winstorm_scenario::metrics::studies::sampled::sample;
@@ -94,26 +91,25 @@ pub(crate) fn bytes<'a>(files: &'a Files, name: &str) -> &'a [u8] {
     &files.iter().find(|(own, _)| own == name).expect(name).1
 }
 
-pub(crate) fn table(files: &Files, name: &str) -> Vec<Row> {
-    let mut file = tempfile::tempfile().expect("a file");
-    file.write_all(bytes(files, name)).expect("written");
-    let reader = SerializedFileReader::new(file).expect("a Parquet file");
-    reader.get_row_iter(None).expect("rows").map(|row| row.expect("a row")).collect()
+/// Returns the long-format tables of `sweep`.
+pub(crate) fn long_tables(sweep: &Sweep) -> Files {
+    LONG_TABLES.iter().map(|table| (table.file.to_string(), table.render(sweep))).collect()
 }
 
-fn cell<'a>(row: &'a Row, column: &str) -> &'a Field {
-    row.get_column_iter().find(|(name, _)| *name == column).expect(column).1
-}
-
-/// Formats the given columns of each row as text.
-pub(crate) fn shown(rows: &[Row], columns: &[&str]) -> Vec<String> {
-    let text = |field: &Field| match field {
-        Field::Str(text) => text.clone(),
-        Field::Double(number) => format!("{number:?}"),
-        other => other.to_string(),
-    };
-    let one = |row| Vec::from_iter(columns.iter().map(|name| text(cell(row, name)))).join(" ");
-    rows.iter().map(one).collect()
+/// Returns the given columns of each row of the table `name`, with `null` for an empty cell.
+pub(crate) fn shown(files: &Files, name: &str, columns: &[&str]) -> Vec<String> {
+    let mut reader = csv::Reader::from_reader(bytes(files, &format!("tables/{name}.csv")));
+    let header = reader.headers().expect("a header").clone();
+    let mut rows = Vec::new();
+    for record in reader.records() {
+        let record = record.expect("a row");
+        let cell = |column: &&str| {
+            let cell = &record[header.iter().position(|name| name == *column).expect(column)];
+            if cell.is_empty() { "null" } else { cell }
+        };
+        rows.push(Vec::from_iter(columns.iter().map(cell)).join(" "));
+    }
+    rows
 }
 
 #[test]
@@ -123,74 +119,65 @@ fn a_run_has_the_tables_that_a_sweep_of_its_seed_has() {
     sweep.combinations[0].plan = None; // a single run does not know it
     sweep.add(0, run.seed, finished(run.clone()));
     sweep.finish();
-    let (alone, swept) = (
-        render_all(&run, None, None, winstorm_report::FileSet::All),
-        sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All),
-    );
-    for name in ["metrics.parquet", "runs.parquet", "expectations.parquet", "series.parquet"] {
-        assert!(bytes(&alone, name) == bytes(&swept, name), "{name} differs");
+    let alone = render_all(&run, None, None, winstorm_report::FileSet::All);
+    for (name, swept) in long_tables(&sweep) {
+        assert_eq!(bytes(&alone, &name) == swept, name != "tables/varied.csv", "{name}");
     }
-    assert!(table(&alone, "varied.parquet").is_empty());
-    let runs = table(&alone, "runs.parquet");
-    assert_eq!(shown(&runs, &["scenario", "combination", "setting"]), ["a.toml 1 x=1s"]);
-    assert_eq!(cell(&runs[0], "plan"), &Field::Null);
-    assert_eq!(cell(&runs[0], "seed"), &Field::ULong(u64::MAX));
-    assert_eq!(cell(&runs[0], "events"), &Field::Long(7), "signed");
+    assert!(shown(&alone, "varied", &["axis"]).is_empty());
+    assert_eq!(
+        shown(&alone, "runs", &["scenario", "combination", "setting", "plan", "seed", "events"]),
+        ["a.toml 1 x=1s null 18446744073709551615 7"]
+    );
 }
 
 #[test]
-fn every_table_names_the_plan() {
-    let files = sweep_files(&three_runs().0, &Default::default(), winstorm_report::FileSet::All);
-    for name in ["metrics", "runs", "expectations", "varied", "series"] {
-        let rows = table(&files, &format!("{name}.parquet"));
-        assert_eq!(shown(&rows[..1], &["plan"]), ["0000000000000001"], "{name}");
+fn every_table_names_the_plan_and_quotes_its_header() {
+    let files = long_tables(&three_runs().0);
+    for name in ["metrics", "histograms", "runs", "expectations", "varied", "series"] {
+        assert_eq!(shown(&files, name, &["plan"])[0], "0000000000000001", "{name}");
     }
+    assert!(files.iter().all(|(_, bytes)| bytes.starts_with(b"\"scenario\",")));
 }
 
 #[test]
 fn histograms_of_runs_add_up_and_a_plain_number_has_none() {
-    let rows = table(
-        &sweep_files(&three_runs().0, &Default::default(), winstorm_report::FileSet::All),
-        "metrics.parquet",
-    );
+    let files = long_tables(&three_runs().0);
     assert_eq!(
-        shown(&rows[..3], &["seed", "metric", "n", "mean", "deviation", "max"]),
+        shown(&files, "metrics", &["seed", "metric", "n", "mean", "deviation", "max"])[..3],
         [
             "1 lookup.count 1 4.0 0.0 4.0",
             "1 lookup.time 4 2.5 1.5 4.0",
             "2 lookup.count 1 1.0 0.0 1.0"
         ]
     );
-    assert_eq!(cell(&rows[0], "histogram"), &Field::Null);
+    assert_eq!(shown(&files, "histograms", &["metric"]), ["lookup.time"; 3]);
     let mut pooled = SortedMap::new();
-    for row in [&rows[1], &rows[3]] {
-        let Field::ListInternal(bins) = cell(row, "histogram") else { panic!("{row}") };
-        for bin in bins.elements() {
-            let Field::Group(bin) = bin else { panic!("{row}") };
-            let edges = [0, 1].map(|i| (bin.get_double(i).expect("an edge") * 1e6).round() as u64);
-            *pooled.entry(edges).or_insert(0) += bin.get_long(2).expect("a count");
-        }
+    for bin in shown(&files, "histograms", &["low", "high", "count"]) {
+        let numbers = Vec::from_iter(bin.split(' ').map(|cell| cell.parse::<f64>().expect(cell)));
+        let edges = [0, 1].map(|i| (numbers[i] * 1e6).round() as u64);
+        *pooled.entry(edges).or_insert(0) += numbers[2] as u64;
     }
     assert_eq!(Vec::from_iter(pooled), [([983_040, 1_015_808], 3), ([3_932_160, 4_063_232], 2)]);
 }
 
 #[test]
-fn what_is_not_known_is_null() {
-    let files = sweep_files(&three_runs().0, &Default::default(), winstorm_report::FileSet::All);
-    let runs = table(&files, "runs.parquet");
-    assert_eq!(shown(&runs, &["verdict", "events"]), ["pass 7", "fail 7", "panic null"]);
-    assert_eq!([cell(&runs[0], "failed"), cell(&runs[2], "digest")], [&Field::Null; 2]);
+fn what_is_not_known_is_null_or_has_no_row() {
+    let files = long_tables(&three_runs().0);
+    assert_eq!(shown(&files, "runs", &["verdict", "events"]), ["pass 7", "fail 7", "panic null"]);
+    assert_eq!(shown(&files, "runs", &["failed"])[0], "null");
+    assert_eq!(shown(&files, "runs", &["digest"])[2], "null");
     assert_eq!(
-        shown(&table(&files, "expectations.parquet"), &["expectation", "verdict", "detail"]),
+        shown(&files, "expectations", &["expectation", "verdict", "detail"]),
         [
             "it holds pass null",
             "it holds fail one only",
             &format!("{INTERNAL_EXPECTATION} fail a bug")
         ]
     );
-    let series = table(&files, "series.parquet");
-    assert_eq!(series.len(), 2 * 241);
-    assert_eq!(shown(&series[1..3], &["span", "time", "value"]), ["run 1.0 null", "run 2.0 99.5"]);
+    // The line has no value in its first two seconds.
+    let series = shown(&files, "series", &["span", "time", "value"]);
+    assert_eq!(series.len(), 2 * 239);
+    assert_eq!([&series[0], &series[238]], ["run 2.0 99.5", "run 240.0 99.5"]);
 }
 
 #[test]
@@ -201,7 +188,7 @@ fn varied_values_are_numbers_with_units_where_they_can_be() {
         ("-2s..+2s", "-2.0 2.0 s"),
         ("09:00", "32400.0 32400.0 s"),
         ("1/200", "0.5 0.5 %"),
-        ("12", "12.0 12.0 1"),
+        ("12", "12.0 12.0 null"),
         ("64kbit/s", "64000.0 64000.0 bit/s"),
         ("2KB", "2048.0 2048.0 bytes"),
         ("+50ppm", "50.0 50.0 ppm"),
@@ -211,27 +198,12 @@ fn varied_values_are_numbers_with_units_where_they_can_be() {
     let mut sweep = over(&known.map(|(value, _)| value));
     (0..known.len()).for_each(|c| sweep.add(c, 1, FinishedRun::Result(Box::default(), Vec::new())));
     sweep.finish();
-    let rows = table(
-        &sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All),
-        "varied.parquet",
-    );
+    let files = long_tables(&sweep);
     assert_eq!(
-        shown(&rows, &["value", "number", "number_max", "unit"]),
-        known.map(|(value, numbers)| format!("{value} {numbers}"))
+        shown(&files, "varied", &["number", "number_max", "unit"]),
+        known.map(|(_, numbers)| numbers)
     );
-}
-
-#[test]
-fn a_table_of_several_row_groups_has_every_row() {
-    let mut sweep = over(&["1s"]);
-    (1..=300).for_each(|seed| sweep.add(0, seed, finished(result(seed, &[1, 2]))));
-    sweep.finish();
-    let series = table(
-        &sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All),
-        "series.parquet",
-    );
-    assert_eq!(series.len(), 300 * 241);
-    assert_eq!(shown(&series[series.len() - 1..], &["seed", "time"]), ["300 240.0"]);
+    assert_eq!(shown(&files, "varied", &["value"])[..3], ["500ms", "1h 5min", "'-2s..+2s"]);
 }
 
 #[test]

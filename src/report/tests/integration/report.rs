@@ -234,20 +234,16 @@ fn an_output_folder_gets_every_file_and_nothing_else() {
         names_in(&out),
         [
             "charts",
-            "expectations.parquet",
             "files.txt",
-            "metrics.parquet",
             "report.html",
             "rows.jsonl",
-            "runs.parquet",
-            "series.parquet",
             "summary.json",
+            "tables",
             "timeline.txt",
-            "varied.parquet",
         ]
     );
     assert_eq!(
-        names_in(&out.join("charts")).len() + 9,
+        names_in(&out.join("charts")).len() + names_in(&out.join("tables")).len() + 4,
         paths.len(),
         "the list itself is not named"
     );

@@ -1,6 +1,7 @@
 //! Time series as stored in a sweep's rows: [`CELLS`] + 1 samples over the whole run, and as many
 //! again around a fault that would span only a few cells.
 
+use crate::metrics::distribution::sort_samples;
 use crate::metrics::outcomes::FaultSpan;
 use crate::metrics::result::RunResult;
 use crate::metrics::values::Series;
@@ -143,7 +144,7 @@ fn steps(points: &[(f64, f64)], moments: &[f64]) -> Vec<f32> {
 /// time.
 fn windows(points: &[(f64, f64)], moments: &[f64]) -> Vec<f32> {
     let mut gaps: Vec<f64> = points.windows(2).map(|w| w[1].0 - w[0].0).collect();
-    winstorm_base::sort_floats(&mut gaps);
+    sort_samples(&mut gaps);
     let usual = gaps.get(gaps.len().saturating_sub(1) / 2).copied().unwrap_or(f64::INFINITY);
     let value = |&at: &f64| match points.get(points.partition_point(|p| p.0 <= at + TIME_EPSILON)) {
         Some(&(end, value)) if end - at <= usual + TIME_EPSILON => value as f32,
