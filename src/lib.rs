@@ -47,9 +47,8 @@ pub use winstorm_scenario::{Diagnostics, PluginError, Plugins};
 /// Time, random numbers and the interface of sans-IO state machines.
 pub mod machine {
     pub use winstorm_base::{
-        ByteRange, CellCounts, CoverageRecorder, DurationRange, EnumNames, Machine, MachineState,
-        Now, Odds, Outbox, RngFactory, RngStream, SimDuration, SimTime, SpareOutbox, StateMachine,
-        TimerPhase, WallTime, earliest, enum_names, state_machine,
+        ByteRange, DurationRange, EnumNames, Machine, Now, Odds, Outbox, RngFactory, RngStream,
+        SimDuration, SimTime, SpareOutbox, TimerPhase, WallTime, earliest, enum_names,
     };
 }
 

@@ -19,7 +19,6 @@
 
 mod bytes;
 pub mod columnar;
-mod coverage;
 mod csv;
 mod digest;
 mod enum_names;
@@ -47,7 +46,6 @@ mod timer_phase;
 pub use bytes::{
     BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput, leading_bytes,
 };
-pub use coverage::{CellCounts, CoverageRecorder, MachineState, StateMachine};
 pub use csv::csv_row;
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use enum_names::{EnumNames, keyword_of};

@@ -1,7 +1,6 @@
 //! The interface of a protocol state machine: it takes inputs and the current time, produces
 //! outputs as data, and reports its deadlines.
 
-use super::coverage::{CellCounts, CoverageRecorder};
 use super::time::{SimTime, WallTime};
 use std::mem::take;
 
@@ -48,30 +47,15 @@ pub struct Outbox<T> {
     /// The outputs, in the order in which they were pushed.
     pub items: Vec<T>,
     bytes: Vec<u8>,
-    recorder: CoverageRecorder,
 }
 
 impl<T> Default for Outbox<T> {
     fn default() -> Self {
-        Outbox::new(CoverageRecorder::default())
+        Outbox { items: Vec::new(), bytes: Vec::new() }
     }
 }
 
 impl<T> Outbox<T> {
-    /// Creates an empty outbox that passes the cells of [`Outbox::cover`] to `recorder`.
-    pub fn new(recorder: CoverageRecorder) -> Outbox<T> {
-        Outbox { items: Vec::new(), bytes: Vec::new(), recorder }
-    }
-
-    /// Calls `record` if the run records state coverage, and otherwise costs one branch.
-    ///
-    /// Call this before an input is handled. `record` must not change the behavior of the state
-    /// machine, and must not call this method.
-    #[inline(always)]
-    pub fn cover(&self, record: impl FnOnce(&mut CellCounts)) {
-        self.recorder.with(record);
-    }
-
     /// Appends an output.
     #[inline]
     pub fn push(&mut self, item: T) {
@@ -100,10 +84,9 @@ impl<T> Outbox<T> {
     /// Their bytes are appended to this outbox's arena, so they can be passed on without a copy.
     #[inline]
     pub fn nested<U>(&mut self, act: impl FnOnce(&mut Outbox<U>)) -> Vec<U> {
-        let (bytes, recorder) = (take(&mut self.bytes), take(&mut self.recorder));
-        let mut inner = Outbox { items: Vec::new(), bytes, recorder };
+        let mut inner = Outbox { items: Vec::new(), bytes: take(&mut self.bytes) };
         act(&mut inner);
-        (self.bytes, self.recorder) = (inner.bytes, inner.recorder);
+        self.bytes = inner.bytes;
         inner.items
     }
 
@@ -128,7 +111,7 @@ impl<T> Default for SpareOutbox<T> {
     }
 }
 
-/// A clone stores no outbox, because the outbox would record coverage for the original's run.
+/// A clone stores no outbox, because a stored outbox is empty and only saves an allocation.
 impl<T> Clone for SpareOutbox<T> {
     fn clone(&self) -> Self {
         SpareOutbox(None)
@@ -140,12 +123,6 @@ impl<T> SpareOutbox<T> {
     #[inline]
     pub fn take(&mut self) -> Box<Outbox<T>> {
         self.0.take().unwrap_or_default()
-    }
-
-    /// Takes the stored outbox, if there is one.
-    #[inline]
-    pub fn try_take(&mut self) -> Option<Box<Outbox<T>>> {
-        self.0.take()
     }
 
     /// Clears `out` and stores it for reuse.

@@ -19,7 +19,7 @@ use crate::verdicts::caveats::{assumptions, mark_assumed_metrics};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
-use winstorm_scenario::metrics::{Coverage, Readings, RunResult, faults};
+use winstorm_scenario::metrics::{Readings, RunResult, faults};
 use winstorm_scenario::{Detail, DrawnActions, EntryRef, Plan};
 use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::net::Capture;
@@ -50,8 +50,6 @@ pub struct RunOptions<'a> {
     /// Whether [`RunResult::activity`] also lists every lookup and has the lanes of the remaining
     /// hosts. Requires `lanes`.
     pub details: bool,
-    /// Whether to record [`RunResult::coverage`].
-    pub coverage: bool,
     /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Tracers that receive a description of the dispatched events.
@@ -190,7 +188,6 @@ pub fn run_keeping_world(
         step_times: schedule.step_times.clone(),
         missing: if ending == Ending::Interrupted { end.since(at) } else { SimDuration::ZERO },
         ends_early,
-        coverage: world.shared().map(Coverage::take_from).unwrap_or_default(),
         host_digests: host_digests.collect(),
         ..evaluated
     };
@@ -263,7 +260,6 @@ fn start(
         lanes: options.lanes,
         charts: options.charts || options.lanes,
         details: options.details,
-        coverage: options.coverage,
         drawn: options.drawn.is_some(),
         is_evaluated: !options.skips_evaluation,
     };

@@ -52,8 +52,6 @@ pub struct SweepOptions<'a> {
     /// If it is set, all combinations are run with one seed before the next seed begins. The sweep
     /// then ends with the same seeds completed for every combination.
     pub enough: Option<&'a (dyn Fn(&Sweep) -> bool + Sync)>,
-    /// Whether every run records its state coverage.
-    pub coverage: bool,
     /// The number of worker threads.
     pub threads: usize,
     /// Returns whether to stop. Runs in progress are then discarded, and completed runs are kept.
@@ -256,16 +254,13 @@ pub fn begin(
     Ok(sweep)
 }
 
-/// Returns the command-line arguments for the overrides and the coverage in `options`.
+/// Returns the command-line arguments for the overrides in `options`.
 fn command_line(options: &SweepOptions<'_>) -> Vec<String> {
     let mut arguments = Vec::new();
     for (flag, values) in [("--set", options.overrides), ("--vary", options.varied)] {
         for value in values {
             arguments.extend([flag.to_string(), value.clone()]);
         }
-    }
-    if options.coverage {
-        arguments.push("--coverage".to_string());
     }
     arguments
 }
@@ -324,7 +319,6 @@ fn run_and_explain(
     let keeps_series = seed - options.seeds.start() < LINES_SEEDS_MAX;
     let run_options = RunOptions {
         seed: Some(seed),
-        coverage: options.coverage,
         // The faults of a swarm differ with each seed, so a median over time would show nothing.
         charts: keeps_series && plan.swarm.is_none(),
         investigation: investigation.as_mut(),

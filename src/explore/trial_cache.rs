@@ -52,7 +52,6 @@ impl TrialKey {
             ref tracers,
             lanes: false,
             details: false,
-            coverage: false,
             capture: None,
             progress: None,
             name_history: None,

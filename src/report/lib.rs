@@ -38,9 +38,6 @@ pub use search::{
     EarlyFailure, OutcomeKind, ReproductionFile, SearchExtras, SearchReport, search_files,
     search_json, search_text,
 };
-pub use sections::coverage::{
-    coverage_files, coverage_json, coverage_summary, coverage_violations,
-};
 pub use sections::diagnosis::{
     diff_json, diff_text, when_files, when_json, when_text, why_json, why_metric_text, why_text,
 };

@@ -40,8 +40,8 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
-    ActorId, CoverageRecorder, Event, RngFactory, Scheduler, SimTime, SortedMap, SortedSet,
-    SpareOutbox, TimerPhase, prefetch, prefetch_all, reserve_in_large_pages,
+    ActorId, Event, RngFactory, Scheduler, SimTime, SortedMap, SortedSet, SpareOutbox, TimerPhase,
+    prefetch, prefetch_all, reserve_in_large_pages,
 };
 
 /// A placeholder that is used as the sending service's index when a notice does not come from a
@@ -216,16 +216,12 @@ impl World {
         for attached in &mut copy.buses {
             attached.bus.rebind(cloner);
         }
-        if let Some(recorder) = self.shared::<CoverageRecorder>() {
-            *copy.shared_mut() = recorder.detached();
-        }
         Some(copy)
     }
 
-    /// Returns the number of values that refer to this world's disks, random numbers or coverage.
+    /// Returns the number of values that refer to this world's disks or random numbers.
     pub(crate) fn handle_count(&self) -> usize {
         let mut count = self.rng_factory.handle_count();
-        count += self.shared().map_or(0, CoverageRecorder::handle_count);
         self.for_each_disk(|_, disk| count += disk.handle_count());
         count
     }

@@ -72,7 +72,6 @@ pub(crate) fn sweep(
         seeds: 1..=seeds,
         shard: None,
         enough: None,
-        coverage: false,
         threads: 1,
         stopped: &|| client.is_gone(),
     };
@@ -126,12 +125,7 @@ pub(crate) fn search(
         }
     })?;
 
-    let mut report = SearchReport::new(
-        String::new(),
-        Vec::new(),
-        search.outline().clone(),
-        search.baseline_results(),
-    );
+    let mut report = SearchReport::new(String::new(), Vec::new(), search.outline().clone());
     let jobs = report.jobs();
     let mut sent = SortedSet::new();
     let mut error = None;

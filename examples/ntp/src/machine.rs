@@ -5,7 +5,7 @@
 //! timestamps are nanoseconds since 1970.
 
 use std::net::Ipv4Addr;
-use winstorm::machine::{Machine, Now, Outbox, SimDuration, SimTime, WallTime, state_machine};
+use winstorm::machine::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};
 
 pub(crate) const PORT: u16 = 123;
 
@@ -17,14 +17,6 @@ const MODE_SERVER: u8 = 4;
 const ALARM: u8 = 0b11 << 6;
 
 type Packet = [u8; 48];
-
-state_machine! {
-    /// The matrix that `sweep --coverage` shows for time clients.
-    static CLIENT = "NTP client";
-    enum State { Idle = "idle", Waiting = "waiting" }
-    enum Event { Reply = "reply", Alarm = "reply with alarm", Poll = "poll timer" }
-    impossible {}
-}
 
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Config {
@@ -57,10 +49,6 @@ impl Node {
     pub(crate) fn new(config: Config, now: SimTime) -> Node {
         Node { config, next_poll: now, pending: None, has_reference: true }
     }
-
-    fn state(&self) -> State {
-        if self.pending.is_some() { State::Waiting } else { State::Idle }
-    }
 }
 
 impl Machine for Node {
@@ -76,8 +64,6 @@ impl Machine for Node {
                 out.push(Output::Send(from, encode(alarm | MODE_SERVER, transmit, time)));
             }
             MODE_SERVER if Some(from) == self.config.server => {
-                let event = if flags & ALARM == ALARM { Event::Alarm } else { Event::Reply };
-                out.cover(|cells| cells.record(self.state(), event));
                 // RFC 4330 section 5: discard a reply that is late, duplicated or unsynchronized.
                 let Some(sent) = self.pending.take_if(|sent| sent.0 == origin) else { return };
                 if flags & ALARM != ALARM || self.config.ignores_alarm {
@@ -93,7 +79,6 @@ impl Machine for Node {
         let Some(server) = self.config.server.filter(|_| now.time >= self.next_poll) else {
             return;
         };
-        out.cover(|cells| cells.record(self.state(), Event::Poll));
         (self.pending, self.next_poll) = (Some(now.time), now.time + self.config.poll);
         out.push(Output::Send(server, encode(MODE_CLIENT, 0, now.time.0)));
     }

@@ -1,7 +1,7 @@
 //! The plugin, with its host key and its fault.
 
 use crate::history::{ACCURATE, METRICS, TimeHistory};
-use crate::machine::{CLIENT, Config, PORT, describe};
+use crate::machine::{Config, PORT, describe};
 use crate::service::TimeService;
 use winstorm::language::{Item, Keys, Keyword, Kind, key, keyword, keyword_enum, table_keyword};
 use winstorm::machine::SimDuration;
@@ -25,7 +25,6 @@ pub static NTP: Plugin = Plugin {
             checking: Checking::OnRequest,
             ledger: None,
         }],
-        state_machines: &[&CLIENT],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

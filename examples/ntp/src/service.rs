@@ -35,7 +35,7 @@ impl TimeService {
     ) {
         // A datagram can arrive before the service has started.
         let Some(node) = &mut self.node else { return };
-        let mut out = cx.new_outbox();
+        let mut out = Outbox::default();
         node.has_reference = self.has_reference;
         call(node, cx.now(), &mut out);
         for output in out.items {

@@ -39,12 +39,6 @@ fn run_passes_and_why_explains_the_injected_bug() {
 }
 
 #[test]
-fn a_sweep_shows_the_state_coverage_of_the_plugin() {
-    let sweep = ["sweep", FILE, "--seeds", "1", "--coverage", "--out", &directory("coverage")];
-    assert_prints(&sweep, 1, "NTP client: 3 of 6 possible cells");
-}
-
-#[test]
 fn why_follows_the_plugins_path_and_searches_its_settings() {
     let why = |sets: &[&str], part| {
         let sets = sets.iter().flat_map(|set| ["--set", set]);

@@ -4,7 +4,6 @@
 mod announce;
 mod client;
 mod context;
-pub(crate) mod coverage;
 mod election;
 mod exchange;
 mod master;
@@ -66,7 +65,11 @@ impl BrowserContext<'_> {
             if self.own.timers[timer as usize].take_if(|at| *at <= self.clock).is_none() {
                 continue;
             }
-            self.out.cover(|cells| self.own.cover_timer(timer, cells));
+            assert_eq!(
+                matches!(timer, Timer::Start),
+                !self.own.is_started,
+                "a stopped browser has only the start timer, and a started one never has it"
+            );
             match timer {
                 Timer::Start => self.start(),
                 Timer::Election if self.profile.nmbd => self.nmbd_resume_election(),
@@ -115,7 +118,6 @@ impl BrowserContext<'_> {
         {
             return;
         }
-        self.out.cover(|cells| self.own.cover_frame(frame.kind(), cells));
         let is_master = |server_type: ServerType| server_type.contains(ServerType::MASTER_BROWSER);
         match *frame {
             HostAnnouncement(body) | LocalMasterAnnouncement(body) if self.is_master() => {

@@ -59,7 +59,6 @@ pub static BROWSERS: Plugin = Plugin {
             (Heading::NAMES, metrics::METRICS),
         ],
         invariant_sets: &[invariants::SET],
-        state_machines: &[&crate::endpoint::coverage::BROWSER],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

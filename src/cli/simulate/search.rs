@@ -185,8 +185,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     let preparation = started.elapsed();
 
     let outline = search.outline().clone();
-    let empty =
-        SearchReport::new(run.name(), arguments.words(), outline, search.baseline_results());
+    let empty = SearchReport::new(run.name(), arguments.words(), outline);
     let threads = jobs(plan.plan.memory(), arguments.jobs, empty.jobs())?;
     let saved = SavedSearch::join(&dir, &empty, is_shared).map_err(share_failure)?;
     noteln!("{}", estimate(&empty.outline, preparation, threads));
@@ -238,7 +237,6 @@ pub(crate) fn show_folder(
         Some(report) => (report, None),
         None => (SavedSearch::written_report(dir).map_err(share_failure)?, Some(dir)),
     };
-    report.catalogue = plugins.catalogue().clone();
 
     let option = if saved.is_some_and(|saved| saved.is_shared()) { "--share" } else { "--out" };
     let again = report.command(&[option.into(), path_argument(dir)]);
@@ -483,7 +481,6 @@ impl SearchWorker<'_> {
         let (mut report, damaged) =
             self.signals.interruptible_with(gather, abandon_runs).map_err(share_failure)?;
         remove_damaged(&damaged)?;
-        report.catalogue = self.plugins.catalogue().clone();
         Ok(Gathered { report, stamp: SavedSearch::stamp(&list), is_intact: damaged.is_empty() })
     }
 

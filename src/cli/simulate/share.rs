@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use winstorm_base::figures::pluralize;
 use winstorm_explore::{SweepOptions, on_threads, sweep_block};
 use winstorm_report::{
-    BlockClaim, BlockList, RowWriter, ShareError, SharedSweep, SummaryExtras, command_line,
-    path_argument, remove, share_command,
+    BlockClaim, RowWriter, ShareError, SharedSweep, SummaryExtras, command_line, path_argument,
+    remove, share_command,
 };
 use winstorm_scenario::SweepPlan;
 use winstorm_scenario::metrics::studies::sweep::Sweep;
@@ -41,14 +41,6 @@ impl SharedSweepWorker<'_> {
     /// Runs blocks until none is left, then ensures that the results are written.
     pub(crate) fn main(&self) -> Result<Exit, Exit> {
         let share = SharedSweep::join(self.dir, self.empty_sweep).map_err(share_failure)?;
-        let (existing, _) = share.gather(&BlockList::default()).map_err(share_failure)?;
-        if existing.options.iter().any(|option| option == "--coverage") != self.options.coverage {
-            let with = if self.options.coverage { "without" } else { "with" };
-            return Err(usage_error!(
-                "the sweep in `{}` was started {with} --coverage; start every worker the same way",
-                self.dir.display()
-            ));
-        }
         let all = share.store.list().map_err(report_fatal)?.seeds_with(&self.options.seeds);
         let seeds = (all.end() - all.start()).saturating_add(1);
         if seeds.saturating_mul(self.empty_sweep.combinations.len() as u64) > RUNS_MAX {

@@ -83,11 +83,6 @@ pub(crate) struct SweepArguments {
     share: Option<PathBuf>,
     #[command(flatten)]
     metrics: MetricSelection,
-    /// Count which messages and timers each protocol handles in which state. The summary gets a line
-    /// for each state machine, or its matrix with --verbose, and the folder gets `coverage.html` and
-    /// `coverage.csv`.
-    #[arg(long)]
-    coverage: bool,
     /// Exit with code 0 if all runs were executed, whatever their verdicts. Use this with job
     /// schedulers that retry a task after any other exit code.
     #[arg(long)]
@@ -199,7 +194,6 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         seeds,
         shard,
         threads: 1,
-        coverage: arguments.coverage,
         stopped: &stopped,
     };
 

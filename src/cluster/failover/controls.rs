@@ -2,7 +2,6 @@
 //!
 //! A request about a group or resource is executed by its owner. Any other node forwards it there.
 
-use super::coverage::Input;
 use super::group::Activity;
 use super::resource::Hold;
 use super::timers::Timer;
@@ -53,7 +52,6 @@ impl Failover {
         let Some(known) = self.groups.get(&group) else {
             return origin.answer(Err(errors::GROUP_NOT_FOUND), cx);
         };
-        self.cover(group, Input::Request, cx);
         let owner = if self.is_vacant(known) { None } else { known.owner };
         match (owner, origin) {
             (None, _) => origin.answer(Err(errors::GROUP_NOT_AVAILABLE), cx),

@@ -2,7 +2,6 @@
 //! taken beyond them (SDK: RestartAction, RestartThreshold, RetryPeriodOnFailure; Q197047, Q260527,
 //! Q242386).
 
-use super::coverage::Input;
 use super::group::Activity;
 use super::resource::{Hold, Phase, Resource};
 use super::timers::Timer;
@@ -59,7 +58,6 @@ impl Failover {
             cx.log(ClusterEvent::GenericServiceFailed { resource: id });
         }
         cx.log(ClusterEvent::ResourceFailed { resource: id });
-        self.cover(self.resources[&id].config.group, Input::ResourceFailed, cx);
         self.clean_up_failed(id, cx);
         // A resource that was going offline needs no restart.
         if phase != Phase::Stopping {

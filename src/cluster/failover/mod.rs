@@ -20,7 +20,6 @@
 
 mod alternatives;
 mod controls;
-pub(crate) mod coverage;
 mod draining;
 mod failing;
 mod group;
@@ -41,7 +40,6 @@ use crate::{
     ClusterError, ClusterEvent, ClusterObservation, Control, Database, DiskId, FailureCause,
     GroupId, NodeId, NodeSet, ResourceConfig, ResourceEvent, ResourceId, Update,
 };
-use coverage::Input;
 use group::{Activity, Group};
 use resource::{Phase, Resource};
 use timers::{Timer, Timers};
@@ -318,7 +316,6 @@ impl Failover {
         quorum_owner: Option<NodeId>,
         cx: &mut Context<'_>,
     ) {
-        self.cover_all_groups(Input::Regrouped, cx);
         self.members = members;
         self.quorum_owner = quorum_owner;
         // The node of a failover cluster stays paused while it restarts.
@@ -343,7 +340,6 @@ impl Failover {
     /// the node may fail back to it. Every member calls this method at the same point in the
     /// sequence of updates.
     pub(crate) fn node_up(&mut self, node: NodeId, cx: &mut Context<'_>) {
-        self.cover_all_groups(Input::NodeUp, cx);
         self.members.insert(node);
         if !cx.config.is_failover_cluster() {
             self.paused.remove(node);

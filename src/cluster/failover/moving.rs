@@ -1,7 +1,6 @@
 //! Moving groups between nodes. A group is either handed over by its owner (move, failover,
 //! failback or graceful stop) or claimed after its owner has left.
 
-use super::coverage::Input;
 use super::group::{Activity, Group};
 use super::owners::failback_wait;
 use super::timers::Timer;
@@ -58,7 +57,6 @@ impl Failover {
     ) {
         // The group may have been deleted while the update was in flight.
         let Some(group) = self.groups.get(&id) else { return };
-        self.cover(id, Input::OwnerChanged, cx);
         if group.generation != generation {
             return;
         }

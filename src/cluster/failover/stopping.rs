@@ -1,6 +1,5 @@
 //! Stopping the service: gracefully, after the shutdown time limit, or immediately.
 
-use super::coverage::Input;
 use super::group::{Activity, Group};
 use super::resource::Phase;
 use super::timers::Timer;
@@ -19,7 +18,6 @@ impl Failover {
     /// During system shutdown there is a time limit, after which the remaining resources are forced
     /// to stop (Q252974).
     pub(crate) fn stop(&mut self, shutting_down: bool, cx: &mut Context<'_>) {
-        self.cover_all_groups(Input::Stop, cx);
         match &mut self.stop {
             Some(stop) => stop.shutting_down |= shutting_down,
             None => {

@@ -28,7 +28,6 @@
 //! - Every `WriteLog` notice gets one call of `validated`, and every change that this returns gets
 //!   one call of `logged`, in order. Obsolete results are recognized only by counting them.
 
-pub(crate) mod coverage;
 mod repair;
 
 use super::context::{Context, Notice, Proposer};
@@ -399,7 +398,6 @@ impl GlobalUpdates {
         logged: Result<(), ClusterError>,
         cx: &mut Context<'_>,
     ) {
-        cx.out.cover(|cells| self.cover_logged(cells));
         if self.stale_logs > 0 {
             self.stale_logs -= 1;
             return;
@@ -567,7 +565,6 @@ impl GlobalUpdates {
     pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], cx: &mut Context<'_>) {
         // Only a damaged or foreign node sends undecodable messages.
         let Ok(message) = UpdateMessage::decode(body) else { return };
-        cx.out.cover(|cells| self.cover_message(&message, cells));
         match message {
             UpdateMessage::Ask { origin, update } => {
                 if self.is_sending(origin) {

@@ -13,7 +13,6 @@ impl GlobalUpdates {
     /// `epoch` identifies the regroup. It distinguishes this repair from the previous one, which
     /// may have had the same members.
     pub(crate) fn members_changed(&mut self, members: NodeSet, epoch: u64, cx: &mut Context<'_>) {
-        cx.out.cover(|cells| self.cover_regroup(cells));
         let was_locker = self.locker;
         self.members = members;
         self.epoch = epoch;

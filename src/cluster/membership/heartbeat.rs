@@ -39,7 +39,7 @@ impl Membership {
         // A datagram from an earlier incarnation is merely late; its node has already restarted.
         let late = known != 0 && header.incarnation <= known;
         // A view of a failover cluster may lack quorum, so it has no right to halt others.
-        if self.mode != Mode::Member || late || self.silenced || cx.config.is_failover_cluster() {
+        if !self.is_active_member() || late || cx.config.is_failover_cluster() {
             return;
         }
 
@@ -141,7 +141,7 @@ impl Membership {
     /// Schedules the next heartbeat.
     pub(super) fn schedule_heartbeat(&mut self, cx: &Context<'_>) {
         self.heartbeat_due = None;
-        if self.members.len() < 2 || self.silenced || self.mode != Mode::Member {
+        if self.members.len() < 2 || !self.is_active_member() {
             return;
         }
         if !cx.config.is_failover_cluster() {

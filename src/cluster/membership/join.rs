@@ -359,7 +359,7 @@ impl Membership {
         cx: &mut Context<'_>,
     ) {
         let node = NodeId(header.from);
-        if self.mode != Mode::Member || self.silenced {
+        if !self.is_active_member() {
             return;
         }
         if self.stale.contains(node) {
@@ -393,7 +393,7 @@ impl Membership {
         let node = NodeId(header.from);
         let incarnation = header.incarnation;
         let is_for_me = header.to_incarnation == self.incarnation;
-        if self.mode != Mode::Member || !is_for_me || self.silenced || self.stale.contains(node) {
+        if !self.is_active_member() || !is_for_me || self.stale.contains(node) {
             return;
         }
         let is_repeated = |join: &Sponsoring| join.is_attempt(node, incarnation);

@@ -25,7 +25,6 @@
 
 mod channel;
 mod clique;
-pub(crate) mod coverage;
 mod discovery;
 mod heartbeat;
 mod join;
@@ -283,8 +282,6 @@ impl Membership {
         bytes: &[u8],
         cx: &mut Context<'_>,
     ) {
-        cx.out.cover(|cells| self.cover_datagram(bytes, cells));
-
         // Any host can send any bytes to the cluster port.
         let Ok(Packet { header, body }) = Packet::decode(bytes) else { return };
         // A candidate is neither joining nor a member.
@@ -368,11 +365,15 @@ impl Membership {
     /// Runs the heartbeat, regroup, retransmission and join timers that are due.
     pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.time;
-        cx.out.cover(|cells| self.cover_timers(now, cells));
+        if self.mode == Mode::Down {
+            assert_eq!(self.next_deadline(), None, "a node cancels all timers when it leaves");
+        }
         if self.heartbeat_due.is_some_and(|due| due <= now) {
+            assert!(self.is_active_member(), "only an active member schedules heartbeats");
             self.heartbeat_tick(cx);
         }
         if self.regroup.as_ref().is_some_and(|regroup| regroup.next_tick <= now) {
+            assert!(self.is_active_member(), "only an active member regroups");
             self.regroup_tick(cx);
         }
         if self.rpc_due.is_some_and(|due| due <= now) {
@@ -393,6 +394,11 @@ impl Membership {
     pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         let regroup = self.regroup.as_ref().map(|regroup| regroup.next_tick);
         earliest(&[self.heartbeat_due, self.rpc_due, regroup, self.next_join_deadline()])
+    }
+
+    /// Returns whether this node is a member whose system is not shutting down.
+    fn is_active_member(&self) -> bool {
+        self.mode == Mode::Member && !self.silenced
     }
 
     fn on_leave(&mut self, node: NodeId, cx: &mut Context<'_>) {

@@ -29,7 +29,7 @@
 //! activate stage, nor its proposal after the closing stage, because the other nodes rely on both.
 
 use super::routes::RouteId;
-use super::{Membership, Mode, clique, index};
+use super::{Membership, clique, index};
 use crate::config::Witness;
 use crate::context::{Context, Notice};
 use crate::votes::{Partition, Verdict};
@@ -137,7 +137,7 @@ impl Membership {
 
     /// Starts a regroup, replacing any that is in progress.
     pub(super) fn start_regroup(&mut self, epoch: u64, cx: &mut Context<'_>) {
-        if self.mode != Mode::Member || self.silenced {
+        if !self.is_active_member() {
             return;
         }
         if self.regroup.is_none() {
@@ -176,10 +176,7 @@ impl Membership {
         packet: &Regroup,
         cx: &mut Context<'_>,
     ) {
-        if self.mode != Mode::Member
-            || self.silenced
-            || matches!(packet.stage, RegroupStage::Unknown(_))
-        {
+        if !self.is_active_member() || matches!(packet.stage, RegroupStage::Unknown(_)) {
             return;
         }
         let from = NodeId(header.from);

@@ -21,7 +21,7 @@ impl ClusterHost {
     pub(super) fn input(&mut self, input: ClusterInput<'_>, cx: &mut HostContext<'_>) {
         // Packets and replies may arrive after the service has ended.
         let Some(machine) = &mut self.machine else { return };
-        let mut out = self.out.try_take().unwrap_or_else(|| cx.new_outbox());
+        let mut out = self.out.take();
         machine.handle(input, cx.now(), &mut out);
         self.outputs(out, cx);
     }

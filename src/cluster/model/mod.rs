@@ -89,12 +89,6 @@ pub static CLUSTER: Plugin = Plugin {
         history: history::history,
         metrics: &[(Heading::FAILOVER, metrics::METRICS)],
         invariant_sets: &[invariant::SET],
-        state_machines: &[
-            &crate::membership::coverage::MEMBERSHIP,
-            &crate::global_update::coverage::GLOBAL_UPDATE,
-            &crate::quorum::coverage::QUORUM,
-            &crate::failover::coverage::FAILOVER,
-        ],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

@@ -605,7 +605,7 @@ impl Service for ClusterHost {
         if let Some(machine) = &mut self.machine
             && is_due(machine.next_deadline())
         {
-            let mut out = self.out.try_take().unwrap_or_else(|| cx.new_outbox());
+            let mut out = self.out.take();
             machine.on_deadline(now, &mut out);
             self.outputs(out, cx);
             self.drain(cx);

@@ -629,9 +629,6 @@ impl Service {
                 }
                 continue;
             }
-            cx.out.cover(|cells| {
-                self.quorum.cover_notice(&notice, cx.config.quorum_disk(), cx.me, cells)
-            });
             self.notice(notice, cx);
         }
         panic!("the components of the cluster service notify each other endlessly");

@@ -28,7 +28,6 @@
 //! after giving them any, and after a change of state that lets waiting work proceed.
 
 mod arbitration;
-pub(crate) mod coverage;
 mod files;
 mod journal;
 mod log;

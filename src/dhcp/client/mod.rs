@@ -4,7 +4,6 @@
 //! of mostly idle clients, so they share lease options ([`DhcpClient::share`]) and keep their
 //! random streams in compact form.
 
-pub(crate) mod coverage;
 mod io;
 mod lease;
 mod phases;
@@ -156,7 +155,6 @@ impl Machine for DhcpClient {
     type Output = ClientOutput;
 
     fn handle(&mut self, input: ClientInput<'_>, now: Now, out: &mut Outbox<ClientOutput>) {
-        out.cover(|cells| self.cover_input(&input, cells));
         match input {
             ClientInput::Start { remembered } => self.start(remembered, now, out),
             ClientInput::ShutDown => {
@@ -189,7 +187,6 @@ impl Machine for DhcpClient {
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClientOutput>) {
         if self.deadline <= now.time && self.deadline != SimTime::MAX {
-            out.cover(|cells| self.cover_timer(cells));
             self.on_phase_deadline(now, out);
         }
     }

@@ -175,7 +175,7 @@ impl DhcpClient {
     /// Handles the expiry of the current phase's deadline.
     pub(super) fn on_phase_deadline(&mut self, now: Now, out: &mut ClientOut) {
         match self.phase {
-            LeasePhase::Off => self.idle_in(LeasePhase::Off),
+            LeasePhase::Off => unreachable!("a client that is off has no deadline"),
             LeasePhase::Selecting | LeasePhase::Requesting | LeasePhase::Rebooting => {
                 self.tries += 1;
                 if usize::from(self.tries) >= self.profile.waits.len() {

@@ -42,7 +42,6 @@ pub static DHCP: Plugin = Plugin {
         history: history::history,
         metrics: &[(Heading::NAMES, metrics::METRICS)],
         invariant_sets: invariants::INVARIANT_SETS,
-        state_machines: &[&crate::client::coverage::CLIENT, &crate::server::coverage::SERVER],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

@@ -7,7 +7,6 @@
 
 mod answers;
 mod config;
-pub(crate) mod coverage;
 mod io;
 mod lease_file;
 mod pool;
@@ -245,7 +244,6 @@ impl DhcpServer {
             return out.push(ServerOutput::Observe(ServerEvent::NoScope { at }));
         };
         let req = Request { client: &client, scope, interface, message: &request };
-        out.cover(|cells| self.cover_request(req, now, cells));
         if !self.config.scopes[scope].is_active {
             return self.on_inactive_scope(req, out);
         }
@@ -279,7 +277,6 @@ impl DhcpServer {
 
     fn reclaim(&mut self, scope: usize, now: Now, out: &mut ServerOut) {
         for address in self.pools.update(scope, |pool| pool.reclaim(now)) {
-            out.cover(Self::cover_cleanup);
             out.push(ServerOutput::Observe(ServerEvent::Freed { address }));
             self.write(address, None, out);
         }

@@ -88,7 +88,6 @@ impl DhcpServer {
         let Some(index) = self.probing.iter().position(|probing| probing.address == address) else {
             return;
         };
-        out.cover(|cells| Self::cover_ping(true, cells));
         let PendingProbe { client, interface, request, .. } = self.probing.remove(index);
         let scope = self.scope_of(address).expect("a probed address is in a scope");
         self.mark_bad(address, false, now, out);
@@ -98,7 +97,6 @@ impl DhcpServer {
     /// Offers the addresses whose pings have timed out.
     pub(super) fn finish_expired_probes(&mut self, now: Now, out: &mut ServerOut) {
         while let Some(index) = self.probing.iter().position(|probing| probing.until <= now.time) {
-            out.cover(|cells| Self::cover_ping(false, cells));
             let PendingProbe { address, client, interface, request, .. } =
                 self.probing.remove(index);
             // A change of the configuration cancels all probes.

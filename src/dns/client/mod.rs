@@ -1,6 +1,5 @@
 //! The name resolver of a host.
 
-pub(crate) mod coverage;
 mod io;
 mod profile;
 mod search;
@@ -159,7 +158,6 @@ impl Machine for Resolver {
     type Output = ResolverOutput;
 
     fn handle(&mut self, input: ResolverInput<'_>, now: Now, out: &mut ResolverOutbox) {
-        out.cover(|cells| self.cover_input(&input, cells));
         let state = &mut self.state;
         match input {
             ResolverInput::Addresses(addresses) => {
@@ -218,7 +216,6 @@ impl Machine for Resolver {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut ResolverOutbox) {
-        out.cover(|cells| self.cover_timers(now.time, cells));
         self.advance(now.time, out);
     }
 

@@ -39,7 +39,6 @@ pub static DNS: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: history::history,
         metrics: &[(Heading::SERVERS, metrics::METRICS)],
-        state_machines: &[&crate::client::coverage::RESOLVER, &crate::server::coverage::SERVER],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

@@ -1,6 +1,5 @@
 //! A model of a DNS server, limited to resolving names to addresses.
 
-pub(crate) mod coverage;
 mod pending;
 mod replicas;
 mod zone;
@@ -356,7 +355,6 @@ impl Machine for DnsServer {
     type Output = DnsServerOutput;
 
     fn handle(&mut self, (from, bytes): Self::Input<'_>, now: Now, out: &mut DnsOut) {
-        out.cover(|cells| self.cover_datagram(from, bytes, now.time, cells));
         if from.port() == name_service::PORT {
             self.on_wins_response(*from.ip(), bytes, now.time, out);
         } else if let Some(message) = DnsMessage::decode(bytes) {
@@ -379,7 +377,6 @@ impl Machine for DnsServer {
     fn on_deadline(&mut self, now: Now, out: &mut DnsOut) {
         let due = Vec::from_iter(self.pending.extract_if(.., |_, pending| pending.due <= now.time));
         for (id, mut request) in due {
-            out.cover(|cells| Self::cover_timeout(&request, cells));
             request.servers.pop_front();
             self.try_next(id, request, now.time, out);
         }

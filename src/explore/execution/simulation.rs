@@ -11,7 +11,7 @@ use super::triggers::Triggers;
 use super::world_builder::{BuiltWorld, RunError, build};
 use crate::recording::observers::{Recorded, RunObservers};
 use std::sync::Arc;
-use winstorm_base::{CoverageRecorder, Event, RngFactory, Scheduler, SimDuration, SimTime};
+use winstorm_base::{Event, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::{DrawnActions, Plan};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HostId, World, kernel, kind};
@@ -65,9 +65,6 @@ impl Simulation {
             provisions.unwrap_or(Provisions { first_snapshot: SimTime::MAX, spare_faults: 0 });
         let BuiltWorld { mut kernel, mut world, actors, actor_names } =
             build(plan, streams, provisions.spare_faults)?;
-        if recorded.coverage {
-            *world.shared_mut() = CoverageRecorder::enabled();
-        }
 
         let triggers = Triggers::default();
         let schedule = Arc::new(Schedule::new(plan, &course, &triggers.fired));

@@ -49,7 +49,6 @@ pub(crate) struct Recorded {
     pub lanes: bool,
     pub charts: bool,
     pub details: bool,
-    pub coverage: bool,
     pub drawn: bool,
     pub is_evaluated: bool,
 }
@@ -58,8 +57,7 @@ impl Recorded {
     /// Returns whether a run with these records can be continued by one that needs `wanted`.
     pub(crate) fn includes(self, wanted: Recorded) -> bool {
         let needs_no_result = !wanted.is_evaluated && !wanted.drawn;
-        self == wanted
-            || needs_no_result && (self.coverage, self.detail) == (wanted.coverage, wanted.detail)
+        self == wanted || needs_no_result && self.detail == wanted.detail
     }
 }
 

@@ -34,7 +34,7 @@ use winstorm_scenario::metrics::studies::search::{
     Baseline, PointClass, Reproduction, SearchOutline, SearchResults,
 };
 use winstorm_scenario::metrics::studies::single_points::SinglePoint;
-use winstorm_scenario::metrics::{Coverage, RunResult, Verdict};
+use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{EntryRef, FaultRef, PerformsLookups, Plan, SweepPlan, Trigger};
 
 /// The number of second faults tried with each first fault, unless the search is exhaustive.
@@ -85,8 +85,6 @@ pub struct Search {
     /// The snapshots of each *trunk*: of the baselines, and then of the reference run.
     snapshots: Vec<Snapshots>,
     files: Vec<PathBuf>,
-    /// The coverage of the runs without an added fault.
-    coverage: Coverage,
 }
 
 /// A job that adds one fault.
@@ -220,11 +218,6 @@ impl Search {
         &self.outline
     }
 
-    /// Returns the results of the baselines, which are not jobs.
-    pub fn baseline_results(&self) -> SearchResults {
-        SearchResults { coverage: self.coverage.clone(), ..SearchResults::default() }
-    }
-
     /// Runs one job. A run that panics or stalls is a finding.
     ///
     /// # Errors
@@ -348,7 +341,6 @@ impl Search {
             jobs: Vec::new(),
             snapshots: Vec::new(),
             files: files[1..].to_vec(),
-            coverage: Coverage::default(),
         })
     }
 
@@ -364,13 +356,12 @@ impl Search {
             Recorder::new(plan.clone(), self.options.is_exhaustive, self.options.outage, scope);
         let internal =
             InternalOptions { monitor: Some(&mut recorder), ..InternalOptions::default() };
-        let result = runner.run("", &plan, RunOptions { internal, ..with_coverage() })?;
+        let result = runner.run("", &plan, RunOptions { internal, ..RunOptions::default() })?;
         let instants = std::mem::take(&mut recorder.instants);
         self.outline.preparation_runs += 1;
         self.outline
             .baselines
             .push(Baseline { description: document.description.clone(), events: result.events });
-        self.coverage.merge(&result.coverage);
         let reached = SortedSet::from_iter(reached(&plan, &result));
         self.outline.unreached.retain(|title| !reached.contains(title));
         self.baselines.push(BaselineRun {
@@ -484,7 +475,7 @@ impl Search {
         }
         let index = self.baseline_of_single_points(startup, runner)?;
         let plan = Arc::new(self.with_impact(self.baselines[index].document.load(&[])?, at));
-        let result = runner.run("", &plan, with_coverage())?;
+        let result = runner.run("", &plan, RunOptions::default())?;
         self.reference = Some(ReferenceRun { baseline: index, plan, result });
         self.outline.preparation_runs += 1;
         self.outline.single_points_from_ns = at.0;
@@ -624,7 +615,7 @@ impl Search {
                 runner.run(
                     "",
                     plan,
-                    RunOptions { until, snapshots: Some(&mut snapshots), ..with_coverage() },
+                    RunOptions { until, snapshots: Some(&mut snapshots), ..RunOptions::default() },
                 )?;
             }
             self.snapshots.push(snapshots);
@@ -663,7 +654,7 @@ impl Search {
         let healed =
             points.iter().map(|point| point.healed(outage)).fold(SimTime::ZERO, SimTime::max);
 
-        let mut options = with_coverage();
+        let mut options = RunOptions::default();
         options.internal.counted = counted;
         if let Some(slot) = recorder {
             let after = Scope::After(points[0].begins() + SimDuration(1));
@@ -689,13 +680,13 @@ impl Search {
     ) -> Result<SearchResults, SearchError> {
         let has_ended = trial.outcome.as_ref().is_ok_and(|result| !result.ends_early);
         if !has_ended && !self.survives(baseline, &trial) {
-            trial.outcome = outcome_of(&trial.plan, with_coverage(), runner)?;
+            trial.outcome = outcome_of(&trial.plan, RunOptions::default(), runner)?;
         }
         let results = self.judge(job, baseline, &trial, runner)?;
 
         let has_resumed = trial.outcome.as_ref().is_ok_and(|result| result.inherited_events > 0);
         if has_resumed && !results.findings.is_empty() {
-            trial.outcome = outcome_of(&trial.plan, with_coverage(), runner)?;
+            trial.outcome = outcome_of(&trial.plan, RunOptions::default(), runner)?;
             // The runs can differ if a plugin's clones share state.
             if !trial.outcome.as_ref().is_ok_and(|result| result.digest == results.digest)
                 || self.survives(baseline, &trial)
@@ -829,7 +820,6 @@ impl Search {
         };
         results.digest = result.digest;
         results.ended_early = result.ends_early.into();
-        results.coverage = result.coverage.clone();
         let reached =
             reached(&trial.plan, result).filter(|title| self.outline.unreached.contains(title));
         results.reached.extend(reached.map(|title| (title, 1)));
@@ -867,11 +857,6 @@ impl Search {
         }
         Ok(results)
     }
-}
-
-/// Returns the options that all runs of a search share.
-fn with_coverage<'a>() -> RunOptions<'a> {
-    RunOptions { coverage: true, ..RunOptions::default() }
 }
 
 /// Runs a trial, and returns its [`Trial::outcome`].

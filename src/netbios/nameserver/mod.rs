@@ -39,8 +39,7 @@ use own_names::{Addressee, refusal};
 use std::net::{Ipv4Addr, SocketAddrV4};
 pub use wins_keys::SetupCache;
 use winstorm_base::{
-    CoverageRecorder, CpuWork, Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox,
-    earliest,
+    CpuWork, Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox, earliest,
 };
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::{NamePacket, PORT};
@@ -69,11 +68,6 @@ pub trait Effects {
         if let NbtOutput::Send { to, bytes } = *output {
             self.send(to, out.bytes(bytes));
         }
-    }
-    /// Returns the recorder of state coverage for new output buffers. By default, nothing is
-    /// recorded.
-    fn coverage_recorder(&self) -> CoverageRecorder {
-        CoverageRecorder::default()
     }
     /// Opens a stream to `to`.
     fn connect(&mut self, _stream: StreamId, _to: SocketAddrV4) {}
@@ -408,14 +402,14 @@ impl NameHost {
         if let Some(netbt) = &mut self.netbt
             && due(netbt.next_deadline())
         {
-            let mut out = fx.scratch().netbt.try_take().unwrap_or_else(|| new_outbox(fx));
+            let mut out = fx.scratch().netbt.take();
             netbt.on_deadline(now, &mut out);
             self.netbt_outputs(out, fx);
         }
         if let Some(server) = &mut self.server
             && due(server.wins.next_deadline())
         {
-            let mut out = fx.scratch().wins.try_take().unwrap_or_else(|| new_outbox(fx));
+            let mut out = fx.scratch().wins.take();
             server.wins.on_deadline(now, &mut out);
             self.wins_outputs(out, fx);
         }
@@ -481,7 +475,7 @@ impl NameHost {
     #[inline]
     fn step_netbt(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
         let Some(netbt) = &mut self.netbt else { return };
-        let mut out = fx.scratch().netbt.try_take().unwrap_or_else(|| new_outbox(fx));
+        let mut out = fx.scratch().netbt.take();
         netbt.handle(input, now, &mut out);
         self.netbt_outputs(out, fx);
     }
@@ -489,7 +483,7 @@ impl NameHost {
     #[inline]
     fn step_wins(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
-        let mut out = fx.scratch().wins.try_take().unwrap_or_else(|| new_outbox(fx));
+        let mut out = fx.scratch().wins.take();
         server.wins.handle(input, now, &mut out);
         self.wins_outputs(out, fx);
     }
@@ -627,11 +621,6 @@ impl HostedWins {
         };
         self.fold(tag, owner.into(), NO_ADDRESS, bytes);
     }
-}
-
-#[cold]
-fn new_outbox<T>(fx: &impl Effects) -> Box<Outbox<T>> {
-    Box::new(Outbox::new(fx.coverage_recorder()))
 }
 
 /// Returns whether a name service packet is a request rather than a response. Only the response bit

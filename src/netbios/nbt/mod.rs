@@ -28,7 +28,6 @@ mod cache;
 mod calls;
 mod carried;
 mod client;
-mod coverage;
 mod defend;
 mod identity;
 mod injected_bugs;

@@ -27,7 +27,6 @@ impl NbtClient {
         if !self.is_up() {
             return;
         }
-        out.cover(|cells| self.cover_packet(source, broadcast, packet, cells));
         // A request from another port of this host comes from a local program and is answered
         // normally.
         if self.has_address(from) && source.port() == PORT {

@@ -66,11 +66,6 @@ impl NbtClient {
                 self.next_due = at;
                 break;
             }
-            out.cover(|cells| match timer {
-                NbtTimer::Name(index) => self.cover_name_timer(index, cells),
-                NbtTimer::Query(index) => self.cover_lookup_timer(index, cells),
-                NbtTimer::Status(_) | NbtTimer::TagRequest(_) | NbtTimer::Probe => {}
-            });
             match timer {
                 NbtTimer::Name(index) => self.name_due(index, now, out),
                 NbtTimer::Query(index) => self.query_due(index, now, out),

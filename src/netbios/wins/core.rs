@@ -44,9 +44,6 @@ pub struct Core {
     pub changes: OwnChanges,
     /// Challenges requested by replication, to be started after the current input.
     pub challenges_wanted: VecDeque<ReplicaChallenge>,
-    /// The name of each challenge in progress. Filled only while state coverage is recorded, which
-    /// is its only use.
-    pub(super) challenged: Vec<(NetbiosName, ScopeId)>,
     /// Release demands to be sent after the current input.
     pub demands_wanted: Vec<ReleaseDemand>,
     /// The servers that own active replicas whose timestamps have expired. Replication must verify
@@ -161,7 +158,6 @@ impl Core {
             paused: false,
             changes: OwnChanges::default(),
             challenges_wanted: VecDeque::new(),
-            challenged: Vec::new(),
             undecided: SortedSet::new(),
             held_back: SortedMap::new(),
             demands_wanted: Vec::new(),

@@ -18,7 +18,6 @@
 
 mod core;
 mod counters;
-mod coverage;
 mod events;
 mod injected_bugs;
 mod io;

@@ -249,7 +249,6 @@ impl WinsServer {
         self.replication.stop(ctx);
         self.backups.stop(may_back_up, ctx);
         self.challenges.clear();
-        self.core.challenged.clear();
         self.scavenger = Scavenger::default();
         self.statics.clear();
         self.core.postponed.clear();
@@ -287,7 +286,6 @@ impl WinsServer {
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
-        out.cover(|cells| self.core.cover_packet(packet, queued.is_some(), cells));
         if packet.flags.is_response() {
             return self.response(packet, from, now, out);
         }
@@ -485,7 +483,6 @@ impl Machine for WinsServer {
             WinsInput::StreamConnected { stream } => replication.stream_connected(stream, ctx),
             WinsInput::StreamData { stream, bytes } => replication.stream_data(stream, bytes, ctx),
             WinsInput::StreamRefused { stream } | WinsInput::StreamClosed { stream } => {
-                ctx.out.cover(|cells| replication.cover_loss(stream, cells));
                 replication.on_association_lost(stream, ctx);
             }
             WinsInput::Discovery { bytes, .. } => replication.on_discovery_datagram(bytes, ctx),

@@ -6,7 +6,6 @@ use super::text::page;
 use crate::charts::chart::{Chart, chart_files};
 use crate::files::json::{OrderedObject, compact, indented};
 use crate::files::output::FileSet;
-use crate::sections::coverage::{coverage_files, coverage_json};
 use serde::Serialize;
 use std::path::Path;
 use winstorm_base::csv_row;
@@ -46,7 +45,6 @@ struct SearchSummary<'a> {
     assumes_lookups: bool,
     /// The worst first.
     single_points: Vec<&'a SinglePoint>,
-    coverage: serde_json::Value,
     /// The number of runs that were ended once the system had recovered.
     ended_early: u64,
     notes: Vec<String>,
@@ -93,8 +91,7 @@ pub fn search_files(report: &SearchReport) -> Vec<(String, Vec<u8>)> {
         (SAVED_REPORT, compact(report) + "\n"),
     ];
     let texts = texts.map(|(name, text)| (name.to_string(), text.into_bytes()));
-    let coverage = coverage_files(&report.results.coverage, &report.catalogue, &report.facts());
-    texts.into_iter().chain(coverage).chain(chart_files(charts, FileSet::Main)).collect()
+    texts.into_iter().chain(chart_files(charts, FileSet::Main)).collect()
 }
 
 fn summary<'a>(
@@ -139,7 +136,6 @@ fn summary<'a>(
         wall_s,
         single_faults: report.counts(None),
         kinds: kinds.map(|(kind, counts)| KindJson { kind, counts }).collect(),
-        coverage: coverage_json(&results.coverage, &report.catalogue),
         derived_pairs: results.pairs,
         tried_pairs: results.pairs_tried,
         findings: files

@@ -3,7 +3,6 @@
 use super::single_points::{caveats, conditions, effects, part};
 use crate::command::{command_line, path_argument};
 use crate::format::{grouped, pluralize, sorted_by_key};
-use crate::sections::coverage::coverage_violations;
 use crate::sections::diagnosis::early_end_note;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -11,12 +10,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use winstorm_base::SortedSet;
 use winstorm_base::text::wrap;
+use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::studies::search::{
     PointKind, Reproduction, SearchOutline, SearchResults,
 };
 use winstorm_scenario::metrics::studies::single_points::SinglePoint;
-use winstorm_scenario::metrics::{Catalogue, Verdict};
 
 /// The maximum number of characters that the name of a reproduction's file takes from its title.
 const NAME_MAX: usize = 40;
@@ -32,9 +31,6 @@ pub struct SearchReport {
     pub outline: SearchOutline,
     /// The results of the baselines and the finished jobs.
     pub results: SearchResults,
-    /// The declarations of the state machines, which are needed to show the coverage and are not saved.
-    #[serde(skip)]
-    pub catalogue: Catalogue,
     /// The number of runs by the end of each job that first had some finding or impact.
     runs_by_job: BTreeMap<u64, u64>,
 }
@@ -98,14 +94,9 @@ pub(super) struct PointCounts {
 }
 
 impl SearchReport {
-    /// Creates the report of a search that has run only its baselines, which gave `results`.
-    pub fn new(
-        scenario: String,
-        options: Vec<String>,
-        outline: SearchOutline,
-        results: SearchResults,
-    ) -> SearchReport {
-        SearchReport { scenario, options, outline, results, ..SearchReport::default() }
+    /// Creates the report of a search that has run only its baselines.
+    pub fn new(scenario: String, options: Vec<String>, outline: SearchOutline) -> SearchReport {
+        SearchReport { scenario, options, outline, ..SearchReport::default() }
     }
 
     /// Adds the results of the job `job`. Jobs must be added in ascending order.
@@ -279,7 +270,6 @@ impl SearchReport {
             statements.insert(if is_first { 0 } else { statements.len() }, text);
         }
 
-        statements.extend(coverage_violations(&results.coverage, &self.catalogue));
         if self.missing_jobs() == 0 {
             statements
                 .extend(self.unreached().iter().map(|title| format!("no run reached \"{title}\"")));

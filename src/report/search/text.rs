@@ -131,15 +131,6 @@ fn document(
         points(&mut out, report, limits);
     }
     tried(&mut out, report, limits);
-    if limits.verbose || !report.has_only_single_points() {
-        out.section("state coverage");
-        crate::sections::coverage::append(
-            &mut out,
-            &report.results.coverage,
-            &report.catalogue,
-            limits,
-        );
-    }
     out.gap();
     out.labelled("runs", report.facts() + &extras.summary.in_wall_time());
     out

@@ -3,7 +3,6 @@
 pub(crate) mod causes;
 pub(crate) mod certainty;
 pub(crate) mod clients;
-pub(crate) mod coverage;
 pub(crate) mod diagnosis;
 pub(crate) mod headline;
 pub(crate) mod impact;

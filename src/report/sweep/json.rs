@@ -18,7 +18,6 @@ use super::stats::{
     failure_rate_difference, has_identical_runs, label, rate, tally,
 };
 use crate::files::json::{OrderedObject, compact, indented};
-use crate::sections::coverage::coverage_json;
 use crate::sections::impact::{self, ImpactLine, ImpactSummary};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
@@ -49,9 +48,6 @@ struct SweepSummary<'a> {
     /// The results of the expectations with `in = "some-run"`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     some_run: Vec<SomeRunLine<'a>>,
-    /// The matrices of `--coverage`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    state_coverage: Option<serde_json::Value>,
     /// The coverage of the sweep. Each item gives the number of runs in which a counter was nonzero
     /// or an expectation held.
     coverage: Vec<CoverageItem>,
@@ -336,7 +332,6 @@ fn summary<'a>(
         why,
     });
     let impacts = sweep.impacts();
-    let coverage = Some(sweep.coverage()).filter(|coverage| !coverage.is_empty());
     SweepSummary {
         header: SweepHeader::of(sweep),
         verdict: sweep.outcome(),
@@ -348,7 +343,6 @@ fn summary<'a>(
         failures: failures.collect(),
         always_inconclusive: inconclusive.collect(),
         some_run: some_run_lines(sweep),
-        state_coverage: coverage.map(|coverage| coverage_json(&coverage, &sweep.catalogue)),
         coverage: reached(sweep),
         metrics: OrderedObject(metrics.iter().map(|metric| metric_entry(sweep, metric)).collect()),
         impact_summary: impact::summaries(&impacts),

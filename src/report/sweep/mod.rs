@@ -22,7 +22,6 @@ mod notes;
 mod reach;
 mod rows;
 mod some_run;
-mod state_coverage;
 mod stats;
 mod tables;
 mod text;
@@ -42,7 +41,6 @@ pub use threshold::Threshold;
 
 use super::{FileSet, SummaryExtras};
 use crate::charts::chart::{Chart, RenderedChart, chart_files};
-use crate::sections::coverage::coverage_files;
 use winstorm_base::SimDuration;
 use winstorm_scenario::metrics::studies::sweep::{
     Combination, CommonFaults, Sweep, VERSION, distinct,
@@ -71,8 +69,6 @@ fn files_with_page(
         ("failures.csv".to_string(), tables::failures_csv(sweep).into_bytes()),
     ];
     files.extend(tables_of(sweep, set));
-    let facts = format!("{} · {}", text::facts(sweep), state_coverage::title(sweep));
-    files.extend(coverage_files(&sweep.coverage(), &sweep.catalogue, &facts));
     files.extend(chart_files(charts, set));
     files
 }

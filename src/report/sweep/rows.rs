@@ -23,9 +23,7 @@ use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::studies::failures::RowFailure;
 use winstorm_scenario::metrics::studies::sampled::{CELLS, SampledSeries};
 use winstorm_scenario::metrics::studies::sweep::{MetricValues, Row, Sweep, VERSION};
-use winstorm_scenario::metrics::{
-    Catalogue, Coverage, Dispersion, FailureCause, FaultSpan, Verdict,
-};
+use winstorm_scenario::metrics::{Catalogue, Dispersion, FailureCause, FaultSpan, Verdict};
 
 /// Name of the file that holds all rows of a finished sweep or run.
 pub(super) const ROWS: &str = "rows.jsonl";
@@ -84,8 +82,6 @@ struct RowJson {
     for_some_run: Vec<u32>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     headlines: Vec<String>,
-    #[serde(default, skip_serializing_if = "Coverage::is_empty")]
-    coverage: Coverage,
 }
 
 /// Serializes the rows of one sweep incrementally.
@@ -246,7 +242,6 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         impact: row.impact.clone(),
         for_some_run: row.for_some_run.clone(),
         headlines: row.headlines.clone(),
-        coverage: row.coverage.clone(),
         numbers,
         distributions,
         lower_bounds,
@@ -293,7 +288,6 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         impact: line.impact,
         for_some_run: line.for_some_run,
         headlines: line.headlines,
-        coverage: line.coverage,
         figures,
         lines: line.series.into_iter().map(decode_series).collect::<Option<_>>()?,
     };

@@ -20,7 +20,7 @@ use super::stats::{
     ComparedMetric, VerdictCounts, compared_metrics, failure_rate, failure_rate_difference, label,
     tally,
 };
-use super::{contrasts, details, losses, reach, state_coverage};
+use super::{contrasts, details, losses, reach};
 use crate::charts::chart::{Placement, RenderedChart};
 use crate::document::{Column, Document, Row, Text, row};
 use crate::format::{grouped, pluralize, sorted_by_key, unique_in_order, value};
@@ -120,7 +120,6 @@ impl<'a> SweepReport<'a> {
         if limits.is_page || (is_full_summary && impacts.is_empty()) {
             self.details(&mut out, limits);
         }
-        state_coverage::section(&mut out, sweep, limits);
         out
     }
 

@@ -4,7 +4,7 @@ use super::definition::{MetricDefinition, Prominence};
 use super::{Caption, Heading, Rank};
 use crate::observation::invariant::{Checking, Invariant, InvariantSet};
 use std::sync::{Arc, LazyLock};
-use winstorm_base::{StateMachine, sort_by_key};
+use winstorm_base::sort_by_key;
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
 
 /// The metrics, chart captions and event log entries that a program knows. Cloning is cheap.
@@ -17,7 +17,6 @@ pub struct Catalogue {
     captions: Arc<[Caption]>,
     events: Arc<[LogEntry]>,
     invariants: Arc<[InvariantGroup]>,
-    pub(crate) state_machines: Arc<[&'static StateMachine]>,
 }
 
 /// Invariants that are checked in every run and reported together in sweeps.
@@ -73,7 +72,6 @@ impl Catalogue {
                 .collect(),
             events: sorted_events(events).into(),
             invariants: invariants.into_iter().collect(),
-            state_machines: Arc::default(),
         }
     }
 
@@ -92,11 +90,6 @@ impl Catalogue {
     /// Returns the invariants that are checked without being requested by the scenario.
     pub fn invariants(&self) -> &[InvariantGroup] {
         &self.invariants
-    }
-
-    /// Returns the state machines whose coverage a run can record.
-    pub fn state_machines(&self) -> &[&'static StateMachine] {
-        &self.state_machines
     }
 
     /// Returns the captions of all known charts.

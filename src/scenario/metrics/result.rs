@@ -3,7 +3,6 @@
 use super::attribution::Interruptions;
 use super::catalogue::Catalogue;
 use super::cause::FailureCause;
-use super::coverage::Coverage;
 use super::impact::Impact;
 use super::outcomes::{
     ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
@@ -95,8 +94,6 @@ pub struct RunResult {
     pub trigger_warnings: Vec<String>,
     /// Whether the absence of warnings was one of the expectations, as with `--deny-warnings`.
     pub denies_warnings: bool,
-    /// The state coverage, if requested.
-    pub coverage: Coverage,
     /// The timeline lanes of hosts and resources, if requested.
     pub lanes: Vec<TimeLane>,
     /// The data for the overview chart, which is recorded together with the lanes.

@@ -51,7 +51,7 @@ impl Plugins {
     pub fn new(list: &[&'static Plugin]) -> Result<Plugins, PluginError> {
         let vocabulary = vocabulary_of(list);
         check_plugins(list, &vocabulary)?;
-        let mut catalogue = Catalogue::new(
+        let catalogue = Catalogue::new(
             list.iter().flat_map(|plugin| plugin.instrumentation.metrics),
             list.iter().flat_map(|plugin| plugin.reporting.ranks),
             list.iter().flat_map(|plugin| plugin.reporting.charts),
@@ -60,8 +60,6 @@ impl Plugins {
                 .flat_map(|plugin| plugin.instrumentation.invariant_sets)
                 .filter_map(InvariantGroup::of),
         );
-        catalogue.state_machines =
-            list.iter().flat_map(|plugin| plugin.instrumentation.state_machines).copied().collect();
         let vocabulary = Arc::new(vocabulary);
         Ok(Plugins {
             list: list.into(),

@@ -24,7 +24,6 @@ use crate::plan::trigger::WriteKind;
 use crate::plan::types::Port;
 use crate::plan::workload::{Probe, Workload};
 use std::sync::Arc;
-use winstorm_base::StateMachine;
 use winstorm_language::document::{Entry, Table};
 use winstorm_language::grammar::{Key, Synonyms};
 use winstorm_sim::net::PacketHeader;
@@ -123,8 +122,6 @@ pub struct Instrumentation {
     pub metrics: &'static [(Heading, &'static [&'static MetricDefinition])],
     /// The plugin's invariants.
     pub invariant_sets: &'static [InvariantSet],
-    /// The state machines whose coverage the plugin records.
-    pub state_machines: &'static [&'static StateMachine],
 }
 
 impl Instrumentation {
@@ -134,7 +131,6 @@ impl Instrumentation {
         answers_first: false,
         metrics: &[],
         invariant_sets: &[],
-        state_machines: &[],
     };
 }
 

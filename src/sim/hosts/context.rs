@@ -13,9 +13,7 @@ use crate::ports::{Sniffer, Subscription, Topic};
 use crate::world::{PendingNotification, SharedValue, World};
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{
-    CoverageRecorder, Now, Outbox, Prefix, RngFactory, Scheduler, SimTime, SpareOutbox, TimerPhase,
-};
+use winstorm_base::{Now, Outbox, Prefix, RngFactory, Scheduler, SimTime, SpareOutbox, TimerPhase};
 use winstorm_registry::Registry;
 
 /// A host's attachment to the network: interface, subnet and address.
@@ -238,22 +236,11 @@ impl HostContext<'_> {
         self.world.shared_mut()
     }
 
-    /// Creates an empty outbox whose [`Outbox::cover`] records into the run's state coverage.
-    #[cold]
-    pub fn new_outbox<T>(&self) -> Box<Outbox<T>> {
-        Box::new(Outbox::new(self.coverage_recorder()))
-    }
-
-    /// Like [`HostContext::new_outbox`], but reuses the outbox in the [shared](HostContext::shared)
-    /// `SpareOutbox<T>`. Put the outbox back there after use.
+    /// Takes the empty outbox from the [shared](HostContext::shared) `SpareOutbox<T>`, or allocates
+    /// one. Put the outbox back there after use.
     #[inline]
     pub fn take_outbox<T: Any + Send>(&mut self) -> Box<Outbox<T>> {
-        self.shared::<SpareOutbox<T>>().try_take().unwrap_or_else(|| self.new_outbox())
-    }
-
-    /// Returns the run's recorder of state coverage, which is disabled unless the run asks for it.
-    pub fn coverage_recorder(&self) -> CoverageRecorder {
-        self.world.shared().cloned().unwrap_or_default()
+        self.shared::<SpareOutbox<T>>().take()
     }
 }
 

@@ -88,7 +88,6 @@ fn a_sweep_records_a_run_without_progress_and_continues() {
         seeds: 1..=2,
         shard: None,
         enough: None,
-        coverage: false,
         threads: 1,
         stopped: &|| false,
     };

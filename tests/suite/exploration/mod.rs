@@ -1,12 +1,12 @@
 //! Tests of sweeps, swarms, searches and shrinking.
 
-mod coverage;
 mod injected_bugs;
 #[cfg(unix)]
 mod search;
 mod search_command;
 mod share;
 mod shrink;
+mod some_run;
 mod survival;
 mod swarms;
 mod sweep;

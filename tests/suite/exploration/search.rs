@@ -351,7 +351,7 @@ fn an_expectation_for_some_run_can_be_reached_by_an_added_fault() {
     assert_eq!(search.outline().unreached, ["a loss"]);
     let alike = prepare(&text.replace("'known'", "'a loss'"), &[], DEFAULT).unwrap();
     assert_eq!(alike.outline().unreached, ["a loss"], "the other one with this name is reached");
-    assert!(results.reached["a loss"] > 0 && !results.coverage.is_empty());
+    assert!(results.reached["a loss"] > 0);
 }
 
 #[test]
@@ -391,8 +391,7 @@ fn the_failover_of_a_cluster_group_is_an_effect() {
     let (scenario, _) = scenario.split_once("[[fault]]").expect("a fault");
     let search = prepare(scenario, &["duration=20min"], options).unwrap();
     let outline = search.outline().clone();
-    let mut report =
-        SearchReport::new(String::new(), Vec::new(), outline, search.baseline_results());
+    let mut report = SearchReport::new(String::new(), Vec::new(), outline);
     for job in 0..report.jobs() {
         report.add(job, search.run_job(job, &TrialRunner::default()).unwrap());
     }

@@ -349,7 +349,8 @@ fn an_expectation_that_no_run_reaches_fails_only_a_complete_search() {
         ..Default::default()
     };
     let job = SearchResults { jobs: 1, ..Default::default() };
-    let mut report = SearchReport::new(String::new(), Vec::new(), outline, job.clone());
+    let mut report = SearchReport::new(String::new(), Vec::new(), outline);
+    report.results = job.clone();
     assert_eq!(report.verdict(), Verdict::Inconclusive);
     let mut reached = report.clone();
     report.add(1, job.clone());

@@ -525,7 +525,6 @@ fn a_comment_does_not_change_the_plan_digest() {
                 .expect("a scenario");
             let options = winstorm_explore::SweepOptions {
                 enough: None,
-                coverage: false,
                 scenario: "",
                 overrides: &[],
                 varied: &[],

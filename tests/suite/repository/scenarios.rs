@@ -1,20 +1,17 @@
 //! Checks that every shipped scenario runs to completion, passes all expectations, and reproduces
 //! `tests/digests.txt` in every build.
 //!
-//! Fast scenarios are also run twice and compared, as all are in CI. The second run records state
-//! coverage, which must change nothing and contain no impossible cell. An unoptimized build runs
+//! Fast scenarios are also run twice and compared, as all are in CI. An unoptimized build runs
 //! only the short scenarios and the short small sizes.
 //!
 //! Two threads share the scenarios. All failures are listed at the end with their reasons.
 
-use crate::lab::{self, run_default, run_plan};
+use crate::lab::{self, run_default};
 use crate::support::assert_no_problems;
 use crate::support::files::arg;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_explore::RunOptions;
-use winstorm_report::coverage_violations;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{SMALL, load_file};
 use winstorm_test_support::digests::{Outcome, Run, compare, events_of, on_two_threads};
@@ -79,9 +76,7 @@ fn examine(
         wrong.push(format!("{name} has no expectations"));
     }
     if result.events <= EVENTS_TWICE_MAX || FULL_SIZE {
-        let again = run_plan(&plan, RunOptions { coverage: true, ..RunOptions::default() });
-        let violations = coverage_violations(&again.coverage, &again.catalogue);
-        wrong.extend(violations.iter().map(|violation| format!("{name}: {violation}")));
+        let again = run_default(&plan);
         if again.digest != result.digest || again.host_digests != result.host_digests {
             let digests = [result.digest, again.digest];
             wrong.push(format!("{name} ran differently the second time: {digests:016x?}"));

@@ -26,7 +26,7 @@ const EARLY_FAULT: &str = "[[fault]]\nat = '10min'\nlasts = '1min'\npower_cut = 
 const LATE_FAULT: &str = "[[fault]]\nat = '65min'\nlasts = '15min'\npower_cut = 'wins'\n";
 
 fn recording_all<'a>() -> RunOptions<'a> {
-    RunOptions { lanes: true, details: true, coverage: true, ..RunOptions::default() }
+    RunOptions { lanes: true, details: true, ..RunOptions::default() }
 }
 
 /// Runs `plan` with a snapshot at each of `times`, and checks that they do not change the result.

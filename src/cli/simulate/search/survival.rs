@@ -98,12 +98,7 @@ fn judge_lookups(
     let options = SearchOptions { tries_pairs: false, ..arguments.search_options() };
     let search = Search::prepare(loaded, options, runner)?;
     let outline = search.outline().clone();
-    let mut report = SearchReport::new(
-        arguments.run.name(),
-        arguments.words(),
-        outline,
-        search.baseline_results(),
-    );
+    let mut report = SearchReport::new(arguments.run.name(), arguments.words(), outline);
     let mut all = Vec::new();
     let run_job = |job| Ok(search.run_job(job, runner));
     runner.try_each(report.jobs(), run_job, |_, results| all.push(results))?;

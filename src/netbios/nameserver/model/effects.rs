@@ -8,7 +8,7 @@ use crate::nbt::{NameState, NbtOutput};
 use crate::wins::model::WinsProtocolEvent;
 use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsOutput};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{CoverageRecorder, Outbox};
+use winstorm_base::Outbox;
 use winstorm_sim::net::{InterfaceId, PacketHeader};
 use winstorm_sim::{Adapter, HostContext, HostEventKind, LogEntry};
 use winstorm_wire::name_notices::{VirtualNameChange, VirtualNameStatus};
@@ -52,10 +52,6 @@ impl Effects for SimulatedEffects<'_, '_> {
     #[inline]
     fn scratch(&mut self) -> &mut Scratch {
         self.cx.shared()
-    }
-
-    fn coverage_recorder(&self) -> CoverageRecorder {
-        self.cx.coverage_recorder()
     }
 
     fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {

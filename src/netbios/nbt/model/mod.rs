@@ -49,7 +49,6 @@ pub static NBT: Plugin = Plugin {
         history: history::history,
         metrics: &[(Heading::CLIENTS, metrics::METRICS)],
         invariant_sets: invariants::INVARIANT_SETS,
-        state_machines: &[&super::coverage::NAME, &super::coverage::LOOKUP],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

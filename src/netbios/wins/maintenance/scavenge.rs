@@ -305,7 +305,6 @@ impl Pass {
     /// Scavenges one expired record. Returns `false` if the record needs a new version and none is
     /// available.
     fn scavenge_record(&mut self, name: &NetbiosName, scope: &ScopeId, ctx: &mut Ctx<'_>) -> bool {
-        ctx.out.cover(|cells| ctx.core.cover_scavenging(name, scope, cells));
         let stored = ctx.core.names.get(name, scope).expect("the expired record was just found");
         let step = self.step_for(ctx.core, &stored, ctx.now);
         let own = stored.owner == ctx.core.own;

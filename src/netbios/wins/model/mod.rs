@@ -54,7 +54,6 @@ pub static WINS: Plugin = Plugin {
             (Heading::SERVERS, metrics::METRICS),
         ],
         invariant_sets: invariants::INVARIANT_SETS,
-        state_machines: &[&super::coverage::SERVER, &super::replication::coverage::ASSOCIATION],
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {

@@ -188,7 +188,6 @@ pub(super) fn blocking_static(core: &Core, incoming: &NameRecord) -> Option<Owne
 /// Resolves any conflict between the received replica `incoming` and the stored record of the same
 /// name, and updates the database accordingly.
 pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
-    ctx.out.cover(|cells| ctx.core.cover_replica(&incoming, cells));
     let rules = ConflictRules::for_profile(&ctx.core.profile);
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope);
     // Before the fix for Q190506, an active special group without members is invalid.

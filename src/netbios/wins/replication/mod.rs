@@ -26,7 +26,6 @@ pub mod conflict;
 
 pub(crate) mod apply;
 mod association;
-pub(super) mod coverage;
 mod discovery;
 mod job;
 mod merge;
@@ -221,7 +220,6 @@ impl Replication {
 
     /// Sends the start request on an outgoing stream that has just connected.
     pub(super) fn stream_connected(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
-        ctx.out.cover(|cells| self.cover_connection(stream, cells));
         let Some(association) = self.associations.get_mut(&stream) else {
             return ctx.out.push(WinsOutput::StreamClose { stream });
         };
@@ -368,7 +366,6 @@ impl Replication {
         let silent: Vec<StreamId> =
             self.associations.values().filter(due).map(|a| a.stream).collect();
         for stream in silent {
-            ctx.out.cover(|cells| self.cover_timeout(stream, cells));
             self.abort(stream, ctx);
         }
         self.pulls_by_interval(ctx);
@@ -450,7 +447,6 @@ impl Replication {
     }
 
     fn on_message(&mut self, stream: StreamId, message: Message, ctx: &mut Ctx<'_>) {
-        ctx.out.cover(|cells| self.cover_message(stream, &message.body, cells));
         let association = self.associations.get_mut(&stream).expect("the message came from it");
         let about = EventSubject::peer(association.peer);
         if !message.is_wins() {

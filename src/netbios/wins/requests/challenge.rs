@@ -100,7 +100,6 @@ impl WinsServer {
         let initial_version =
             self.core.names.get(&name, scope).map(|record| (record.owner, record.version));
         if !matches!(cause, Cause::Demand(_)) {
-            out.cover(|_| self.core.challenged.push((name, scope.clone())));
             self.core.observe(Observation::ChallengeBegan { name }, out);
         }
         // Clients also register 0.0.0.0. No host can answer there, and a packet sent to it may loop
@@ -155,10 +154,6 @@ impl WinsServer {
             let tries = self.core.profile.challenge_tries.max(1);
             let exchange = self.challenges.by_id.get_mut(&id).expect("a deadline has its exchange");
             let is_demand = matches!(exchange.cause, Cause::Demand(_));
-            if !is_demand {
-                let (name, scope) = exchange.cause.name();
-                out.cover(|cells| self.core.cover_challenge_timer(name, scope, cells));
-            }
             let limit = if is_demand { DEMAND_TRIES } else { tries };
             if exchange.tries >= limit {
                 exchange.tried.extend(exchange.addresses.pop());
@@ -222,7 +217,6 @@ impl WinsServer {
         }
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         let (&name, scope) = cause.name();
-        ctx.out.cover(|_| ctx.core.cover_challenge_end(&name, scope));
         let held = matches!(outcome, ChallengeOutcome::Held { .. });
         ctx.observe(Observation::ChallengeEnded { name, held });
         let current = ctx.core.names.get(&name, scope).map(|record| (record.owner, record.version));

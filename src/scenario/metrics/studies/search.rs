@@ -5,7 +5,6 @@
 //! and computers.
 
 use super::single_points::SinglePoint;
-use crate::metrics::coverage::Coverage;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use winstorm_base::figures::pluralize;
@@ -182,8 +181,6 @@ pub struct SearchResults {
     pub reached: BTreeMap<String, u64>,
     /// The effect of each single point of failure, in the order of the jobs.
     pub single_points: Vec<SinglePoint>,
-    /// The states in which the protocols handled each message and timer.
-    pub coverage: Coverage,
 }
 
 impl SearchOutline {
@@ -197,7 +194,6 @@ impl SearchOutline {
 impl SearchResults {
     /// Adds the results of other jobs. The outcome does not depend on the order of merging.
     pub fn merge(&mut self, other: SearchResults) {
-        self.coverage.merge(&other.coverage);
         self.jobs += other.jobs;
         self.runs += other.runs;
         self.digest = self.digest.wrapping_add(other.digest);

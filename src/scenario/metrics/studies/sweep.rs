@@ -13,7 +13,6 @@ use super::failures::RowFailure;
 use super::sampled::SampledSeries;
 use crate::metrics::catalogue::{Catalogue, InvariantGroup};
 use crate::metrics::cause::FailureCause;
-use crate::metrics::coverage::Coverage;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::impact::Impact;
 use crate::metrics::outcomes::{ExpectationKind, FaultSpan, Verdict};
@@ -42,8 +41,7 @@ pub struct Sweep {
     pub seeds: RangeInclusive<u64>,
     /// The shard as `(number, count)`, numbered from 1, or `None` for a whole sweep.
     pub shard: Option<(u32, u32)>,
-    /// The `--set`, `--vary` and `--coverage` options of the command that produced the sweep, with
-    /// their values.
+    /// The `--set` and `--vary` options of the command that produced the sweep, with their values.
     pub options: Vec<String>,
     /// The names of the settings that vary.
     pub axes: Vec<String>,
@@ -141,8 +139,6 @@ pub struct Row {
     /// The indices of the expectations that only some run has to reach. They do not count towards
     /// [`Row::verdict`].
     pub for_some_run: Vec<u32>,
-    /// The state coverage, if the sweep records it.
-    pub coverage: Coverage,
 }
 
 impl Row {
@@ -164,7 +160,6 @@ impl Row {
             lines: Vec::new(),
             impact: None,
             for_some_run: Vec::new(),
-            coverage: Coverage::default(),
         }
     }
 
@@ -318,7 +313,6 @@ impl Sweep {
             headlines: result.headlines.iter().map(|headline| headline.metric.clone()).collect(),
             lines,
             impact: result.impact.clone(),
-            coverage: result.coverage.clone(),
             ..Row::empty(combination, seed)
         };
         self.combinations[combination].faults.add(&result.faults);
@@ -610,15 +604,6 @@ impl Sweep {
             }
         }
         by_expectation
-    }
-
-    /// Returns the sum of the state coverage of all runs.
-    pub fn coverage(&self) -> Coverage {
-        let mut sum = Coverage::default();
-        for row in &self.rows {
-            sum.merge(&row.coverage);
-        }
-        sum
     }
 
     /// Returns `true` if winstorm panicked in any run.
