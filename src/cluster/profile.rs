@@ -232,12 +232,6 @@ profile! {
     /// published. Q216064 describes such damage to the files of the cluster hive.
     checkpoint_atomic: bool = from(W2k, 0);
 
-    /// Whether a resource's checkpointed keys are also saved when the resource fails.
-    ///
-    /// A terminated resource counts as failed. Microsoft does not document this; the default
-    /// assumes not.
-    checkpoint_save_on_failure: bool = false;
-
     /// Whether deleting a checkpointed key ends its saving until the resource next comes online, even if
     /// the key is created again.
     ///
@@ -389,12 +383,6 @@ profile! {
         if from(W2k, 0) && !from(W2k3, 1) { BadLogPolicy::Refuse }
         else { BadLogPolicy::Rebuild };
 
-    /// Whether a quorum disk without cluster files is treated as new, so that the node uses its own
-    /// copy of the database (Q217147).
-    ///
-    /// If `false`, the quorum log is treated as missing. See also Q243195.
-    empty_quorum_is_new: bool = true;
-
     /// Whether a node that forms the cluster uses the database from the quorum even if its own
     /// CLUSDB is newer (Q216064).
     ///
@@ -405,13 +393,6 @@ profile! {
     ///
     /// Otherwise they are overwritten in place, and a power cut can tear them.
     quorum_files_atomic: bool = from(W2k, 0);
-
-    /// Whether the cluster hive is checkpointed every time a node goes down.
-    ///
-    /// Doing so prevents the duplicate sequence numbers described in patent US6449734.
-    ///
-    /// If `false`, the loss of a node causes a checkpoint only if it also turns quorum logging on.
-    checkpoint_at_every_node_down: bool = false;
 
     /// Whether the cluster hive is checkpointed when the service stops on the quorum owner
     /// (Q238173).
@@ -466,13 +447,6 @@ profile! {
     /// If `false`, only the failed resource stays down. This applies only to Server 2003 and is
     /// based on an excerpt of its documentation.
     failover_threshold_takes_group_offline: bool = version == W2k3;
-
-    /// Whether the search for a group's next owner wraps around from the last node to the first (KB
-    /// 299631).
-    ///
-    /// This applies after a resource has failed, and is documented only for groups without
-    /// preferred owners.
-    preferred_list_wraps: bool = true;
 
     /// Whether a group without preferred owners moves to a random node when its owner fails (KB
     /// 299631).

@@ -93,12 +93,9 @@ impl Failover {
 
     /// Returns the nodes that follow `from` in the group's list and can take the group.
     fn next_owners(&self, group: &Group, from: NodeId, config: &ClusterConfig) -> Vec<NodeId> {
-        let list = node_list(group, config);
-        let wraps = group.config.preferred_owners.is_empty() || config.profile.preferred_list_wraps;
-        let order = match list.iter().position(|&node| node == from) {
-            Some(place) if !wraps => list[place + 1..].to_vec(),
-            _ => rotated_after(&list, Some(from)),
-        };
+        // KB 299631 documents the wrap from the last node to the first only for groups without
+        // preferred owners. It is assumed for the others.
+        let order = rotated_after(&node_list(group, config), Some(from));
         order.into_iter().filter(|&node| node != from && self.can_take(group, node)).collect()
     }
 

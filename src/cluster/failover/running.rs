@@ -247,7 +247,8 @@ impl Failover {
         if self.resources[&id].disk().is_none() {
             cx.call(id, ResourceCall::Terminate);
         }
-        self.save_keys(id, cx.config.profile.checkpoint_save_on_failure, cx);
+        // Microsoft does not document whether a failed resource's keys are saved; this assumes not.
+        self.save_keys(id, false, cx);
     }
 
     /// Stops watching the keys of a resource that has stopped, after saving them if `save` is set.

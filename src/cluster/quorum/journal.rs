@@ -226,13 +226,13 @@ impl QuorumJournal {
 
     /// Switches quorum logging on or off after a membership change. `wanted` is `true` if changes
     /// should now be logged, and `gone` is `true` if a node has left the cluster.
-    pub(crate) fn nodes_changed(&mut self, wanted: bool, gone: bool, cx: &Context<'_>) {
+    pub(crate) fn nodes_changed(&mut self, wanted: bool, gone: bool) {
         self.logging_wanted = wanted;
         if !self.is_open {
             return;
         }
-        let again = gone && cx.config.profile.checkpoint_at_every_node_down;
-        if wanted && (!self.logging || again) {
+        // The loss of a node causes a checkpoint only if it also turns logging on.
+        if wanted && !self.logging {
             self.jobs.push_back(Job::Checkpoint(Reason::NodeDown));
         } else if wanted && gone {
             // The record must be written before any change is confirmed in the new membership.

@@ -367,7 +367,7 @@ impl Quorum {
             self.open_replicas(database, cx);
         }
         let wanted = self.wants_logging(database, cx);
-        self.journal.nodes_changed(wanted, !gone.is_empty(), cx);
+        self.journal.nodes_changed(wanted, !gone.is_empty());
         self.run_journal(database, cx);
     }
 

@@ -135,12 +135,11 @@ impl QuorumOpening {
         let profile = &cx.config.profile;
 
         let log = match found {
-            FoundLog::Empty if profile.empty_quorum_is_new => return LogRemedy::LocalCopy,
+            // A quorum disk without cluster files is new (Q217147, Q243195).
+            FoundLog::Empty => return LogRemedy::LocalCopy,
             // A tombstone means that the quorum has moved: the log is invalid rather than missing.
             FoundLog::Missing if self.has_file(TOMBSTONE) => return LogRemedy::LocalCopy,
-            FoundLog::Empty | FoundLog::Missing | FoundLog::Damaged(_) => {
-                return bad_log(&found, switches, cx);
-            }
+            FoundLog::Missing | FoundLog::Damaged(_) => return bad_log(&found, switches, cx),
             FoundLog::Good(log) => log,
         };
         let replay = log::replay(log, profile.injected_bugs.keeps_earlier_record);

@@ -352,7 +352,7 @@ impl NameHost {
     }
 
     /// Applies the server's burst handling to a registration or refresh request. When many requests
-    /// are queued, the request may be answered before it is processed, or be dropped. Returns
+    /// are queued, the request is answered without being processed, or is dropped. Returns
     /// whether the request enters the queue.
     fn admit(
         &mut self,
@@ -365,19 +365,19 @@ impl NameHost {
         let server = self.server_mut();
         let profile = &server.wins.core().profile;
         let queue_max = profile.registration_queue_max;
-        let (queued, enters) = match server.gate.admit(profile, waiting) {
+        let queued = match server.gate.admit(profile, waiting) {
             Admission::Queue => return true,
-            Admission::Early { queued, keep } => (queued, keep),
+            Admission::Early { queued } => queued,
             Admission::Drop => {
                 fx.queue_full();
-                (queue_max, false)
+                queue_max
             }
         };
         // Nothing is stored for an early response, so it need not wait for a commit.
         server.holds_answers = false;
         self.handle_wins(WinsInput::Overflow { from, bytes, queued }, now, fx);
         self.server_mut().holds_answers = true;
-        enters
+        false
     }
 
     /// Processes a request that [`NameHost::on_datagram`] deferred, now that the processor has time

@@ -337,12 +337,6 @@ profile! {
     /// From 4.0 SP4, the server instead grants short TTLs that increase in steps.
     burst_answers_in_full: bool = !from(Nt40, 4);
 
-    /// Whether a registration that was acknowledged in burst mode stays queued and is stored later.
-    ///
-    /// The sources disagree: Q184693 suggests that the name is stored, while Q154410 indicates that
-    /// it is not.
-    burst_enters_later: bool = false;
-
     /// Whether positive responses are sent before (`lazy`) or after (`strict`) the change is on
     /// disk.
     commit: CommitMode = CommitMode::Lazy;

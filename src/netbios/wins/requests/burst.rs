@@ -3,8 +3,10 @@
 //!
 //! The caller owns the queue and consults the gate before queuing a registration or refresh. The
 //! gate counts early responses, because the TTL that they grant rises in steps with every request
-//! past the threshold, whether or not it stays queued. Burst mode ends when the queue falls below
-//! the threshold.
+//! past the threshold. Burst mode ends when the queue falls below the threshold.
+//!
+//! A request that is answered early is not queued, so its name is not stored. The sources disagree
+//! here: Q154410 indicates this behavior, while Q184693 suggests that the name is stored later.
 
 use crate::wins::profile::WinsProfile;
 
@@ -19,10 +21,6 @@ pub enum Admission {
         /// The number of requests ahead of this one, including those answered early, for
         /// [`crate::wins::WinsInput::Overflow`].
         queued: u32,
-        /// Whether the request is also queued, in addition to being answered early. A queued
-        /// request is processed normally when its turn comes. This produces a second response,
-        /// which the client ignores.
-        keep: bool,
     },
     /// Drop the request.
     Drop,
@@ -56,14 +54,12 @@ impl BurstGate {
             self.early = 0;
             return Admission::Queue;
         }
-        // Requests that stay queued are counted by the queue itself.
-        let keep = profile.burst_enters_later && !profile.burst_answers_in_full;
-        let queued = if keep { waiting } else { waiting.saturating_add(self.early) };
+        let queued = waiting.saturating_add(self.early);
         if queued >= limit && !profile.burst_answers_in_full {
             return Admission::Drop;
         }
         self.early = self.early.saturating_add(1);
-        Admission::Early { queued, keep }
+        Admission::Early { queued }
     }
 }
 
@@ -105,7 +101,7 @@ mod tests {
         // The queue stays at 500, because requests answered early are not queued.
         let mut ttls = Vec::new();
         for n in 1..=24_500 {
-            let Admission::Early { queued, keep: false } = gate.admit(&profile, 500) else {
+            let Admission::Early { queued } = gate.admit(&profile, 500) else {
                 panic!("request {n}");
             };
             ttls.push(early_ttl(&profile, queued).unwrap());
@@ -129,7 +125,7 @@ mod tests {
         assert!(gate.early > 0);
         assert_eq!(gate.admit(&profile, 499), Admission::Queue);
         assert!(gate.early == 0);
-        assert_eq!(gate.admit(&profile, 500), Admission::Early { queued: 500, keep: false });
+        assert_eq!(gate.admit(&profile, 500), Admission::Early { queued: 500 });
     }
 
     // rule: burst/switch, burst/limit, burst/above-limit-dropped, burst/above-limit-in-full
@@ -146,7 +142,7 @@ mod tests {
         // With the hotfix before SP4, the response is a full success but nothing is stored.
         let early = WinsProfile { burst_handling: true, ..nt40(3) };
         assert_eq!(gate.admit(&early, 24_999), Admission::Queue);
-        let Admission::Early { queued, keep: false } = gate.admit(&early, 25_000) else {
+        let Admission::Early { queued } = gate.admit(&early, 25_000) else {
             panic!("no answer");
         };
         assert_eq!(early_ttl(&early, queued), Some(144 * 3600));
@@ -160,22 +156,12 @@ mod tests {
             assert_eq!(profile.validate(), Ok(()));
             let mut gate = BurstGate::new();
             assert_eq!(gate.admit(&profile, size - 1), Admission::Queue);
-            assert_eq!(gate.admit(&profile, size), Admission::Early { queued: size, keep: false });
+            assert_eq!(gate.admit(&profile, size), Admission::Early { queued: size });
         }
         for size in [49, 5001] {
             let profile = WinsProfile { burst_queue_size: size, ..nt40(6) };
             assert!(profile.validate().is_err());
         }
         assert_eq!(nt40(6).burst_queue_size, 500);
-    }
-
-    // rule: burst/no-conflict-check
-    #[test]
-    fn an_early_answered_request_stays_queued_if_the_switch_says_so() {
-        let profile = WinsProfile { burst_enters_later: true, ..nt40(6) };
-        let mut gate = BurstGate::new();
-        assert_eq!(gate.admit(&profile, 500), Admission::Early { queued: 500, keep: true });
-        assert_eq!(gate.admit(&profile, 501), Admission::Early { queued: 501, keep: true });
-        assert_eq!(gate.admit(&profile, 25_000), Admission::Drop);
     }
 }
