@@ -25,7 +25,6 @@ mod import;
 mod net;
 mod output;
 mod reference;
-mod renamed;
 mod retire;
 mod server;
 mod signals;
@@ -133,9 +132,7 @@ pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
 
 /// Runs the program and returns its exit code.
 pub fn main(plugins: &Plugins) -> ExitCode {
-    let words = match wildcards::expand_arguments::<Arguments>(renamed::update(
-        std::env::args_os().collect(),
-    )) {
+    let words = match wildcards::expand_arguments::<Arguments>(std::env::args_os().collect()) {
         Ok(words) => words,
         Err(exit) => return exit.into(),
     };

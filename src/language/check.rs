@@ -27,9 +27,6 @@ const KEYS_LISTED: usize = 16;
 /// is valid.
 const TABLES_LISTED: usize = 3;
 
-/// The keys that earlier versions accepted and that have no equivalent under another name.
-const REMOVED_KEYS: [&str; 2] = ["malformed_packet", "malformed_stops"];
-
 /// Checks the structure of a whole scenario, reading its names in its own code page.
 pub fn check_scenario(vocabulary: &Vocabulary, root: &Table, start: Span, out: &mut Diagnostics) {
     let page = code_page(root).unwrap_or_default();
@@ -109,8 +106,8 @@ impl Misspellings {
 
 /// Builds the error for the unknown `key` of `table`.
 ///
-/// The first explanation that applies is given: a removed key, a misplaced key, an alias of a key
-/// of this table, a misspelling, and last a key or alias of another table.
+/// The first explanation that applies is given: a misplaced key, an alias of a key of this table, a
+/// misspelling, and last a key or alias of another table.
 fn unknown_key(
     vocabulary: &Vocabulary,
     key: &str,
@@ -125,11 +122,6 @@ fn unknown_key(
     let accepted_keys = |near| {
         format!("{} accepts: {}", spec.what, listed(near, names.iter().copied(), KEYS_LISTED))
     };
-    if REMOVED_KEYS.contains(&key) {
-        let hint = "to simulate the failure of a service, use the fault `service_crash`";
-        let diagnostic = Diagnostic::new(span, format!("`{key}` has been removed")).hint(hint);
-        return UnknownKey { diagnostic, meant: None };
-    }
     if key == ScenarioKeys::INCLUDE {
         let diagnostic = diagnostic.hint("move `include` above the first [table] of the file");
         return UnknownKey { diagnostic, meant: None };

@@ -522,14 +522,23 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
 
 /// Like [`nearest`], for the keys of a table. A key of which `word` is a whole word, such as
 /// `set_registry` for `registry`, is nearer than any key that is more than one edit away. Of several
-/// such keys, the shortest is chosen.
+/// such keys, the shortest is chosen. The last resort is a key that has most of the words of `word`,
+/// such as `slow_disk` for `disk_slow`.
 pub fn nearest_key<'a>(word: &str, keys: &[&'a str]) -> Option<&'a str> {
     let misspelled = nearest(word, keys.iter().copied());
     if misspelled.is_some_and(|key| distance(word, key) <= 1) {
         return misspelled;
     }
     let longer = keys.iter().copied().filter(|key| has_word(key, word));
-    longer.min_by_key(|key| key.len()).or(misspelled)
+    longer.min_by_key(|key| key.len()).or(misspelled).or_else(|| key_with_most_words(word, keys))
+}
+
+/// Returns the key that has the most of the words that underscores join in `word`, provided that it
+/// has more than half of them. Of several such keys, the shortest is chosen.
+fn key_with_most_words<'a>(word: &str, keys: &[&'a str]) -> Option<&'a str> {
+    let missing = |key: &str| word.split('_').filter(|part| !has_word(key, part)).count();
+    let best = keys.iter().copied().min_by_key(|key| (missing(key), key.len()))?;
+    (2 * missing(best) < word.split('_').count()).then_some(best)
 }
 
 /// Returns `true` if `word` is one of the words that underscores join in `key`, or several in a row.

@@ -325,7 +325,7 @@ impl<'a> Build<'a> {
                 arguments.push(self.folder.join("report").display().to_string());
                 (arguments, source)
             }
-            Reruns(command, source) => (self.rerun_arguments(command)?, source),
+            Reruns(command, source) => (self.rerun_arguments(command), source),
             View(question, source) => {
                 let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("measure/click.py");
                 let arguments =
@@ -343,26 +343,15 @@ impl<'a> Build<'a> {
             }
         };
         if matches!(source, Shipped(CLUSTER_SWARM)) {
-            // The axis has another name in older commits.
-            let is_current = self.sh.read_file(CLUSTER_SWARM)?.contains("[vary.bug]");
-            let axis = if is_current { "bug" } else { "planted" };
-            arguments.push(format!("--set=vary.{axis}=nothing"));
+            arguments.push("--set=vary.bug=nothing".into());
         }
         arguments.push(self.scenario(source)?.display().to_string());
         Ok((self.winstorm.clone(), arguments))
     }
 
-    /// Returns the words of `command` as this build spells them, with a place for its output.
-    fn rerun_arguments(&self, command: &str) -> Result<Vec<String>> {
-        let winstorm = &self.winstorm;
-        let has_new_names =
-            cmd!(self.sh, "{winstorm} why --help").quiet().read()?.contains("--onset");
-        let command = match command {
-            "why --onset" if !has_new_names => "when",
-            "why --diff" if !has_new_names => "diff",
-            "search" => "search --format=json",
-            command => command,
-        };
+    /// Returns the words of `command`, with a place for its output.
+    fn rerun_arguments(&self, command: &str) -> Vec<String> {
+        let command = if command == "search" { "search --format=json" } else { command };
         let mut arguments = Vec::from_iter(command.split(' ').map(String::from));
         match &*arguments[0] {
             "search" | "retire" => {
@@ -373,7 +362,7 @@ impl<'a> Build<'a> {
             }
             _ => {}
         }
-        Ok(arguments)
+        arguments
     }
 
     fn cmd(&self, (program, arguments): &(PathBuf, Vec<String>)) -> Cmd<'a> {

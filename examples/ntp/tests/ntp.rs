@@ -58,7 +58,7 @@ fn a_sweep_finds_the_bug_and_chart_reads_its_results() {
     assert_prints(&["sweep", FILE, "--seeds", "1..3", "--out", &out], 1, "ignores-alarm");
     let charts = directory("chart");
     assert_prints(
-        &["chart", &out, "--out", &charts, "--metric", "ntp.updates"],
+        &["compare", &out, "--out", &charts, "--metric", "ntp.updates"],
         1,
         "Clock updates",
     );

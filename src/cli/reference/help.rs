@@ -3,7 +3,6 @@
 use super::metrics::{self, INDENT, WIDTH, describe_metric, matching_metrics};
 use crate::cli::exit::{Exit, print, print_json};
 use crate::cli::output::SummaryFormat;
-use crate::cli::renamed;
 use clap::{Args, Command};
 use winstorm_base::text::hanging;
 use winstorm_scenario::metrics::definition::MetricDefinition;
@@ -105,9 +104,6 @@ pub(crate) fn main(
         {
             return print(&command.render_long_help().to_string()).map(|()| Exit::Success);
         }
-    }
-    if let Some(new) = renamed::replacement(&query) {
-        noteln!("note: for the command of this name, see `winstorm {new} --help`");
     }
     search(plugins, &query, arguments)
 }

@@ -8,7 +8,6 @@ use serde::Serialize;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_report::printed_name;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition};
-use winstorm_scenario::metrics::renamed::current_name;
 use winstorm_scenario::metrics::{Metric, RunResult};
 use winstorm_scenario::{Plugins, nearest};
 
@@ -28,25 +27,30 @@ pub(crate) struct MetricSelection {
 }
 
 impl MetricSelection {
-    /// Returns the current names of the selected metrics.
+    /// Returns the names of the selected metrics.
     pub(crate) fn resolve(&self, plugins: &Plugins) -> Result<Vec<String>, Exit> {
         self.metric.iter().map(|name| known_name(plugins, "--metric", name)).collect()
     }
 }
 
-/// Returns the current name of the metric that `option` names. A word is enough if it fits only one.
+/// Returns the name of the metric that `option` names. A word is enough if it fits only one.
 pub(crate) fn known_name(plugins: &Plugins, option: &str, name: &str) -> Result<String, Exit> {
-    let name = update_name(plugins, name);
-    if is_known_metric(plugins, &name) {
-        return Ok(name);
+    let name = expand_storm(name);
+    if is_known_metric(plugins, name) {
+        return Ok(name.into());
     }
-    let matching = matching_metrics(plugins, &name);
+    let matching = matching_metrics(plugins, name);
     if let [only] = matching[..] {
         return Ok(only.display_pattern());
     }
     let similar = abbreviate_list(matching.iter().map(|metric| metric.display_pattern()));
-    let hint =
-        if similar.is_empty() { LIST_HINT.into() } else { format!("similar ones are {similar}") };
+    let hint = if !similar.is_empty() {
+        format!("similar ones are {similar}")
+    } else if let Some(near) = nearest_metric(plugins, name) {
+        format!("did you mean `{near}`? {LIST_HINT}")
+    } else {
+        LIST_HINT.into()
+    };
     Err(usage_error!("{option} {name}: unknown metric; {hint}"))
 }
 
@@ -59,17 +63,17 @@ pub(crate) fn recorded_metric<'a>(
 ) -> Result<&'a Metric, Exit> {
     // A run can print a metric under a title of its own.
     let titled = result.labels.iter().find(|(_, title)| title.eq_ignore_ascii_case(name));
-    let name = update_name(plugins, titled.map_or(name, |(metric, _)| metric));
+    let name = expand_storm(titled.map_or(name, |(metric, _)| metric));
     let is_headline =
         |metric: &&Metric| result.headlines.iter().any(|headline| headline.metric == metric.name);
     let mut fitting = Vec::from_iter(result.metrics.iter().filter(|metric| metric.n > 0));
-    if plugins.catalogue().find(&name).is_some() {
+    if plugins.catalogue().find(name).is_some() {
         // A sweep names the metric of a repeating fault without the number of an occurrence.
         fitting.retain(|metric| {
             metric.name == name || winstorm_report::without_occurrence(&metric.name) == name
         });
     } else {
-        let definitions = matching_metrics(plugins, &name);
+        let definitions = matching_metrics(plugins, name);
         fitting.retain(|metric| {
             result.catalogue.find(&metric.name).is_some_and(|own| definitions.contains(&own))
         });
@@ -80,7 +84,7 @@ pub(crate) fn recorded_metric<'a>(
     match fitting[..] {
         [metric] => Ok(metric),
         [] => {
-            known_name(plugins, "--metric", &name)?;
+            known_name(plugins, "--metric", name)?;
             Err(usage_error!(
                 "--metric {name}: this run did not measure it; `run --format json` lists what it measured"
             ))
@@ -111,14 +115,12 @@ pub(crate) fn list(
 ) -> Result<Exit, Exit> {
     let chosen: Vec<&MetricDefinition> = match name {
         None => plugins.catalogue().metrics().collect(),
-        Some(name) => matching_metrics(plugins, &update_name(plugins, name)),
+        Some(name) => matching_metrics(plugins, expand_storm(name)),
     };
     if let Some(name) = name
         && chosen.is_empty()
     {
-        let known: Vec<String> =
-            plugins.catalogue().metrics().map(MetricDefinition::display_pattern).collect();
-        let near = nearest(name, known.iter().map(String::as_str));
+        let near = nearest_metric(plugins, name);
         let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
         return Err(usage_error!("unknown metric `{name}`{near}\n{LIST_HINT}"));
     }
@@ -131,18 +133,19 @@ pub(crate) fn list(
     Ok(Exit::Success)
 }
 
-/// Returns the current name of the metric `name`, with a warning if `name` is from version 0.2.
-fn update_name(plugins: &Plugins, name: &str) -> String {
+/// Returns the name of the metric that `name` stands for if it names the boot storm, or else `name`.
+fn expand_storm(name: &str) -> &str {
     // The other main jobs and their headlines share words with the names of their metrics.
-    if ["storm", winstorm_report::STORM_TITLE].iter().any(|word| word.eq_ignore_ascii_case(name)) {
-        return "client.time_until_found".into();
-    }
-    if plugins.catalogue().find(name).is_some() {
-        return name.into();
-    }
-    let Some(new) = current_name(name) else { return name.into() };
-    noteln!("warning: the metric `{name}` has been renamed to `{new}`");
-    new
+    let is_storm =
+        ["storm", winstorm_report::STORM_TITLE].iter().any(|word| word.eq_ignore_ascii_case(name));
+    if is_storm { "client.time_until_found" } else { name }
+}
+
+/// Returns the metric whose name is nearest to the unknown `name`, if any is near.
+fn nearest_metric(plugins: &Plugins, name: &str) -> Option<String> {
+    let known =
+        Vec::from_iter(plugins.catalogue().metrics().map(MetricDefinition::display_pattern));
+    nearest(name, known.iter().map(String::as_str)).map(String::from)
 }
 
 fn is_known_metric(plugins: &Plugins, wanted: &str) -> bool {

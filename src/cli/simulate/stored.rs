@@ -85,8 +85,8 @@ impl ScenarioInput {
         if !StoredInputs::is_in(path) {
             if is_results_folder(path) {
                 return Err(usage_error!(
-                    "{} holds no inputs, because it is from a search, a comparison or an earlier version; give \
-                     a scenario file instead",
+                    "{} holds no inputs, because it is from a search or a comparison; give a scenario \
+                     file instead",
                     path.display()
                 ));
             }

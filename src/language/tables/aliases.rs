@@ -48,6 +48,7 @@ const ALIASES: Synonyms = &[
         &["hosts", "host", "nodes", "node"],
     ),
     (&["server", "servers", "host", "hosts"], &["host", "hosts", "servers", "server"]),
+    (&["host"], &["on"]),
     (
         &[
             "os",
@@ -116,7 +117,7 @@ const ALIASES: Synonyms = &[
     (&["action", "actions", "command", "commands", "script", "event"], &["step"]),
     // Expectations.
     (&["assert", "asserts", "assertion", "check", "checks", "test", "tests"], &["expect"]),
-    (&["metrics", "monitor", "sensor"], &["metric", "probe"]),
+    (&["metrics", "measure", "monitor", "sensor"], &["metric", "probe"]),
     (&["eventually"], &["goal"]),
     (&["throughout", "invariant"], &["always"]),
     (&["sometimes", "once"], &["reach"]),

@@ -21,25 +21,22 @@ pub(crate) fn apply_options(
 ) {
     let mut paths = Vec::new();
     for (n, text) in (1..).zip(overrides.iter().chain(varied)) {
-        let written = text.split_once('=').map_or("", |(path, _)| path);
-        let path =
-            Normalizer { plugins, out }.option_path(root, written, span_of(n, 0..written.len()));
+        let path = text.split_once('=').map_or("", |(path, _)| path);
         let applied = if n as usize <= overrides.len() {
-            let applied = apply_override(plugins.vocabulary(), root, n, text, &path);
-            pin(root, &path);
+            let applied = apply_override(plugins.vocabulary(), root, n, text);
+            pin(root, path);
             applied
         } else {
-            vary_override(plugins.vocabulary(), root, n, text, &path)
+            vary_override(plugins.vocabulary(), root, n, text)
         };
         applied.unwrap_or_else(|error| out.add(error));
         Normalizer { plugins, out }.document(root);
-        paths.push(path);
+        paths.push(path.to_string());
     }
     check_options(overrides, varied, &paths, out);
 }
 
-/// Applies the `path=value` override number `n`, counted from 1. `current` is its path with
-/// renamed keys replaced.
+/// Applies the `path=value` override number `n`, counted from 1.
 ///
 /// # Errors
 ///
@@ -49,22 +46,18 @@ fn apply_override(
     root: &mut Table,
     n: u32,
     text: &str,
-    current: &str,
 ) -> Result<(), Diagnostic> {
     let whole = span_of(n, 0..text.len());
     let (path, value) = split_assignment(text, whole)?;
     let node = override_value(n, path.len() + 1, value);
-    let segments = split_path(n, current).into_iter().zip(split_path(n, path));
-    let segments = Vec::from_iter(segments.map(|((key, _), (_, span))| (key, span)));
-    choose(vocabulary, root, current, value, whole).unwrap_or_else(|| match value {
-        "" => take(root, current, whole).map(|()| remove_gaps(root)),
-        _ => set(vocabulary, root, &segments, node),
+    choose(vocabulary, root, path, value, whole).unwrap_or_else(|| match value {
+        "" => take(root, path, whole).map(|()| remove_gaps(root)),
+        _ => set(vocabulary, root, &split_path(n, path), node),
     })
 }
 
 /// Applies a `--vary` argument of the form `path=v1,v2`. The given values replace any values that
-/// the file lists for that path. `n` is the argument's number among the overrides, and
-/// `current` is its path with renamed keys replaced.
+/// the file lists for that path. `n` is the argument's number among the overrides.
 ///
 /// # Errors
 ///
@@ -74,7 +67,6 @@ fn vary_override(
     root: &mut Table,
     n: u32,
     text: &str,
-    current: &str,
 ) -> Result<(), Diagnostic> {
     let whole = span_of(n, 0..text.len());
     let parts =
@@ -94,7 +86,7 @@ fn vary_override(
         }
         nodes.push(override_value(n, offset, value));
     }
-    apply_vary(vocabulary, root, current, span_of(n, 0..path.len()), nodes)
+    apply_vary(vocabulary, root, path, span_of(n, 0..path.len()), nodes)
 }
 
 /// Returns the byte ranges of the values in a list, split at commas outside quotes and brackets.

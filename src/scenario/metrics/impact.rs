@@ -31,16 +31,13 @@ pub struct Impact {
     /// Limitations that readers of the result need to know about.
     pub caveats: Vec<String>,
     /// Whether the lookups come from a workload that is marked as `estimated`.
-    #[serde(default)]
     pub is_estimated: bool,
     /// The input that was not read or not checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<Unread>,
     /// Whether the scenario has guesses whose alternatives were not simulated.
-    #[serde(default)]
     pub has_unweighed_guesses: bool,
     /// The state of the network before the change.
-    #[serde(default)]
     pub health: Health,
     /// The number of lookups evaluated since the change, excluding inconclusive ones.
     pub lookups: u64,
@@ -201,7 +198,6 @@ pub struct NameNeed {
     /// The worst effect of the change on any of the hosts, if there was one.
     pub worst: Option<AdverseEffect>,
     /// The evidence that the hosts look up the name.
-    #[serde(default)]
     pub evidence: Evidence,
     /// The other outcomes that some of the hosts have if a guess is wrong, the worst first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

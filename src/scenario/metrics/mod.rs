@@ -20,7 +20,6 @@ mod outcomes;
 mod packet_fields;
 mod picture;
 mod readings;
-pub mod renamed;
 pub mod requirements;
 mod result;
 mod state;

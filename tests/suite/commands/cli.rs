@@ -119,7 +119,7 @@ fn a_scenario_that_expects_nothing_is_0() {
 
 #[test]
 fn every_metric_is_explained_and_an_unknown_one_is_2() {
-    let all = expect_code(0, &["metrics"]).stdout;
+    let all = expect_code(0, &["help", "metrics"]).stdout;
     assert_contains(
         &all,
         &["lookup.time · seconds (distribution)", "lower is better", "fault.LABEL.detection_time"],

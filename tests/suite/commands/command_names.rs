@@ -1,4 +1,4 @@
-//! The sixteen commands, `help WORD`, and the old names of commands, options and keys.
+//! The sixteen commands, `help WORD`, and the errors for unknown commands, options and metrics.
 
 use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
@@ -29,25 +29,20 @@ fn help_finds_commands_keys_faults_steps_and_metrics() {
 }
 
 #[test]
-fn old_commands_and_options_work_with_a_warning() {
-    let folder = Workspace::with(&["own-offline-edit"]);
-    for (old, new) in [
-        ("explain FILE", "check --expand FILE"),
-        ("diff FILE --full", "why FILE --diff --verbose"),
-        ("show FILE --full", "show FILE -v"),
-        ("metrics lookup", "help metrics lookup"),
-        ("when --help", "why --help"),
-        ("chart --help", "compare --help"),
-        ("audit --json --all --help", "net audit --help"),
-        ("replay --help", "admin replay --help"),
-        ("pull --help", "net pull --help"),
+fn a_command_option_or_metric_of_an_unreleased_version_is_unknown() {
+    let folder = Workspace::with(&["failover"]);
+    for (line, error) in [
+        ("explain failover.toml", "unrecognized subcommand 'explain'"),
+        ("measures", "unrecognized subcommand 'measures'"),
+        ("when failover.toml", "'why'"),
+        ("why failover.toml --full", "unexpected argument '--full'"),
+        ("sweep failover.toml --measure net.bytes", "unexpected argument '--measure'"),
+        ("sweep failover.toml --coverage", "unexpected argument '--coverage'"),
+        ("sweep failover.toml --metric wins.answered_yes", "unknown metric"),
+        ("sweep failover.toml --metric fault.cut.recover_time", "`fault.LABEL.recovery_time`?"),
+        ("help metrics fault.cut.recover_time", "`fault.LABEL.recovery_time`?"),
     ] {
-        let [old, new] =
-            [old, new].map(|line| folder.run(0, &line.replace("FILE", "own-offline-edit.toml")));
-        assert_eq!(old.stdout, new.stdout);
-        assert!(
-            old.stderr.contains("has been renamed") && !new.stderr.contains("has been renamed")
-        );
+        assert_contains(&folder.run(2, line).stderr, &[error]);
     }
 }
 
@@ -61,22 +56,4 @@ fn every_fault_and_step_names_its_target_with_on() {
         );
         assert!(!is_old || key.path == "step.claim.server", "{}", key.path);
     }
-    let folder = Workspace::with(&["failover"]);
-    for (old, entry) in [
-        ("hosts", "fault.x={at='1h',clock_jump={KEY='wins-b',by='+1h'}}"),
-        ("host", "step.x={at='1h',lookup={KEY='files',name='client-1'}}"),
-        ("server", "step.x={at='1h',replicate={KEY='wins-b'}}"),
-    ] {
-        let [before, now] = [old, "on"].map(|key| {
-            folder.run(
-                0,
-                &format!("run failover.toml --format json --set {}", entry.replace("KEY", key)),
-            )
-        });
-        assert_eq!(before.json()["digest"], now.json()["digest"]);
-        assert_contains(&before.stderr, &[&format!("`{old}` has been renamed to `on`")]);
-    }
-    assert!(
-        !folder.run(2, "check failover.toml --set host.files.server=x").stderr.contains("renamed")
-    );
 }

@@ -5,7 +5,6 @@ mod command_names;
 #[cfg(target_os = "linux")]
 mod file_safety;
 mod main_jobs;
-mod old_metric_names;
 mod printed_commands;
 mod show;
 mod starter;

@@ -178,17 +178,6 @@ fn every_command_has_a_manual_page() {
 }
 
 #[test]
-fn the_old_name_of_metrics_works_with_a_warning() {
-    let old = expect_code(0, &["measures", "lookup"]);
-    assert_eq!(old.stdout, expect_code(0, &["help", "metrics", "lookup"]).stdout);
-    insta::assert_snapshot!(
-        old.stderr,
-        @"warning: the command `measures` has been renamed; use `help metrics` instead"
-    );
-    assert!(!expect_code(0, &["--help"]).stdout.contains("measures"));
-}
-
-#[test]
 fn a_wrong_kind_of_argument_is_a_usage_error() {
     let folder = temp_dir();
     fs::write(folder.path().join("file"), "").unwrap();

@@ -157,7 +157,7 @@ fn a_scenario_that_is_too_large_for_the_memory_does_not_start() {
     for command in [
         &["run", "--set=vary.size=large"][..],
         &["why", "--set=vary.size=large"],
-        &["diff", "--with-set=vary.size=large"],
+        &["why", "--diff", "--with-set=vary.size=large"],
         &sweep,
     ] {
         let refused = with_memory("1GB", command).expect_code(4);

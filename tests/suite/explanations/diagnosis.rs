@@ -109,7 +109,7 @@ fn the_verb_of_a_fault_agrees_with_the_number_of_hosts() {
         ("partition = [['wins', 'files'], 'client']", "wins, files are cut off from client"),
     ] {
         let fault = format!("fault = [{{ at = '10min', lasts = '5min', {fault} }}]");
-        assert_contains_all(&ask(0, &["explain"], &[&fault]), &[expected]);
+        assert_contains_all(&ask(0, &["check", "--expand"], &[&fault]), &[expected]);
     }
 }
 
@@ -124,7 +124,7 @@ fn a_goal_is_not_repeated_among_the_events() {
 
 #[test]
 fn the_nearest_run_lacks_the_one_fault_that_matters() {
-    let diff = json(&["diff"], &[OUTAGE, FINDS]);
+    let diff = json(&["why", "--diff"], &[OUTAGE, FINDS]);
     assert_eq!(diff["other"]["without"]["hit"], "wins");
     let rows = diff["rows"].as_array().expect("rows");
     assert_eq!(rows[0][0], rows[0][1], "the last moment that they share");
@@ -136,7 +136,7 @@ fn the_nearest_run_lacks_the_one_fault_that_matters() {
     assert_contains_all(&only(0), &["client fails to resolve"]);
     assert_contains_all(&only(1), &["client resolves FILES<20>"]);
     assert_contains_all(
-        &ask(0, &["diff"], &[OUTAGE, FINDS]),
+        &ask(0, &["why", "--diff"], &[OUTAGE, FINDS]),
         &["PASS the same seed without this fault", " < ", " > "],
     );
 }
@@ -269,9 +269,9 @@ fn a_fork_keeps_the_past_and_draws_the_future_anew() {
 
 #[test]
 fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
-    for command in ["why", "diff", "when"] {
+    for command in [&["why"][..], &["why", "--diff"], &["why", "--onset"]] {
         assert_contains_all(
-            &ask(1, &[command], &[FINDS]),
+            &ask(1, command, &[FINDS]),
             &["seed 1 does not fail", "--until-failure"],
         );
     }
@@ -280,7 +280,10 @@ fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
         r#"expect = [{ always = "quiet", metric = { name = "net.packets", at_least = 9999 } }]"#,
     ];
     assert_contains_all(&ask(0, &["why"], &never), &["also fails this check without any faults"]);
-    assert_contains_all(&ask(1, &["diff"], &never), &["found no passing run", "100 other seeds"]);
+    assert_contains_all(
+        &ask(1, &["why", "--diff"], &never),
+        &["found no passing run", "100 other seeds"],
+    );
     assert_contains_all(
         &ask(1, &["why", "--onset", "--tries", "3"], &never),
         &["inevitable from the start"],

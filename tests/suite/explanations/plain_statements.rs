@@ -1,5 +1,5 @@
-//! Checks that verdicts, causes, timelines and `explain` are true, complete statements that contain
-//! no scenario syntax.
+//! Checks that verdicts, causes, timelines and `check --expand` are true, complete statements that
+//! contain no scenario syntax.
 
 use crate::support::assert_contains;
 use crate::support::files::{arg, files_in, read_file, temp_dir};
@@ -117,7 +117,7 @@ fn explain_and_verdicts_use_titles_and_prose() {
         "\"Failed lookups\" (lookup.failed) is at most 0",
         "cure: replaces [[fault]] with 1 entry",
     ];
-    assert_contains(&output(0, "explain", &scenario), &parts);
+    assert_contains(&output(0, "check --expand", &scenario), &parts);
     assert_contains(&output(0, "run -v", &scenario), &["Failed lookups: 0 (expected at most 0)"]);
 }
 

@@ -1,4 +1,4 @@
-//! Tests that `shrink`, `diff` and sweeps use the cause that `why` finds in a misconfigured network.
+//! Tests that `shrink`, `why --diff` and sweeps use the cause that `why` finds in a misconfigured network.
 
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_file};

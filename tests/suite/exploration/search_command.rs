@@ -171,7 +171,7 @@ fn only_an_exhaustive_search_says_all() {
     assert!(counts["tried"].as_u64() < counts["points"].as_u64(), "{counts}");
 
     let whole = here.run(0, "search office.toml --exhaustive");
-    let summary = here.json(0, "chart out/office-search");
+    let summary = here.json(0, "compare out/office-search");
     let points = &summary["single_faults"]["points"];
     assert_eq!(
         (&summary["single_faults"]["tried"], &summary["is_exhaustive"]),
@@ -194,7 +194,7 @@ fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
     here.paste(5, printed(&partial, "search"));
     here.run(0, "search office.toml --exhaustive --budget 1ms --out part --exit-zero");
     here.run(2, "run office.toml --out part");
-    here.paste(0, printed(&here.run(5, "chart part"), "search"));
+    here.paste(0, printed(&here.run(5, "compare part"), "search"));
     here.run(0, "search office.toml --exhaustive --out whole");
     here.assert_same_results("part", "whole");
     // The results of a search that its budget ended were written, so another search replaces them.
@@ -215,7 +215,7 @@ fn a_finding_is_a_scenario_that_run_why_and_shrink_accept() {
     assert_contains(&here.paste(1, printed(&found, "run")).stdout, &["lease"]);
     here.paste(0, printed(&found, "why"));
     here.paste(0, &format!("{} --budget 2s", printed(&found, "shrink")));
-    assert_eq!(here.json(1, "chart ./-it's")["verdict"], "fail");
+    assert_eq!(here.json(1, "compare ./-it's")["verdict"], "fail");
 }
 
 #[test]
@@ -298,7 +298,7 @@ fn two_workers_give_the_bytes_of_one_process_and_count_each_job_once() {
     }
     here.run(1, &format!("{search} --out alone"));
     here.assert_same_results("shared", "alone");
-    here.run(1, "chart shared");
+    here.run(1, "compare shared");
     insta::assert_snapshot!(
         here.run(2, "search sites.toml --share shared").stderr,
         @"error: `shared` contains a search of a different scenario or with different options; choose another folder, or delete this folder"
@@ -321,7 +321,7 @@ fn two_workers_give_the_bytes_of_one_process_and_count_each_job_once() {
     here.assert_same_results("shared", "alone");
 
     save_block(&blocks[0], "0-0", &lines[..2].concat().replace("\"jobs\":1", "\"jobs\":2"));
-    for command in [&share, "chart shared"] {
+    for command in [&share, "compare shared"] {
         assert_contains(&here.run(3, command).stderr, &["NOT DETERMINISTIC: job 0"]);
     }
 }
@@ -395,7 +395,7 @@ fn single_points_are_ranked_by_who_loses_which_names() {
         &["2 hosts among far-{1..2} lose FILES<20> until the end (≥", "near waits"],
     );
     assert_contains(&text, &["no effect on lookups in that time: ", "server spare"]);
-    let summary = here.json(0, "chart points");
+    let summary = here.json(0, "compare points");
     // Without the server, the near client still finds the name by broadcast.
     assert_eq!(summary["single_points"][0]["name"], "wins-a");
     let hosts = |name| {

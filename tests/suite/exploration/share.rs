@@ -64,7 +64,7 @@ impl SweepFixture {
     }
 
     fn chart(&self, code: i32) -> Finished {
-        expect_code(code, &[&["chart", arg(&self.shared)][..], &FEW_CHARTS].concat())
+        expect_code(code, &[&["compare", arg(&self.shared)][..], &FEW_CHARTS].concat())
     }
 
     /// Returns the names of the block files that end with `end`.
@@ -208,7 +208,7 @@ fn every_setting_has_its_blocks_and_the_file_may_have_another_name() {
     fs::remove_file(fixture.shared.join("inputs/copy.toml")).expect("removed");
     assert_eq!(made(&fixture.share(0, all)), 0);
     assert_eq!(fixture.assert_is_whole(all), 1);
-    // The shared directory is read like any other, and `chart` writes nothing outside it.
+    // The shared directory is read like any other, and `compare` writes nothing outside it.
     let chart =
         winstorm(&["compare", "shared"]).args(FEW_CHARTS).current_dir(&fixture.root).finish();
     chart.expect_code(1);
@@ -216,7 +216,7 @@ fn every_setting_has_its_blocks_and_the_file_may_have_another_name() {
     let out = fixture.root.path().join("out");
     expect_code(
         1,
-        &[&["chart", arg(&fixture.shared), "--out", arg(&out)][..], &FEW_CHARTS].concat(),
+        &[&["compare", arg(&fixture.shared), "--out", arg(&out)][..], &FEW_CHARTS].concat(),
     );
     assert!(contents(&out) == contents(&fixture.root.path().join("one")));
 }

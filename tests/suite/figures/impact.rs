@@ -208,7 +208,7 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
     assert!(read("out/office/impact.csv").contains("\noff,not-found,CORP<1C>,client-2,1,"));
     program("sweep office.toml --seeds 1..2 --shard 1/2 --out a");
     program("sweep office.toml --seeds 1..2 --shard 2/2 --out b");
-    program("chart b a --out both");
+    program("compare --merge b a --out both");
     for file in ["impact.csv", "summary.json", "report.html"] {
         assert!(read(&format!("both/{file}")) == read(&format!("out/office/{file}")), "{file}");
     }

@@ -1,4 +1,4 @@
-//! Tests old names, alternative spellings, template overrides, `include` and ranges in `vary`.
+//! Tests alternative spellings, template overrides, `include` and ranges in `vary`.
 
 use crate::support::assert_contains;
 use crate::support::files::{temp_dir, temp_file};
@@ -48,49 +48,26 @@ fn identity(plan: Plan) -> String {
 }
 
 #[test]
-fn old_names_work_everywhere_with_a_warning() {
-    let lookups = "workload.w.lookups = { hosts = 'last', names = ['wins'], every = '1min' }\n";
-    let cases: [(&str, &[&str], &[&str]); 8] = [
-        ("host.x = { on = 'lab', wins.@ = true }", &[], &[]),
-        ("", &["host.wins.wins.@=true"], &[]),
-        ("", &["host.wins.wins={ @ = true }"], &[]),
-        ("", &[], &["host.wins.wins.@=true,false"]),
-        ("vary.'host.wins.wins.@' = [true, false]", &[], &[]),
-        ("vary.a.b = { 'host.wins.wins' = { @ = true } }", &[], &[]),
-        ("small = { 'host.wins.wins.@' = true }", &["small=true"], &[]),
-        ("host.x = { on = 'lab', wins.@ = true }\nvary.a.b.remove = ['host.x.wins.@']", &[], &[]),
+fn a_key_or_metric_of_an_unreleased_version_is_unknown() {
+    let cases = [
+        "host.x = { on = 'lab', wins.statics_to_strangers = true }",
+        "host.x = { on = 'lab', wins.malformed_stops = true }",
+        "host.x = { on = 'lab', wins.burst_enters_later = true }",
+        "fault = [{ at = '1min', disk_slow = { on = 'wins', factor = 2 } }]",
+        "fault = [{ at = '1min', slow_host = { hosts = 'wins', factor = 2 } }]",
+        "step = [{ at = '1min', lookup = { host = 'last', name = 'wins' } }]",
+        "step = [{ at = '1min', scavenge = { server = 'wins' } }]",
+        "expect = [{ always = 'a', measure = { name = 'net.packets', at_most = 0 } }]",
+        "expect = [{ always = 'a', metric = { name = 'databases.disagree_total', at_most = 0 } }]",
     ];
-    for (text, set, vary) in cases {
-        let [old, new] = ["statics_to_strangers", "statics_to_non_partners"].map(|key| {
-            let [set, vary] = [set, vary]
-                .map(|all| Vec::from_iter(all.iter().map(|setting| setting.replace('@', key))));
-            let [set, vary] =
-                [&set, &vary].map(|all| Vec::from_iter(all.iter().map(String::as_str)));
-            sweep(&text.replace('@', key), &set, &vary).plan
-        });
-        let warning = "`statics_to_strangers` has been renamed to `statics_to_non_partners`";
-        assert!(old.notes.iter().any(|note| note.message == warning), "{text} {set:?}");
-        assert!(identity(old) == identity(new), "{text} {set:?}");
-    }
-    let expect = |key, name| {
-        plan(&format!(
-            "{lookups}[[expect]]\nalways = 'a'\n{key} = {{ name = '{name}', at_most = 0 }}"
-        ))
-    };
-    let old = expect("measure", "lookup.ghost");
-    assert_eq!(old.notes.len(), 2);
-    assert!(identity(old) == identity(expect("metric", "lookup.host_down")));
-    assert_eq!(plan("host.law.on = 'lab'").notes, []);
-    let both = errors("host.x = { on = 'lab', wins = { planted = [], injected_bugs = [] } }");
-    insta::assert_snapshot!(both, @r"
-    error: `planted` is the old name of `injected_bugs`, and both are given
-     --> t.toml:8:33
-      |
-    8 | host.x = { on = 'lab', wins = { planted = [], injected_bugs = [] } }
-      |                                 ^^^^^^^ remove `planted`
-
-    1 error in 1 file
-    ");
+    let mut all = Vec::from(cases.map(errors));
+    let set = ["host.wins.wins.statics_to_strangers=true"];
+    all.extend(load_at(Path::new("t.toml"), BASE, &set, &[]).err());
+    // The notes list valid keys, which change whenever a key is added.
+    let text = all.join("\n");
+    let lines = text.lines().filter(|line| line.starts_with("error") || line.contains('^'));
+    let lines = Vec::from_iter(lines.map(|line| line.trim_start_matches([' ', '|', '^'])));
+    insta::assert_snapshot!(lines.join("\n"));
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! Tests the scenario language with all built-in plugins: synonyms, the schema, the metric
-//! catalog and `explain`.
+//! catalog and `check --expand`.
 
 use crate::lab::errors_of;
 use std::path::Path;

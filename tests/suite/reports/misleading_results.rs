@@ -48,7 +48,7 @@ fn a_sweep_does_not_pass_if_one_setting_is_always_inconclusive() {
     sweep(0, &["--shard", "1/2", "--exit-zero", "--out", arg(&one)]);
     sweep(0, &["--shard", "2/2", "--exit-zero", "--out", arg(&two)]);
     let merged = output_of(5, &["compare", arg(&one), arg(&two), "--out", arg(&all)]);
-    // A worker always exits with code 0, and `chart` reports the verdict.
+    // A worker always exits with code 0, and `compare` reports the verdict.
     let worker = sweep(0, &["--share", arg(&shared)]);
     for text in [sweep(5, &[]), merged, worker, output_of(5, &["compare", arg(&shared)])] {
         assert_contains(&text, &["INCONCLUSIVE", "inconclusive  migrate_on = false: found"]);

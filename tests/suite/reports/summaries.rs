@@ -227,9 +227,9 @@ fn verbose_prints_what_the_short_summary_omits() {
     let shared = folder.path().join("shared");
     let full = output_of(0, &[&sweep[..], &["--share", arg(&shared), "-v"]].concat());
     assert_contains(&full, &["coverage"]);
-    let old =
-        ["compare", arg(&swept), "--out", arg(&charted), "--all-files", "--measure", "net.bytes"];
-    assert_contains(&output_of(0, &old), &["`--measure` has been renamed; use `--metric`"]);
+    let all =
+        ["compare", arg(&swept), "--out", arg(&charted), "--all-files", "--metric", "net.bytes"];
+    expect_code(0, &all);
     assert!(charted.join("charts/network-traffic.svg").exists());
 }
 
@@ -244,7 +244,7 @@ fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     let seeds = sized("1..20", "1..2");
     let mut sweep = winstorm(&["sweep", "f.toml", "--seeds", seeds, "--metric", "impact.slowed"]);
     let output = sweep.current_dir(&folder).finish().expect_code(0);
-    assert_eq!(output.stderr, "", "the imported scenario uses no old key");
+    assert_eq!(output.stderr, "", "the imported scenario causes no warning");
     let text = output.stdout;
     assert!(text.lines().count() <= LINES_MAX, "{text}");
     let place =

@@ -244,7 +244,7 @@ fn a_static_record_that_stops_replication_is_reported_but_violates_no_invariant(
     let text = partners("2h", "").replacen("wins = { ", printer, 1)
         + "[host.files]\non = 'one'\nboot = '5min'\nnbt.servers = ['a']\n\
            [host.pc]\non = 'two'\nnbt.servers = ['b']\n\
-           [[step]]\nat = '90min'\nlookup = { host = 'pc', name = 'files' }\n\
+           [[step]]\nat = '90min'\nlookup = { on = 'pc', name = 'files' }\n\
            [[expect]]\nalways = 'sound'\ninvariants_hold = true\n\
            [[expect]]\nalways = 'found'\nlookup_success.at_least = '100%'\n";
     insta::assert_snapshot!(warnings_of(&text), @r"
@@ -253,12 +253,6 @@ fn a_static_record_that_stops_replication_is_reported_but_violates_no_invariant(
        |
     12 | [host.b]
        |       ^ add static records without a `versionID` (`sends_statics = false`)
-
-    warning: `host` has been renamed to `on`
-      --> laboratory:33:12
-       |
-    33 | lookup = { host = 'pc', name = 'files' }
-       |            ^^^^ write `on`
     ");
     let result = lab::run(&text);
     assert!(lab::holds(&result, "sound") && !lab::holds(&result, "found"));
@@ -279,7 +273,7 @@ fn a_name_that_expires_unannounced_is_explained_but_violates_no_invariant() {
     let text = partners("3h", "ttl_max = '10min'")
         + "[host.files]\non = 'one'\nprofile = 'xp'\nnbt.servers = ['a']\n\
            [host.pc]\non = 'two'\nnbt.servers = ['a']\n\
-           [[step]]\nat = '170min'\nlookup = { host = 'pc', name = 'files' }\n\
+           [[step]]\nat = '170min'\nlookup = { on = 'pc', name = 'files' }\n\
            [[expect]]\nalways = 'sound'\ninvariants_hold = true\n\
            [[expect]]\nalways = 'found'\nlookup_success.at_least = '100%'\n"
         + &claim("175min", "a", "name = 'FILES#20'");

@@ -200,7 +200,7 @@ fn every_format_gives_the_basis_and_shards_give_the_same() {
     assert_contains(&read("all/summary.json"), &["\"other_effect\"", "\"conclusive\": false"]);
     program("sweep o.toml --seeds 1..2 --shard 1/2 --out a");
     program("sweep o.toml --seeds 1..2 --shard 2/2 --out b");
-    program("chart b a --out both");
+    program("compare --merge b a --out both");
     assert_eq!(read("both/impact.csv"), read("all/impact.csv"));
 }
 

@@ -273,8 +273,8 @@ fn loss_in_bursts_defeats_retransmissions() {
 
 #[test]
 fn slow_host_multiplies_processing_times_while_it_lasts() {
-    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { hosts = 'wins-a', factor = 500 }\n\
-                  [[fault]]\nat = '55min'\nlasts = '7min'\nslow_host = { hosts = 'wins-a', factor = 2 }";
+    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { on = 'wins-a', factor = 500 }\n\
+                  [[fault]]\nat = '55min'\nlasts = '7min'\nslow_host = { on = 'wins-a', factor = 2 }";
     let expects = "[[expect]]\nalways = 'fast'\nlookup_time = { at_most = '100ms' }\n";
     let is_fast = |period: &str| {
         let (calm, hit) = without_and_with(&format!("{SITES}{expects}{period}"), faults);
@@ -283,19 +283,13 @@ fn slow_host_multiplies_processing_times_while_it_lasts() {
     };
     assert!(!is_fast("from = '1h 3min'\nuntil = '1h 9min'"), "a query takes 150 ms");
     assert!(is_fast("from = '1h 11min'"));
-    let fault = "[[fault]]\nat = '1h'\nslow_host = { hosts = ['wins-a', 'files'], factor = 2 }";
+    let fault = "[[fault]]\nat = '1h'\nslow_host = { on = ['wins-a', 'files'], factor = 2 }";
     insta::assert_snapshot!(warnings_of(&format!("{SITES}{fault}")), @r"
     warning: this fault has no effect on `files`, which uses no processor time
       --> laboratory:38:1
        |
     38 | [[fault]]
        | ^^^^^^^^^ only some servers have a simulated processor; use `delay` for other hosts
-
-    warning: `hosts` has been renamed to `on`
-      --> laboratory:40:15
-       |
-    40 | slow_host = { hosts = ['wins-a', 'files'], factor = 2 }
-       |               ^^^^^ write `on`
     ");
 }
 

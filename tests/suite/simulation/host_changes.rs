@@ -323,13 +323,3 @@ step = [{{ at = '5min', lookup = {{ on = 'pc', name = 'OLD#1C' }} }}]"
       = note: every lookup of this name will fail
     "#);
 }
-
-#[test]
-fn a_removed_key_is_an_error_that_names_its_replacement() {
-    for text in [
-        "host.w = { on = 'a', wins.malformed_stops = true }",
-        "host.w.on = 'a'\nstep = [{ at = '1min', malformed_packet = { host = 'w', to = 'w' } }]",
-    ] {
-        assert_contains(&errors_of(&scenario(text)), &["has been removed", "`service_crash`"]);
-    }
-}

@@ -130,9 +130,3 @@ fn mistakes_are_reported() {
     ];
     insta::assert_snapshot!(cases.map(|text| lab::errors_of(&text)).join("\n"));
 }
-
-#[test]
-fn the_old_key_for_netbios_still_works() {
-    let text = BASE.replace("\"10.1.0.50\"", "'10.1.0.50', netbios = true");
-    assert!(lab::warnings_of(&text).contains("renamed to `enable_netbios`"));
-}

@@ -130,16 +130,6 @@ fn faults_of_disks_and_filters_reach_the_quorum_shares() {
 }
 
 #[test]
-fn the_old_names_of_the_disk_faults_still_work() {
-    let digest = |fault: &str| {
-        Case::run("counter", &[&format!("fault=[{{ at = '5min', {fault} }}]")]).result.digest
-    };
-    assert_eq!(digest("disk_full = 'quorum'"), digest("full_disk.disk = 'quorum'"));
-    let slow = "{ disk = 'quorum', factor = 9 }";
-    assert_eq!(digest(&format!("disk_slow = {slow}")), digest(&format!("slow_disk = {slow}")));
-}
-
-#[test]
 fn later_nodes_under_an_old_profile_get_a_warning() {
     for (profile, is_warned) in [("w2k3", false), ("w2025", true)] {
         let plan = lab::plan(&format!(

@@ -195,7 +195,7 @@ fn retrying_programs_reach_a_new_address_as_measured() {
     let mut text = scenario(&measured.map(|(client, _)| client), &[OFFLINE], "refusing", keys)
         .replace("every = '1ms'", "every = '1h'");
     text += &format!(
-        "step = [{{ at = '100s', set_zone = {{ server = 'dns', zone = 'corp.example', \
+        "step = [{{ at = '100s', set_zone = {{ on = 'dns', zone = 'corp.example', \
          records.server = '{ONLINE}' }} }}]"
     );
     let result = lab::run(&text);

@@ -120,7 +120,6 @@ pub struct AddedFault {
     /// The `[[fault]]` or `[[step]]` entry, as an inline TOML table.
     pub entry: String,
     /// Whether the entry is a step.
-    #[serde(default)]
     pub is_step: bool,
 }
 
