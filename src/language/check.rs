@@ -137,7 +137,11 @@ fn unknown_key(
         let meant = Some(target.name);
         return UnknownKey { diagnostic: diagnostic.note(accepted_keys(meant)), meant };
     }
-    let near = nearest_key(key, &names);
+    // Faults and steps name their target with `on`, whatever kind of host it is.
+    let names_target =
+        matches!((key, &alias), ("host" | "server", Some(AliasTarget::Elsewhere(..))));
+    let target = (names_target && names.contains(&"on")).then_some("on");
+    let near = nearest_key(key, &names).or(target);
     let diagnostic = match (near, alias) {
         (None, Some(AliasTarget::Inside(inner, target))) => diagnostic
             .hint(format!("did you mean `{}` in `{inner}`?", target.name))

@@ -522,15 +522,18 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
 
 /// Like [`nearest`], for the keys of a table. A key of which `word` is a whole word, such as
 /// `set_registry` for `registry`, is nearer than any key that is more than one edit away. Of several
-/// such keys, the shortest is chosen. The last resort is a key that has most of the words of `word`,
-/// such as `slow_disk` for `disk_slow`.
+/// such keys, the shortest is chosen. If no key is similar as a whole, a key with most of the words
+/// of `word` is chosen, such as `slow_disk` for `disk_slow`.
 pub fn nearest_key<'a>(word: &str, keys: &[&'a str]) -> Option<&'a str> {
     let misspelled = nearest(word, keys.iter().copied());
     if misspelled.is_some_and(|key| distance(word, key) <= 1) {
         return misspelled;
     }
     let longer = keys.iter().copied().filter(|key| has_word(key, word));
-    longer.min_by_key(|key| key.len()).or(misspelled).or_else(|| key_with_most_words(word, keys))
+    let longer = longer.min_by_key(|key| key.len());
+    // `nearest` also accepts a key that is only the start of `word`, which is the weakest match.
+    let whole = misspelled.filter(|key| !word.starts_with(&format!("{key}_")));
+    longer.or(whole).or_else(|| key_with_most_words(word, keys)).or(misspelled)
 }
 
 /// Returns the key that has the most of the words that underscores join in `word`, provided that it

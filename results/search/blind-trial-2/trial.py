@@ -96,7 +96,7 @@ def validate(bug):
     host, near = BUGS[bug][2], round(BUGS[bug][3] * 1e6)
 
     def run(selected, offset, writes):
-        fault = f'at = "{near + offset}us"\nlasts = "30s"\npower_cut = {{ hosts = "{host}", writes = "{writes}" }}'
+        fault = f'at = "{near + offset}us"\nlasts = "30s"\npower_cut = {{ on = "{host}", writes = "{writes}" }}'
         (folder / "placed.toml").write_text(f'include = "checked.toml"\n[[fault]]\n{fault}\n')
         result = execute(selected, ["run", folder / "placed.toml", *settings, *only])
         assert result[0] in (0, 1), result[1]

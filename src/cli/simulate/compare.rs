@@ -78,7 +78,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &CompareArguments) -> Result<Ex
         return Err(usage_error!("--fail-if needs exactly two folders, BASE and NEW"));
     }
     if let Some(dir) = arguments.folders.iter().find(|dir| SavedSearch::is_in(dir)) {
-        return show_search(plugins, arguments, metrics, dir);
+        return show_search(arguments, metrics, dir);
     }
     if let [base, new] = &arguments.folders[..]
         && !arguments.merge
@@ -97,12 +97,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &CompareArguments) -> Result<Ex
 }
 
 /// Prints the result of the search in `dir`, which must be the only folder.
-fn show_search(
-    plugins: &Plugins,
-    arguments: &CompareArguments,
-    metrics: &[String],
-    dir: &Path,
-) -> Result<Exit, Exit> {
+fn show_search(arguments: &CompareArguments, metrics: &[String], dir: &Path) -> Result<Exit, Exit> {
     let report = arguments.report;
     let has_options = arguments.out.is_some()
         || !metrics.is_empty()
@@ -117,7 +112,7 @@ fn show_search(
     }
     let format =
         if report.format == ReportFormat::Json { SummaryFormat::Json } else { SummaryFormat::Text };
-    super::search::show_folder(plugins, dir, format, report.verbose)
+    super::search::show_folder(dir, format, report.verbose)
 }
 
 /// Reads the results in `folder`, which have no name, or those in its subfolders, which `run` writes for

@@ -109,7 +109,6 @@ pub(crate) struct SearchArguments {
 /// This process's part in a prepared search.
 struct SearchWorker<'a> {
     arguments: &'a SearchArguments,
-    plugins: &'a Plugins,
     search: &'a Search,
     saved: &'a SavedSearch,
     signals: &'a Signals,
@@ -191,7 +190,6 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     noteln!("{}", estimate(&empty.outline, preparation, threads));
     let worker = SearchWorker {
         arguments,
-        plugins,
         search: &search,
         saved: &saved,
         signals: &signals,
@@ -221,19 +219,14 @@ fn prepare(
 }
 
 /// Prints the result of the search in `dir`, and returns the exit code of its verdict.
-pub(crate) fn show_folder(
-    plugins: &Plugins,
-    dir: &Path,
-    format: SummaryFormat,
-    verbose: bool,
-) -> Result<Exit, Exit> {
+pub(crate) fn show_folder(dir: &Path, format: SummaryFormat, verbose: bool) -> Result<Exit, Exit> {
     let saved = SavedSearch::find(dir).map_err(share_failure)?;
     let unmerged = match &saved {
         Some(saved) => unmerged_report(saved)?,
         None => None,
     };
     // The summary refers to the files in the folder only if they are up to date.
-    let (mut report, folder) = match unmerged {
+    let (report, folder) = match unmerged {
         Some(report) => (report, None),
         None => (SavedSearch::written_report(dir).map_err(share_failure)?, Some(dir)),
     };
@@ -478,7 +471,7 @@ impl SearchWorker<'_> {
     fn gather(&self) -> Result<Gathered, Exit> {
         let list = self.saved.store.list().map_err(report_fatal)?;
         let gather = || self.saved.gather(&list, self.arguments.until_failure);
-        let (mut report, damaged) =
+        let (report, damaged) =
             self.signals.interruptible_with(gather, abandon_runs).map_err(share_failure)?;
         remove_damaged(&damaged)?;
         Ok(Gathered { report, stamp: SavedSearch::stamp(&list), is_intact: damaged.is_empty() })

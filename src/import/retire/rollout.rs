@@ -345,7 +345,7 @@ fn scope_step(scope: &Scope, change: &ScopeChange) -> Step {
     if scope.is_p_node && matches!(change, ScopeChange::Wins { new, .. } if new.is_empty()) {
         options += ", node_type = \"H\"";
     }
-    let mut target = format!("server = {}", quoted(&scope.server));
+    let mut target = format!("on = {}", quoted(&scope.server));
     if !scope.is_clustered {
         target += &format!(", subnet = {}", quoted(&scope.subnet));
     }

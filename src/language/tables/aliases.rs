@@ -48,7 +48,6 @@ const ALIASES: Synonyms = &[
         &["hosts", "host", "nodes", "node"],
     ),
     (&["server", "servers", "host", "hosts"], &["host", "hosts", "servers", "server"]),
-    (&["host"], &["on"]),
     (
         &[
             "os",

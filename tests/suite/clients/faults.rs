@@ -163,7 +163,7 @@ impl Draw<'_> {
             "loss" | "delay" => self.bad_cable(kind),
             "slow_host" => {
                 let (server, factor) = (self.wins_server(), self.random.between(2, 50));
-                (format!("{{ hosts = '{server}', factor = {factor} }}"), on_names)
+                (format!("{{ on = '{server}', factor = {factor} }}"), on_names)
             }
             "drop_message" | "delay_message" | "duplicate_message" | "corrupt_message" => {
                 self.message_fault(kind)
@@ -178,7 +178,7 @@ impl Draw<'_> {
         let disk = self.random.pick(&["quorum", "data"]);
         match kind {
             "crash" | "power_cut" | "pause" | "reboot" | "wipe" => format!("'{}'", self.any_host()),
-            "restore" => format!("{{ hosts = '{}', image = '150s' }}", self.server()),
+            "restore" => format!("{{ on = '{}', image = '150s' }}", self.server()),
             "service_crash" => {
                 let host = self.server();
                 let mut service = "WINS";
@@ -206,16 +206,16 @@ impl Draw<'_> {
             "duplicate" => format!("{{ on = '{}', odds = '{amount}%' }}", self.subnet()),
             "clock_jump" => {
                 let sign = self.random.pick(&['+', '-']);
-                format!("{{ hosts = '{}', by = '{sign}{amount}h' }}", self.server())
+                format!("{{ on = '{}', by = '{sign}{amount}h' }}", self.server())
             }
-            "clock_drift" => format!("{{ hosts = '{}', by = '+{amount}0ppm' }}", self.server()),
+            "clock_drift" => format!("{{ on = '{}', by = '+{amount}0ppm' }}", self.server()),
             "slow_disk" if shape.quorum == Some(Quorum::Disk) && self.random.one_in(2) => {
                 format!("{{ disk = '{disk}', factor = {amount} }}")
             }
             "full_disk" if shape.quorum == Some(Quorum::Disk) && self.random.one_in(2) => {
                 format!("'{disk}'")
             }
-            "slow_disk" => format!("{{ hosts = '{}', factor = {amount} }}", self.server()),
+            "slow_disk" => format!("{{ on = '{}', factor = {amount} }}", self.server()),
             "full_disk" => format!("'{}'", self.server()),
             "cut_network" => {
                 let mut network = "s1";

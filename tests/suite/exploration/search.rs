@@ -119,7 +119,7 @@ fn each_message_write_and_part_is_a_point() {
 #[test]
 #[cfg_attr(debug_assertions, ignore = "slow without optimization; use --release")]
 fn the_file_of_every_trial_repeats_its_run() {
-    let waits = "[[step]]\nwhen.server_knows = { server = 'wins', name = 'CLIENT#20' }\nlookup = { host = 'wins', name = 'client' }";
+    let waits = "[[step]]\nwhen.server_knows = { server = 'wins', name = 'CLIENT#20' }\nlookup = { on = 'wins', name = 'client' }";
     for shuffle in ["", "shuffle_events = true\n"] {
         let calm = format!("{shuffle}{OFFICE}{waits}\n");
         // Almost any added fault changes the number of packets, and so yields a reproduction.

@@ -231,7 +231,7 @@ fn what_cannot_happen_is_not_reported_as_done() {
     );
     assert!(terminal(&result).contains("(spare, already off)"), "{}", terminal(&result));
     // A step that does happen gets no such warning.
-    let done = office("[[step]]\nat = '30min'\nlookup = { host = 'client', name = 'files' }\n");
+    let done = office("[[step]]\nat = '30min'\nlookup = { on = 'client', name = 'files' }\n");
     assert!(!terminal(&done).contains("no effect"));
 }
 
@@ -248,7 +248,7 @@ fn impossible_names_and_lookups_are_reported() {
     ");
     let off =
         OFFICE.replace("host.client = { on = \"a\",", "host.client = { on = 'a', boot = 'off',");
-    let step = "[[step]]\nat = '1h'\nlookup = { host = 'client', name = 'files' }\n";
+    let step = "[[step]]\nat = '1h'\nlookup = { on = 'client', name = 'files' }\n";
     let reported = warnings_of(&format!("{off}{step}"));
     assert_contains(&reported, &["these lookups never happen"]);
     assert_contains(&reported, &["this step has no effect: `client` is never powered on"]);

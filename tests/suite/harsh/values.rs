@@ -37,13 +37,13 @@ impl Values<'_> {
             "evict_node" => format!("'{}'", self.random.pick(&self.network.servers[1..])),
             // Only the clients are restarted, which ends their claims to the names of others.
             "register" => format!(
-                "{{ host = 'pc-{}', name = {} }}",
+                "{{ on = 'pc-{}', name = {} }}",
                 self.random.between(1, 4),
                 self.value("register", "name", &Kind::Name)
             ),
             // No repair tells the other hosts the new address of a server, so only clients move.
             "roam" => format!(
-                "{{ host = 'pc-{}', to = {} }}",
+                "{{ on = 'pc-{}', to = {} }}",
                 self.random.between(1, 4),
                 self.reference("subnet")
             ),

@@ -324,7 +324,7 @@ fn line_endings_and_separators_of_named_files_do_not_change_the_plan() {
         });
         let text = format!(
             "{BASE}host.x = {{ on = 'lab', registry = 'p{separator}a.reg', nbt.lmhosts = 'h' }}\n\
-             [[step]]\nat = '1min'\nimport_lmhosts = {{ server = 'wins', file = 'h' }}"
+             [[step]]\nat = '1min'\nimport_lmhosts = {{ on = 'wins', file = 'h' }}"
         );
         let files = [("p/a.reg", &registry[..]), ("h", &lmhosts[..])];
         identity(load_with_files(&files, &text).unwrap().plan)

@@ -70,7 +70,7 @@ fn an_endless_file_is_an_error() {
     let folder = temp_dir();
     let path = folder.path().join("case.toml");
     for added in [
-        "[[step]]\nat = '1h'\nimport_lmhosts = { server = 'wins-a', file = '/dev/zero' }",
+        "[[step]]\nat = '1h'\nimport_lmhosts = { on = 'wins-a', file = '/dev/zero' }",
         "[[step]]\nat = '1h'\nimport_reg = { on = 'wins-a', file = '/dev/zero' }",
         "host.more = { on = 'office', wins.lmhosts = '/dev/zero' }",
         "host.more = { on = 'office', registry = '/dev/zero' }",

@@ -26,7 +26,7 @@ fn verdict(entries: &str, invariant: &str, overrides: &[&str]) -> Verdict {
 #[test]
 fn the_invariants_of_names_catch_the_bugs_of_a_wins_server() {
     let step = |at: &str, verb: &str, host: &str| {
-        format!("{{ at = '{at}', {verb} = {{ host = '{host}', name = 'X#20' }} }},")
+        format!("{{ at = '{at}', {verb} = {{ on = '{host}', name = 'X#20' }} }},")
     };
     let first = step("5min", "register", "near-1");
     let cut = "{ at = '4min', lasts = '3min', slow_disk = { on = 'a', factor = 1000 } }, { at = '301s', lasts = '1min', power_cut = 'a' }";

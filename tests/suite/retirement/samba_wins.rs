@@ -49,7 +49,7 @@ fn lone(keys: &str) -> String {
 /// subnet of that host, and otherwise from `tool`.
 fn claim(at: &str, server: &str, keys: &str) -> String {
     let host = if keys.contains("10.0.2.") { "far" } else { "tool" };
-    format!("[[step]]\nat = '{at}'\nclaim = {{ host = '{host}', server = '{server}', {keys} }}\n")
+    format!("[[step]]\nat = '{at}'\nclaim = {{ on = '{host}', server = '{server}', {keys} }}\n")
 }
 
 /// The WINS servers of a run at one time.

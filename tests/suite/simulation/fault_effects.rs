@@ -371,7 +371,7 @@ until = "2h"
 fn clock_jump_makes_records_old() {
     let base = expecting(ONE_SERVER, SCAVENGED);
     let jump = |by| {
-        let fault = format!("at = '1h'\nclock_jump = {{ hosts = 'wins', by = '{by}' }}");
+        let fault = format!("at = '1h'\nclock_jump = {{ on = 'wins', by = '{by}' }}");
         without_and_with(&base, &fault)
     };
     let (calm, ahead) = jump("+30min");
@@ -385,7 +385,7 @@ fn clock_jump_makes_records_old() {
 fn clock_drift_makes_records_old() {
     let base = expecting(ONE_SERVER, &SCAVENGED.replace("1h 50min", "1h 55min"));
     let drift = |by| {
-        let fault = format!("at = '2min'\nclock_drift = {{ hosts = 'wins', by = '{by}' }}");
+        let fault = format!("at = '2min'\nclock_drift = {{ on = 'wins', by = '{by}' }}");
         without_and_with(&base, &fault)
     };
     let (calm, fast) = drift("+100000ppm");
@@ -413,7 +413,7 @@ registered = { hosts = "client" }
 after = "claim"
 within = "2min"
 "#;
-    let fault = "at = '30min'\nlasts = '1h'\nslow_disk = { hosts = 'wins', factor = 200 }";
+    let fault = "at = '30min'\nlasts = '1h'\nslow_disk = { on = 'wins', factor = 200 }";
     let lazy = expecting(ONE_SERVER, script);
     let strict = lazy.replace("renewal_interval", "commit = 'strict', renewal_interval");
     let (calm, hit) = without_and_with(&strict, fault);

@@ -2,7 +2,6 @@
 //! faulty, and which DHCP options the host follows.
 
 use crate::lab::{self, errors_of, figure, plan_of, run_default, warnings_of};
-use crate::support::assert_contains;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// Runs a one-hour scenario on the subnets `a` and `b`, and requires all its expectations to pass.
@@ -34,7 +33,7 @@ host.server = { on = 'a', profile = 'w2k3', wins = true, dhcp_server = { lease =
 
 /// The ways in which the host `pc` gets a new address between 00:10 and 00:35.
 const ADDRESS_CHANGES: [&str; 2] = [
-    "[[step]]\nat = '10min'\nroam = { host = 'pc', to = 'b' }\n",
+    "[[step]]\nat = '10min'\nroam = { on = 'pc', to = 'b' }\n",
     "[[fault]]\nat = '10min'\nlasts = '15min'\ncrash = 'server'\n",
 ];
 
@@ -97,9 +96,9 @@ fn names_and_users_survive_a_new_address_but_not_a_restart() {
 host.other = {{ on = 'a', nbt.servers = ['server'] }}
 workload.w.lookups = {{ hosts = 'other', names = ['FAX#20', 'ANN#03', 'OLD#20'], every = '10s',
     from = '39min', cache = false }}
-[[step]]\nat = '5min'\nregister = {{ host = 'pc', name = 'FAX#20' }}
-[[step]]\nat = '5min'\nrelease = {{ host = 'pc', name = 'OLD#20' }}
-[[step]]\nat = '5min'\nlog_on = {{ host = 'pc', user = 'ANN' }}
+[[step]]\nat = '5min'\nregister = {{ on = 'pc', name = 'FAX#20' }}
+[[step]]\nat = '5min'\nrelease = {{ on = 'pc', name = 'OLD#20' }}
+[[step]]\nat = '5min'\nlog_on = {{ on = 'pc', user = 'ANN' }}
 [[fault]]\nat = '50min'\nlasts = '1min'\npower_cut = 'pc'
 {change}{}",
             expectations.concat()

@@ -353,7 +353,7 @@ fn add_static_makes_a_static_record() {
 fn import_lmhosts_makes_static_records() {
     step_decides(
         ONE_SERVER,
-        "at = '1h'\nimport_lmhosts = { server = 'wins', file = 'lmhosts' }",
+        "at = '1h'\nimport_lmhosts = { on = 'wins', file = 'lmhosts' }",
         "server_knows = { server = 'wins', name = 'SCANNER#20', static = true, \
          addresses = ['10.1.0.78'] }",
     );
@@ -370,8 +370,8 @@ fn lazy_partners() -> String {
 #[test]
 fn replicate_pulls_and_pushes() {
     let known = "server_knows = { server = 'wins-b', name = 'late' }";
-    let pull = "at = '1h'\nreplicate = { server = 'wins-b' }";
-    let push = "at = '1h'\nreplicate = { server = 'wins-a', direction = 'push' }";
+    let pull = "at = '1h'\nreplicate = { on = 'wins-b' }";
+    let push = "at = '1h'\nreplicate = { on = 'wins-a', direction = 'push' }";
     step_decides(&lazy_partners(), pull, known);
     step_decides(&lazy_partners(), push, known);
     // Replicating in the wrong direction transfers nothing.
@@ -390,7 +390,7 @@ fn set_partners_makes_servers_replicate() {
         );
     assert!(!strangers.contains("partners"));
     let strangers = strangers
-        + "\n[[step]]\nat = '1h'\nset_partners = { server = 'wins-a', push_to = ['wins-b'] }\n";
+        + "\n[[step]]\nat = '1h'\nset_partners = { on = 'wins-a', push_to = ['wins-b'] }\n";
     step_decides(
         &strangers,
         "at = '61min'\n\
@@ -405,7 +405,7 @@ fn scavenge_releases_what_is_too_old() {
     let gone = gone.replace("renewal_interval", "scavenge_every = '10h', renewal_interval");
     step_decides(
         &gone,
-        "at = '2h 30min'\nscavenge = { server = 'wins' }",
+        "at = '2h 30min'\nscavenge = { on = 'wins' }",
         "server_knows = { server = 'wins', name = 'ghost', state = 'released' }",
     );
 }
@@ -414,7 +414,7 @@ fn scavenge_releases_what_is_too_old() {
 fn roam_gives_a_host_another_address() {
     step_decides(
         SITES,
-        "at = '1h'\nroam = { host = 'files', to = 'south', address = '10.2.0.99' }",
+        "at = '1h'\nroam = { on = 'files', to = 'south', address = '10.2.0.99' }",
         "answer = { name = 'files', starts_with = ['10.2.0.99'], count = 1 }",
     );
 }
@@ -431,14 +431,14 @@ fn shut_down_releases_and_boot_registers_again() {
 #[test]
 fn register_and_release_are_about_one_name() {
     let known = "server_knows = { server = 'wins', name = 'SQL#20', kind = 'unique' }";
-    let claim = "at = '1h'\nregister = { host = 'client', name = 'SQL#20' }";
+    let claim = "at = '1h'\nregister = { on = 'client', name = 'SQL#20' }";
     step_decides(ONE_SERVER, claim, known);
     let group = "server_knows = { server = 'wins', name = 'SQL#20', kind = 'group' }";
     let join = claim.replace(" }", ", group = true }");
     step_decides(ONE_SERVER, &join, group);
     let claimed = format!("{ONE_SERVER}\n[[step]]\n{claim}\n");
     let released = "server_knows = { server = 'wins', name = 'SQL#20', state = 'released' }";
-    let release = "at = '2h'\nrelease = { host = 'client', name = 'SQL#20' }";
+    let release = "at = '2h'\nrelease = { on = 'client', name = 'SQL#20' }";
     step_decides(&claimed, release, released);
 }
 
@@ -446,7 +446,7 @@ fn register_and_release_are_about_one_name() {
 fn log_on_registers_the_name_of_the_user() {
     step_decides(
         ONE_SERVER,
-        "at = '1h'\nlog_on = { host = 'client', user = 'ALICE' }",
+        "at = '1h'\nlog_on = { on = 'client', user = 'ALICE' }",
         "server_knows = { server = 'wins', name = 'ALICE#03', addresses = ['client'] }",
     );
 }
@@ -490,7 +490,7 @@ fn reload_cache_makes_a_host_ask_again() {
 
 #[test]
 fn lookup_makes_one_lookup_per_host() {
-    let step = "at = '1h'\nlookup = { host = ['client', 'ghost'], name = 'client' }";
+    let step = "at = '1h'\nlookup = { on = ['client', 'ghost'], name = 'client' }";
     let (without, with) = without_and_with(ONE_SERVER, step);
     assert_eq!(count(&without, "lookup.count"), 0);
     assert_eq!(figure(&with, "lookup.count"), 2.0);
@@ -500,10 +500,10 @@ fn lookup_makes_one_lookup_per_host() {
 #[test]
 fn delete_record_and_tombstone_record_end_a_record() {
     let gone = "from = '10min'\nserver_lacks = { server = 'wins', name = 'client' }";
-    let delete = "at = '1h'\ndelete_record = { server = 'wins', name = 'CLIENT#20' }";
+    let delete = "at = '1h'\ndelete_record = { on = 'wins', name = 'CLIENT#20' }";
     step_decides(ONE_SERVER, delete, gone);
     let dead = "server_knows = { server = 'wins', name = 'client', state = 'tombstone' }";
-    let tombstone = "at = '1h'\ntombstone_record = { server = 'wins', name = 'CLIENT#20' }";
+    let tombstone = "at = '1h'\ntombstone_record = { on = 'wins', name = 'CLIENT#20' }";
     step_decides(ONE_SERVER, tombstone, dead);
 }
 
@@ -511,7 +511,7 @@ fn delete_record_and_tombstone_record_end_a_record() {
 fn delete_owner_forgets_an_owner_with_its_records() {
     step_decides(
         SITES,
-        "at = '1h'\ndelete_owner = { server = 'wins-b', owner = 'wins-a' }",
+        "at = '1h'\ndelete_owner = { on = 'wins-b', owner = 'wins-a' }",
         "from = '30min'\nowner_known = { server = 'wins-b', owner = 'wins-a', at_most = 0 }",
     );
 }
@@ -532,7 +532,7 @@ fn put_record_invents_and_check_consistency_finds_out() {
     );
     step_decides(
         &format!("{SITES}\n[[step]]\n{INVENTED}"),
-        "at = '2h'\ncheck_consistency = { server = 'wins-b' }",
+        "at = '2h'\ncheck_consistency = { on = 'wins-b' }",
         "from = '1h 10min'\nserver_lacks = { server = 'wins-b', name = 'FAKE#20' }",
     );
 }
@@ -563,7 +563,7 @@ fn a_claim_is_a_packet_and_nothing_else() {
     let claimed = format!("{ONE_SERVER}\n[[step]]\n{}\n", claim.replace("10.1.0.99", "client"));
     step_decides(
         &claimed,
-        "at = '2h'\nclaim = { host = 'client', server = 'wins', name = 'SQL#20', release = true }",
+        "at = '2h'\nclaim = { on = 'client', server = 'wins', name = 'SQL#20', release = true }",
         "server_knows = { server = 'wins', name = 'SQL#20', state = 'released' }",
     );
 }

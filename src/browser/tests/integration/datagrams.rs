@@ -5,7 +5,7 @@ use crate::lab::{figure, run};
 /// Returns the numbers of messages received, not sent and discarded when host `a` sends `datagrams`
 /// at 5 minutes.
 fn outcome(more: &str, datagrams: &[&str]) -> [f64; 3] {
-    let step = |what| format!("[[step]]\nat = '5min'\nsend_datagram = {{ host = 'a', {what} }}\n");
+    let step = |what| format!("[[step]]\nat = '5min'\nsend_datagram = {{ on = 'a', {what} }}\n");
     let result = run(&format!(
         "title = 'datagrams'
          duration = '6min'
@@ -36,7 +36,7 @@ fn each_adapter_broadcasts_and_one_sends_to_a_unique_name() {
 #[test]
 fn a_member_is_reached_where_it_has_moved_to() {
     let moves =
-        |host, to| format!("[[step]]\nat = '2min'\nroam = {{ host = '{host}', to = '{to}' }}");
+        |host, to| format!("[[step]]\nat = '2min'\nroam = {{ on = '{host}', to = '{to}' }}");
     assert_eq!(outcome(&moves("c", "north"), &[TO_GROUP]), [2.0, 0.0, 0.0]);
     assert_eq!(outcome(&moves("a", "south"), &["to = 'c'"]), [1.0, 0.0, 0.0]);
 }

@@ -68,8 +68,7 @@ fn a_clustered_server_cannot_be_its_own_partner_or_share_a_node() {
 fn put_record_needs_no_version_if_the_owner_is_the_virtual_address() {
     let put = |owner: &str| {
         let record = format!("name = \"A#20\", addresses = [\"client\"], owner = \"{owner}\"");
-        let step =
-            format!("[[step]]\nat = \"00:15\"\nput_record = {{ server = \"names\", {record} }}");
+        let step = format!("[[step]]\nat = \"00:15\"\nput_record = {{ on = \"names\", {record} }}");
         read(&scenario_text("names", &step)).err()
     };
     assert_eq!([put("names"), put("10.1.0.50")], [None, None]);

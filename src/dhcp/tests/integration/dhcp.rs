@@ -267,8 +267,8 @@ fn settings_for_a_host_without_the_service_are_refused() {
     let both = "dhcp = true\naddress = \"10.1.0.7\"\n";
     expect(client, both, "cannot have both `address` and `dhcp`", "\"10.1.0.7\"");
     for (to, message, marked) in [
-        ("{ server = \"wins\", node_type = \"P\" }", "`wins` is not a DHCP server", "\"wins\""),
-        ("{ server = \"dhcp\" }", "this step changes no option", "set_dhcp_options"),
+        ("{ on = \"wins\", node_type = \"P\" }", "`wins` is not a DHCP server", "\"wins\""),
+        ("{ on = \"dhcp\" }", "this step changes no option", "set_dhcp_options"),
     ] {
         let step = format!("{client}[[step]]\nat = \"1h\"\nset_dhcp_options = {to}\n");
         expect(client, &step, message, marked);
@@ -369,7 +369,7 @@ fn events_of_clients_and_servers_can_be_asked_for() {
     for (cause, wanted) in [
         ("", &[][..]),
         ("[[step]]\nat = \"1min\"\nshut_down = \"dhcp\"", &[1003]),
-        ("[[step]]\nat = \"9min\"\nroam = { host = \"pc\", to = \"south\" }", &[1006, 1011]),
+        ("[[step]]\nat = \"9min\"\nroam = { on = \"pc\", to = \"south\" }", &[1006, 1011]),
         ("[host.printer]\non = \"north\"\naddress = \"10.1.0.50\"", &[1008]),
         ("[host.\"d{1..85}\"]\non = \"north\"\nboot = \"3min..9min\"\ndhcp = true", &[1020]),
     ] {

@@ -204,7 +204,7 @@ fn neighbours_answer_without_netbios_but_not_beyond_a_router() {
 #[test]
 fn answers_are_cached_for_their_ttl_and_negative_ones_for_15_minutes() {
     let set = |at, to| {
-        let change = format!("server = 'dns', zone = 'corp.example', records.new = {to}");
+        let change = format!("on = 'dns', zone = 'corp.example', records.new = {to}");
         step(at, &format!("set_zone = {{ {change} }}"))
     };
     let lookups =
@@ -242,7 +242,7 @@ fn an_option_changes_in_one_scope_only() {
         let server = "dhcp = true\n[host.dhcp]\non = 'office'\nalso_on = 'servers'\n[host.dhcp.dhcp_server]
             lease = '10min'\nwins = ['wins']
             scopes = [{ subnet = 'office', range = '10.2.0.50' }, { subnet = 'servers', range = '10.1.0.50' }]";
-        let change = format!("server = 'dhcp', subnet = '{subnet}', wins = []");
+        let change = format!("on = 'dhcp', subnet = '{subnet}', wins = []");
         server.to_string() + &step("2min", &format!("set_dhcp_options = {{ {change} }}"))
     };
     assert_lookup("1 0", "xp", &scenario("servers"), "WONLY#20");

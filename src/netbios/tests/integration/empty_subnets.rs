@@ -7,7 +7,7 @@ const LAPTOP: &str = include_str!("data/empty_subnets_laptop.toml");
 
 #[test]
 fn a_step_and_a_workload_may_move_hosts_there() {
-    let step = "[[step]]\nat = \"5min\"\nroam = { host = \"laptop\", to = \"lab\" }\n";
+    let step = "[[step]]\nat = \"5min\"\nroam = { on = \"laptop\", to = \"lab\" }\n";
     assert!(holds(&run(&(LAPTOP.to_string() + step)), "the client finds the laptop where it is"));
     let roaming = "[workload.walk.roaming]\nhosts = \"laptop\"\nto = [\"lab\", \"office\"]\nevery \
                    = \"2min\"\n";

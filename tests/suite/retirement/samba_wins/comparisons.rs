@@ -178,8 +178,8 @@ fn each_silent_server_costs_a_samba_client_two_seconds_once() {
         servers.dedup();
         let result = lab::run(&format!(
             "{}[host.linux]\non = 'two'\nprofile = 'samba'\nnbt.servers = [{}]\n{}\
-             [[step]]\nat = '15min'\nlookup = {{ host = 'linux', name = 'N0#20' }}\n\
-             [[step]]\nat = '16min'\nlookup = {{ host = 'linux', name = 'N0#20' }}\n",
+             [[step]]\nat = '15min'\nlookup = {{ on = 'linux', name = 'N0#20' }}\n\
+             [[step]]\nat = '16min'\nlookup = {{ on = 'linux', name = 'N0#20' }}\n",
             partners("20min", ""),
             servers.join(", "),
             names(1, 120, 0)

@@ -109,7 +109,7 @@ pub(super) fn probe_per_host(n: usize) -> String {
     per_host(
         n,
         "[[probe]]\nname = 'success-HOST'\nevery = '10min'\nsuccess = 'HOST'
-        [[probe]]\nname = 'lookup-HOST'\nevery = '10min'\nlookup = { host = 'HOST', name = 'wins-a' }",
+        [[probe]]\nname = 'lookup-HOST'\nevery = '10min'\nlookup = { on = 'HOST', name = 'wins-a' }",
     )
 }
 
