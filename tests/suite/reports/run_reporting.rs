@@ -120,7 +120,7 @@ fn an_event_log_says_which_name_and_which_partner() {
     // Each side has a static mapping for the same name.
     let mapped = |server: &str, address: &str| {
         format!(
-            "[[step]]\nat = '20min'\n[step.add_static]\nserver = '{server}'\nname = 'vault'\n\
+            "[[step]]\nat = '20min'\n[step.add_static]\non = '{server}'\nname = 'vault'\n\
              addresses = ['{address}']\n"
         )
     };

@@ -336,7 +336,7 @@ fn each_host_draws_from_a_stream_of_its_own() {
 fn add_static_makes_a_static_record() {
     step_decides(
         ONE_SERVER,
-        "at = '1h'\n[step.add_static]\nserver = 'wins'\nname = 'ARCHIVE'\n\
+        "at = '1h'\n[step.add_static]\non = 'wins'\nname = 'ARCHIVE'\n\
          addresses = ['10.1.0.240']",
         "server_knows = { server = 'wins', name = 'ARCHIVE#20', static = true, kind = 'unique', \
          addresses = ['10.1.0.240'] }",
@@ -517,7 +517,7 @@ fn delete_owner_forgets_an_owner_with_its_records() {
 }
 
 /// A step that inserts a replica that its owner never had.
-const INVENTED: &str = "at = '1h'\n[step.put_record]\nserver = 'wins-b'\nname = 'FAKE#20'\n\
+const INVENTED: &str = "at = '1h'\n[step.put_record]\non = 'wins-b'\nname = 'FAKE#20'\n\
                         kind = 'multihomed'\nowner = 'wins-a'\nversion = 3\n\
                         addresses = ['10.1.0.77', '10.1.0.78']\n";
 
