@@ -18,7 +18,6 @@
 //! ```
 
 mod bytes;
-mod coverage;
 mod digest;
 mod enum_names;
 mod escape;
@@ -43,7 +42,6 @@ mod timer_phase;
 pub use bytes::{
     BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput, leading_bytes,
 };
-pub use coverage::{CellCounts, CoverageRecorder, MachineState, StateMachine};
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use enum_names::{EnumNames, keyword_of};
 pub use escape::{EscapingWriter, escape_controls, escape_formula, escape_json_controls};

@@ -27,9 +27,6 @@ const KEYS_LISTED: usize = 16;
 /// is valid.
 const TABLES_LISTED: usize = 3;
 
-/// The keys that earlier versions accepted and that have no equivalent under another name.
-const REMOVED_KEYS: [&str; 2] = ["malformed_packet", "malformed_stops"];
-
 /// Checks the structure of a whole scenario, reading its names in its own code page.
 pub fn check_scenario(vocabulary: &Vocabulary, root: &Table, start: Span, out: &mut Diagnostics) {
     let page = code_page(root).unwrap_or_default();
@@ -109,8 +106,8 @@ impl Misspellings {
 
 /// Builds the error for the unknown `key` of `table`.
 ///
-/// The first explanation that applies is given: a removed key, a misplaced key, an alias of a key
-/// of this table, a misspelling, and last a key or alias of another table.
+/// The first explanation that applies is given: a misplaced key, an alias of a key of this table, a
+/// misspelling, and last a key or alias of another table.
 fn unknown_key(
     vocabulary: &Vocabulary,
     key: &str,
@@ -125,11 +122,6 @@ fn unknown_key(
     let accepted_keys = |near| {
         format!("{} accepts: {}", spec.what, listed(near, names.iter().copied(), KEYS_LISTED))
     };
-    if REMOVED_KEYS.contains(&key) {
-        let hint = "to simulate the failure of a service, use the fault `service_crash`";
-        let diagnostic = Diagnostic::new(span, format!("`{key}` has been removed")).hint(hint);
-        return UnknownKey { diagnostic, meant: None };
-    }
     if key == ScenarioKeys::INCLUDE {
         let diagnostic = diagnostic.hint("move `include` above the first [table] of the file");
         return UnknownKey { diagnostic, meant: None };
@@ -145,7 +137,11 @@ fn unknown_key(
         let meant = Some(target.name);
         return UnknownKey { diagnostic: diagnostic.note(accepted_keys(meant)), meant };
     }
-    let near = nearest_key(key, &names);
+    // Faults and steps name their target with `on`, whatever kind of host it is.
+    let names_target =
+        matches!((key, &alias), ("host" | "server", Some(AliasTarget::Elsewhere(..))));
+    let target = (names_target && names.contains(&"on")).then_some("on");
+    let near = nearest_key(key, &names).or(target);
     let diagnostic = match (near, alias) {
         (None, Some(AliasTarget::Inside(inner, target))) => diagnostic
             .hint(format!("did you mean `{}` in `{inner}`?", target.name))

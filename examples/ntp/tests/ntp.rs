@@ -39,12 +39,6 @@ fn run_passes_and_why_explains_the_injected_bug() {
 }
 
 #[test]
-fn a_sweep_shows_the_state_coverage_of_the_plugin() {
-    let sweep = ["sweep", FILE, "--seeds", "1", "--coverage", "--out", &directory("coverage")];
-    assert_prints(&sweep, 1, "NTP client: 3 of 6 possible cells");
-}
-
-#[test]
 fn why_follows_the_plugins_path_and_searches_its_settings() {
     let why = |sets: &[&str], part| {
         let sets = sets.iter().flat_map(|set| ["--set", set]);
@@ -64,7 +58,7 @@ fn a_sweep_finds_the_bug_and_chart_reads_its_results() {
     assert_prints(&["sweep", FILE, "--seeds", "1..3", "--out", &out], 1, "ignores-alarm");
     let charts = directory("chart");
     assert_prints(
-        &["chart", &out, "--out", &charts, "--metric", "ntp.updates"],
+        &["compare", &out, "--out", &charts, "--metric", "ntp.updates"],
         1,
         "Clock updates",
     );

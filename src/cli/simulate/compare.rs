@@ -86,7 +86,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: CompareArguments) -> Result
     }
     let arguments = &arguments;
     if let Some(dir) = arguments.folders.iter().find(|dir| SavedSearch::is_in(dir)) {
-        return compare_searches(plugins, arguments, metrics, dir);
+        return compare_searches(arguments, metrics, dir);
     }
     if let [base, new] = &arguments.folders[..]
         && !arguments.merge
@@ -127,7 +127,6 @@ fn is_search_part(folder: &Path) -> bool {
 
 /// Shows the search in `dir` if it is whole and the only folder, or else merges the parts of a search.
 fn compare_searches(
-    plugins: &Plugins,
     arguments: &CompareArguments,
     metrics: &[String],
     dir: &Path,
@@ -150,7 +149,7 @@ fn compare_searches(
     }
     let format =
         if report.format == ReportFormat::Json { SummaryFormat::Json } else { SummaryFormat::Text };
-    let comparison = SearchComparison { plugins, format, verbose: report.verbose };
+    let comparison = SearchComparison { format, verbose: report.verbose };
     if is_whole {
         return comparison.show(dir);
     }

@@ -105,7 +105,6 @@ pub(crate) struct SearchArguments {
 /// A search, or one part of it, that is ready to run.
 struct SearchWorker<'a> {
     arguments: &'a SearchArguments,
-    plugins: &'a Plugins,
     search: &'a Search,
     folder: &'a Folder,
     signals: &'a Signals,
@@ -165,8 +164,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     let preparation = started.elapsed();
 
     let outline = search.outline().clone();
-    let empty =
-        SearchReport::new(run.name(), arguments.words(), outline, search.baseline_results());
+    let empty = SearchReport::new(run.name(), arguments.words(), outline);
     let threads = jobs(plan.plan.memory(), arguments.jobs, empty.jobs())?;
     let header = SearchHeader::new(empty, arguments.shard, arguments.until_failure);
     let folder = Folder::open_for_search(&dir).map_err(output_failure)?;
@@ -174,7 +172,6 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     noteln!("{}", estimate(search.outline(), arguments.shard, preparation, threads));
     let worker = SearchWorker {
         arguments,
-        plugins,
         search: &search,
         folder: &folder,
         signals: &signals,
@@ -298,8 +295,7 @@ impl SearchWorker<'_> {
         if is_incomplete && saved.finished_jobs() == resumed && self.is_budget_spent() {
             noteln!("warning: the budget was too short for any progress; use a larger one");
         }
-        let mut report = saved.report();
-        report.catalogue = self.plugins.catalogue().clone();
+        let report = saved.report();
         self.write_and_show(&saved, &report)?;
         if let Some(exit) = interrupted {
             // The journal of an interrupted search keeps other searches out of the folder.
@@ -490,12 +486,7 @@ fn failed_part(
     // The comments have the name of the scenario file, which may differ between the parts.
     let keys = String::from_iter(text.lines().skip_while(|line| line.starts_with('#')));
     let outline = SearchOutline { digest: hash_bytes(keys.as_bytes()), ..SearchOutline::default() };
-    let report = SearchReport::new(
-        arguments.run.name(),
-        arguments.words(),
-        outline,
-        SearchResults::default(),
-    );
+    let report = SearchReport::new(arguments.run.name(), arguments.words(), outline);
     let mut header = SearchHeader::new(report.clone(), arguments.shard, arguments.until_failure);
     header.baseline_failure = Some(failure.clone());
     SavedSearch::new(header).file(&report)

@@ -28,7 +28,6 @@
 //! after giving them any, and after a change of state that lets waiting work proceed.
 
 mod arbitration;
-pub(crate) mod coverage;
 mod files;
 mod journal;
 mod log;
@@ -368,7 +367,7 @@ impl Quorum {
             self.open_replicas(database, cx);
         }
         let wanted = self.wants_logging(database, cx);
-        self.journal.nodes_changed(wanted, !gone.is_empty(), cx);
+        self.journal.nodes_changed(wanted, !gone.is_empty());
         self.run_journal(database, cx);
     }
 

@@ -116,7 +116,7 @@ const ALIASES: Synonyms = &[
     (&["action", "actions", "command", "commands", "script", "event"], &["step"]),
     // Expectations.
     (&["assert", "asserts", "assertion", "check", "checks", "test", "tests"], &["expect"]),
-    (&["metrics", "monitor", "sensor"], &["metric", "probe"]),
+    (&["metrics", "measure", "monitor", "sensor"], &["metric", "probe"]),
     (&["eventually"], &["goal"]),
     (&["throughout", "invariant"], &["always"]),
     (&["sometimes", "once"], &["reach"]),

@@ -7,7 +7,6 @@ use crate::charts::chart::{Chart, chart_files};
 use crate::files::csv::{CsvTable, csv_text};
 use crate::files::json::{OrderedObject, compact, indented};
 use crate::files::output::FileSet;
-use crate::sections::coverage::{coverage_files, coverage_json};
 use serde::Serialize;
 use std::io;
 use std::path::Path;
@@ -49,7 +48,6 @@ struct SearchSummary<'a> {
     assumes_lookups: bool,
     /// The worst first.
     single_points: Vec<&'a SinglePoint>,
-    coverage: serde_json::Value,
     /// The number of runs that were ended once the system had recovered.
     ended_early: u64,
     notes: Vec<String>,
@@ -96,8 +94,7 @@ pub fn search_files(report: &SearchReport) -> Vec<(String, Vec<u8>)> {
         (SAVED_REPORT, compact(report) + "\n"),
     ];
     let texts = texts.map(|(name, text)| (name.to_string(), text.into_bytes()));
-    let coverage = coverage_files(&report.results.coverage, &report.catalogue, &report.facts());
-    texts.into_iter().chain(coverage).chain(chart_files(charts, FileSet::Main)).collect()
+    texts.into_iter().chain(chart_files(charts, FileSet::Main)).collect()
 }
 
 fn summary<'a>(
@@ -142,7 +139,6 @@ fn summary<'a>(
         wall_s,
         single_faults: report.counts(None),
         kinds: kinds.map(|(kind, counts)| KindJson { kind, counts }).collect(),
-        coverage: coverage_json(&results.coverage, &report.catalogue),
         derived_pairs: results.pairs,
         tried_pairs: results.pairs_tried,
         findings: files

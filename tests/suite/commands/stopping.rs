@@ -88,7 +88,6 @@ fn a_sweep_records_a_run_without_progress_and_continues() {
         seeds: 1..=2,
         shard: None,
         enough: None,
-        coverage: false,
         threads: 1,
         stopped: &|| false,
     };
@@ -158,7 +157,7 @@ fn a_scenario_that_is_too_large_for_the_memory_does_not_start() {
     for command in [
         &["run", "--set=vary.size=large"][..],
         &["why", "--set=vary.size=large"],
-        &["diff", "--with-set=vary.size=large"],
+        &["why", "--diff", "--with-set=vary.size=large"],
         &sweep,
     ] {
         let refused = with_memory("1GB", command).expect_code(4);

@@ -1,12 +1,12 @@
 //! Tests of sweeps, swarms, searches and shrinking.
 
-mod coverage;
 mod injected_bugs;
 mod parts;
 #[cfg(unix)]
 mod search;
 mod search_command;
 mod shrink;
+mod some_run;
 mod survival;
 mod swarms;
 mod sweep;

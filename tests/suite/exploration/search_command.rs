@@ -150,7 +150,7 @@ fn only_an_exhaustive_search_says_all() {
     assert!(counts["tried"].as_u64() < counts["points"].as_u64(), "{counts}");
 
     let whole = here.run(0, "search office.toml --exhaustive");
-    let summary = here.json(0, "chart out/office-search");
+    let summary = here.json(0, "compare out/office-search");
     let points = &summary["single_faults"]["points"];
     assert_eq!(
         (&summary["single_faults"]["tried"], &summary["is_exhaustive"]),
@@ -173,7 +173,7 @@ fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
     here.paste(5, printed(&partial, "search"));
     here.run(0, "search office.toml --exhaustive --budget 1ms --out part --exit-zero");
     here.run(2, "run office.toml --out part");
-    here.paste(0, printed(&here.run(5, "chart part"), "search"));
+    here.paste(0, printed(&here.run(5, "compare part"), "search"));
     here.run(0, "search office.toml --exhaustive --out whole");
     here.assert_same_results("part", "whole");
     // The results of a search that its budget ended were written, so another search replaces them.
@@ -194,7 +194,7 @@ fn a_finding_is_a_scenario_that_run_why_and_shrink_accept() {
     assert_contains(&here.paste(1, printed(&found, "run")).stdout, &["lease"]);
     here.paste(0, printed(&found, "why"));
     here.paste(0, &format!("{} --budget 2s", printed(&found, "shrink")));
-    assert_eq!(here.json(1, "chart ./-it's")["verdict"], "fail");
+    assert_eq!(here.json(1, "compare ./-it's")["verdict"], "fail");
 }
 
 #[test]
@@ -289,7 +289,8 @@ fn an_expectation_that_no_run_reaches_fails_only_a_complete_search() {
         ..Default::default()
     };
     let job = SearchResults { jobs: 1, ..Default::default() };
-    let mut report = SearchReport::new(String::new(), Vec::new(), outline, job.clone());
+    let mut report = SearchReport::new(String::new(), Vec::new(), outline);
+    report.results = job.clone();
     assert_eq!(report.verdict(), Verdict::Inconclusive);
     let mut reached = report.clone();
     report.add(1, job.clone());
@@ -333,7 +334,7 @@ fn single_points_are_ranked_by_who_loses_which_names() {
         &["2 hosts among far-{1..2} lose FILES<20> until the end (≥", "near waits"],
     );
     assert_contains(&text, &["no effect on lookups in that time: ", "server spare"]);
-    let summary = here.json(0, "chart points");
+    let summary = here.json(0, "compare points");
     // Without the server, the near client still finds the name by broadcast.
     assert_eq!(summary["single_points"][0]["name"], "wins-a");
     let hosts = |name| {

@@ -49,7 +49,7 @@ fn lone(keys: &str) -> String {
 /// subnet of that host, and otherwise from `tool`.
 fn claim(at: &str, server: &str, keys: &str) -> String {
     let host = if keys.contains("10.0.2.") { "far" } else { "tool" };
-    format!("[[step]]\nat = '{at}'\nclaim = {{ host = '{host}', server = '{server}', {keys} }}\n")
+    format!("[[step]]\nat = '{at}'\nclaim = {{ on = '{host}', server = '{server}', {keys} }}\n")
 }
 
 /// The WINS servers of a run at one time.
@@ -244,7 +244,7 @@ fn a_static_record_that_stops_replication_is_reported_but_violates_no_invariant(
     let text = partners("2h", "").replacen("wins = { ", printer, 1)
         + "[host.files]\non = 'one'\nboot = '5min'\nnbt.servers = ['a']\n\
            [host.pc]\non = 'two'\nnbt.servers = ['b']\n\
-           [[step]]\nat = '90min'\nlookup = { host = 'pc', name = 'files' }\n\
+           [[step]]\nat = '90min'\nlookup = { on = 'pc', name = 'files' }\n\
            [[expect]]\nalways = 'sound'\ninvariants_hold = true\n\
            [[expect]]\nalways = 'found'\nlookup_success.at_least = '100%'\n";
     insta::assert_snapshot!(warnings_of(&text), @r"
@@ -253,12 +253,6 @@ fn a_static_record_that_stops_replication_is_reported_but_violates_no_invariant(
        |
     12 | [host.b]
        |       ^ add static records without a `versionID` (`sends_statics = false`)
-
-    warning: `host` has been renamed to `on`
-      --> laboratory:33:12
-       |
-    33 | lookup = { host = 'pc', name = 'files' }
-       |            ^^^^ write `on`
     ");
     let result = lab::run(&text);
     assert!(lab::holds(&result, "sound") && !lab::holds(&result, "found"));
@@ -279,7 +273,7 @@ fn a_name_that_expires_unannounced_is_explained_but_violates_no_invariant() {
     let text = partners("3h", "ttl_max = '10min'")
         + "[host.files]\non = 'one'\nprofile = 'xp'\nnbt.servers = ['a']\n\
            [host.pc]\non = 'two'\nnbt.servers = ['a']\n\
-           [[step]]\nat = '170min'\nlookup = { host = 'pc', name = 'files' }\n\
+           [[step]]\nat = '170min'\nlookup = { on = 'pc', name = 'files' }\n\
            [[expect]]\nalways = 'sound'\ninvariants_hold = true\n\
            [[expect]]\nalways = 'found'\nlookup_success.at_least = '100%'\n"
         + &claim("175min", "a", "name = 'FILES#20'");

@@ -273,8 +273,8 @@ fn loss_in_bursts_defeats_retransmissions() {
 
 #[test]
 fn slow_host_multiplies_processing_times_while_it_lasts() {
-    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { hosts = 'wins-a', factor = 500 }\n\
-                  [[fault]]\nat = '55min'\nlasts = '7min'\nslow_host = { hosts = 'wins-a', factor = 2 }";
+    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { on = 'wins-a', factor = 500 }\n\
+                  [[fault]]\nat = '55min'\nlasts = '7min'\nslow_host = { on = 'wins-a', factor = 2 }";
     let expects = "[[expect]]\nalways = 'fast'\nlookup_time = { at_most = '100ms' }\n";
     let is_fast = |period: &str| {
         let (calm, hit) = without_and_with(&format!("{SITES}{expects}{period}"), faults);
@@ -283,19 +283,13 @@ fn slow_host_multiplies_processing_times_while_it_lasts() {
     };
     assert!(!is_fast("from = '1h 3min'\nuntil = '1h 9min'"), "a query takes 150 ms");
     assert!(is_fast("from = '1h 11min'"));
-    let fault = "[[fault]]\nat = '1h'\nslow_host = { hosts = ['wins-a', 'files'], factor = 2 }";
+    let fault = "[[fault]]\nat = '1h'\nslow_host = { on = ['wins-a', 'files'], factor = 2 }";
     insta::assert_snapshot!(warnings_of(&format!("{SITES}{fault}")), @r"
     warning: this fault has no effect on `files`, which uses no processor time
       --> laboratory:38:1
        |
     38 | [[fault]]
        | ^^^^^^^^^ only some servers have a simulated processor; use `delay` for other hosts
-
-    warning: `hosts` has been renamed to `on`
-      --> laboratory:40:15
-       |
-    40 | slow_host = { hosts = ['wins-a', 'files'], factor = 2 }
-       |               ^^^^^ write `on`
     ");
 }
 
@@ -377,7 +371,7 @@ until = "2h"
 fn clock_jump_makes_records_old() {
     let base = expecting(ONE_SERVER, SCAVENGED);
     let jump = |by| {
-        let fault = format!("at = '1h'\nclock_jump = {{ hosts = 'wins', by = '{by}' }}");
+        let fault = format!("at = '1h'\nclock_jump = {{ on = 'wins', by = '{by}' }}");
         without_and_with(&base, &fault)
     };
     let (calm, ahead) = jump("+30min");
@@ -391,7 +385,7 @@ fn clock_jump_makes_records_old() {
 fn clock_drift_makes_records_old() {
     let base = expecting(ONE_SERVER, &SCAVENGED.replace("1h 50min", "1h 55min"));
     let drift = |by| {
-        let fault = format!("at = '2min'\nclock_drift = {{ hosts = 'wins', by = '{by}' }}");
+        let fault = format!("at = '2min'\nclock_drift = {{ on = 'wins', by = '{by}' }}");
         without_and_with(&base, &fault)
     };
     let (calm, fast) = drift("+100000ppm");
@@ -419,7 +413,7 @@ registered = { hosts = "client" }
 after = "claim"
 within = "2min"
 "#;
-    let fault = "at = '30min'\nlasts = '1h'\nslow_disk = { hosts = 'wins', factor = 200 }";
+    let fault = "at = '30min'\nlasts = '1h'\nslow_disk = { on = 'wins', factor = 200 }";
     let lazy = expecting(ONE_SERVER, script);
     let strict = lazy.replace("renewal_interval", "commit = 'strict', renewal_interval");
     let (calm, hit) = without_and_with(&strict, fault);

@@ -18,12 +18,10 @@ use winstorm_report::{
     Folder, SavedSearch, SearchExtras, SearchReport, SummaryExtras, listed_files, path_argument,
     search_files,
 };
-use winstorm_scenario::Plugins;
 use winstorm_scenario::metrics::studies::search::Reproduction;
 
 /// The options of `winstorm compare` that apply to searches.
-pub(crate) struct SearchComparison<'a> {
-    pub plugins: &'a Plugins,
+pub(crate) struct SearchComparison {
     pub format: SummaryFormat,
     pub verbose: bool,
 }
@@ -34,19 +32,18 @@ struct Source<'a> {
     report: SearchReport,
 }
 
-impl SearchComparison<'_> {
+impl SearchComparison {
     /// Prints the result of the whole search in `dir`, and returns the exit code of its verdict.
     pub(crate) fn show(&self, dir: &Path) -> Result<Exit, Exit> {
         let saved = SavedSearch::read(dir).map_err(saved_failure)?;
         // The summary refers to the files in the folder only if they are up to date.
-        let (mut report, folder) = match saved.filter(|saved| !saved.is_written) {
+        let (report, folder) = match saved.filter(|saved| !saved.is_written) {
             Some(saved) => (saved.report(), None),
             None => match SavedSearch::written_report(dir).map_err(saved_failure)? {
                 Some(report) => (report, Some(dir)),
                 None => return Err(usage_error!("the search in `{}` is damaged", dir.display())),
             },
         };
-        report.catalogue = self.plugins.catalogue().clone();
 
         let again = report.command(&["--out".into(), path_argument(dir)]);
         let has_result = report.missing_jobs() == 0 || !report.results.findings.is_empty();
@@ -95,8 +92,7 @@ impl SearchComparison<'_> {
             return Ok(Exit::Failed);
         }
 
-        let mut report = whole.report();
-        report.catalogue = self.plugins.catalogue().clone();
+        let report = whole.report();
         let mut copies = copy_reproductions(&report, &sources)?;
         copies.files.splice(0..0, search_files(&report));
         copies.files.extend(whole.file(&report));
