@@ -1,7 +1,5 @@
 //! Integration tests of the computer browser and its mailslots.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use files")]
-
 mod browser_reality;
 mod browsers;
 mod datagrams;

@@ -15,7 +15,7 @@ pub(crate) struct Case {
 
 impl Case {
     pub(crate) fn run(name: &str, overrides: &[&str]) -> Case {
-        Case::run_in("src/cluster/tests/integration/data/cases", name, overrides)
+        Case::run_in("tests/protocols/cluster/data/cases", name, overrides)
     }
 
     pub(crate) fn run_in(folder: &str, name: &str, overrides: &[&str]) -> Case {

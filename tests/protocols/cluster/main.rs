@@ -1,7 +1,5 @@
 //! Integration tests of the cluster service.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use files")]
-
 mod availability_groups;
 mod checkpoint_cuts;
 mod cluster;

@@ -379,7 +379,7 @@ fn events_of_clients_and_servers_can_be_asked_for() {
     }
 }
 
-const CLUSTERED: &str = include_str!("../../../../scenarios/dhcp/on-a-cluster.toml");
+const CLUSTERED: &str = include_str!("../../../scenarios/dhcp/on-a-cluster.toml");
 const LAPTOP: &str =
     "[host.laptop]\non = \"north\"\nprofile = \"w2k\"\nboot = \"1min\"\ndhcp = true\n";
 
@@ -452,7 +452,7 @@ fn an_address_that_is_got_again_after_its_end_is_a_new_lease() {
 
 #[test]
 fn without_a_split_scope_all_leases_run_out() {
-    let text = include_str!("../../../../scenarios/dhcp/server-dies.toml");
+    let text = include_str!("../../../scenarios/dhcp/server-dies.toml");
     let plan = load(&lab::plugins(), "dies", text, &["vary.servers=one server".into()], &|_| {
         Err(String::new())
     });

@@ -1,7 +1,5 @@
 //! Integration tests of DHCP.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use files")]
-
 mod client;
 mod dhcp;
 mod packet_fields;

@@ -1,7 +1,5 @@
 //! Integration tests of NetBIOS and WINS.
 
-#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use files")]
-
 mod empty_subnets;
 mod many_servers;
 mod packet_fields;

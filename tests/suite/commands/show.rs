@@ -210,7 +210,7 @@ fn the_history_of_a_name_says_when_wins_servers_disagree() {
 
 #[test]
 fn a_created_key_is_not_shown_as_removed() {
-    let file = "src/cluster/tests/integration/data/cases/offline-edit.toml";
+    let file = "tests/protocols/cluster/data/cases/offline-edit.toml";
     let history = output_of(0, &["show", file, "--name", r"Software\Prices"]);
     assert_contains(&history, &["the key is missing", "Vat"]);
     assert!(!history.contains("removed"), "{history}");

@@ -192,8 +192,7 @@ fn a_result_of_a_trial_is_not_presented_as_a_mechanism() {
 
 #[test]
 fn an_excuse_is_shown_as_text_and_as_data() {
-    let scenario =
-        include_str!("../../../src/cluster/tests/integration/data/cases/all-copies-wiped.toml");
+    let scenario = include_str!("../../protocols/cluster/data/cases/all-copies-wiped.toml");
     let (run, why) = (json_of(1, &["run"], scenario), json_of(0, &["why"], scenario));
     for failure in [&run["expectations"][0], &why["failure"]] {
         assert_eq!(failure["violation"]["excuse"]["kind"], "nothing-promised", "{failure}");

@@ -497,7 +497,7 @@ fn documented_behavior_is_listed_apart_from_bugs() {
 
 #[test]
 fn the_shared_equipment_of_a_cluster_is_failed() {
-    let text = read_file("src/cluster/tests/integration/data/cases/cable.toml");
+    let text = read_file("tests/protocols/cluster/data/cases/cable.toml");
     let search = prepare(&text, &["fault=[]", "duration=10min"], DEFAULT).unwrap();
     let classes = &search.outline().classes;
     for (kind, part) in [

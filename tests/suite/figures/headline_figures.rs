@@ -334,7 +334,7 @@ fn a_lookup_that_never_succeeds_fails_over_the_whole_period() {
 
 #[test]
 fn why_does_not_contradict_the_label_of_a_failure() {
-    let file = "src/cluster/tests/integration/data/cases/all-copies-wiped.toml";
+    let file = "tests/protocols/cluster/data/cases/all-copies-wiped.toml";
     let output = expect_code(0, &["why", file]);
     assert_contains(&output.stdout, &["other than the one that the failure names"]);
 }

@@ -5,8 +5,7 @@ use super::program::{CommandExt, Finished, winstorm};
 use std::path::PathBuf;
 
 /// The folders with scenarios that users have written.
-const CASES: [&str; 2] =
-    ["tests/suite/data/wins_figures", "src/cluster/tests/integration/data/cases"];
+const CASES: [&str; 2] = ["tests/suite/data/wins_figures", "tests/protocols/cluster/data/cases"];
 
 pub(crate) struct Workspace(tempfile::TempDir);
 
