@@ -139,19 +139,19 @@ pub mod metrics {
 /// The order of the list is the order in which services are installed, so digests depend on it.
 pub fn plugins() -> Plugins {
     Plugins::new(&[
-        &winstorm_netbios::wins::model::WINS,
-        &winstorm_netbios::nbt::model::NBT,
-        &winstorm_netbios::nameserver::model::scenario::NAMES,
-        &winstorm_scenario::actions::COMMON,
-        &winstorm_scenario::actions::REGISTRIES,
-        &winstorm_cluster::model::CLUSTER,
-        &winstorm_cluster::model::REPAIRS,
-        &winstorm_dhcp::model::DHCP,
-        &winstorm_browser::model::mailslots::MAILSLOTS,
-        &winstorm_browser::model::BROWSERS,
-        &winstorm_dns::model::DNS,
-        &winstorm_connections::model::CONNECTIONS,
-        &winstorm_external::EXTERNAL,
+        winstorm_netbios::wins::model::plugin(),
+        winstorm_netbios::nbt::model::plugin(),
+        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_scenario::actions::common_plugin(),
+        winstorm_scenario::actions::registries_plugin(),
+        winstorm_cluster::model::plugin(),
+        winstorm_cluster::model::repairs_plugin(),
+        winstorm_dhcp::model::plugin(),
+        winstorm_browser::model::mailslots::plugin(),
+        winstorm_browser::model::plugin(),
+        winstorm_dns::model::plugin(),
+        winstorm_connections::model::plugin(),
+        winstorm_external::plugin(),
     ])
     .expect("the built-in plugins do not conflict")
 }

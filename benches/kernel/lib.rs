@@ -1,5 +1,7 @@
 //! The CPU clock, statistics and command-line options shared by the benchmarks.
 
+#![allow(clippy::disallowed_types, reason = "a benchmark measures real time")]
+
 use std::str::FromStr;
 use std::sync::OnceLock;
 use std::time::Instant;

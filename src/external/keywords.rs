@@ -14,7 +14,7 @@ use winstorm_scenario::{
     table_keyword,
 };
 
-pub(crate) static KEYS: &[ContributedKeys] =
+pub(crate) const KEYS: &[ContributedKeys] =
     &[ContributedKeys { to: "a host", after: "", keys: ProgramHostKeys::KEYS }];
 
 /// The keys that external programs add to a host.

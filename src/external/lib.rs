@@ -34,8 +34,13 @@ mod setup;
 use winstorm_scenario::metrics::Heading;
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Reporting};
 
-/// The plugin. It must follow the plugins whose services a program replaces.
-pub static EXTERNAL: Plugin = Plugin {
+/// Returns the plugin. It must follow the plugins whose services a program replaces.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &EXTERNAL
+}
+
+const EXTERNAL: Plugin = Plugin {
     keywords: Keywords { conditions: &[keywords::PROGRAM_LOGGED], ..Keywords::EMPTY },
     setup: Some(&setup::ProgramSetup),
     instrumentation: Instrumentation {
@@ -44,7 +49,6 @@ pub static EXTERNAL: Plugin = Plugin {
         answers_first: true,
         metrics: &[(Heading::NETWORK, history::METRICS)],
         invariant_sets: invariants::SETS,
-        ..Instrumentation::EMPTY
     },
     reporting: Reporting {
         state: observers::state,

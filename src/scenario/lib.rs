@@ -12,7 +12,7 @@
 //! # Example
 //!
 //! ```
-//! use winstorm_scenario::{Plugins, actions::COMMON, load};
+//! use winstorm_scenario::{Plugins, actions::common_plugin, load};
 //!
 //! let text = r#"
 //!     title = "three hosts"
@@ -20,7 +20,7 @@
 //!     subnet.office = "10.1.0.0/24"
 //!     host."client-{1..3}".on = "office"
 //! "#;
-//! let plugins = Plugins::new(&[&COMMON]).unwrap();
+//! let plugins = Plugins::new(&[common_plugin()]).unwrap();
 //! let plan = load(&plugins, "office.toml", text, &[], &|_| Err("no files".into())).unwrap();
 //! assert_eq!(plan.hosts[2].name, "client-3");
 //! ```

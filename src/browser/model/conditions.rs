@@ -38,7 +38,7 @@ use winstorm_scenario::{
 use winstorm_sim::{HostEventKind, HostId, HostState};
 use winstorm_wire::NetbiosName;
 
-pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) const CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key(
             "master_browsers",

@@ -17,7 +17,7 @@ keyword_enum! { InjectedBug {
     "expires-after-one-period" => ExpiresAfterOnePeriod,
 } }
 
-pub(super) static KEYS: &[ContributedKeys] =
+pub(super) const KEYS: &[ContributedKeys] =
     &[ContributedKeys { to: "a host", after: "", keys: BrowserHostKeys::KEYS }];
 
 /// The keys that the browser service adds to a host.

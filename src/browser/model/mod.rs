@@ -32,8 +32,13 @@ pub use keywords::{BrowserHostKeys, BrowserKeys};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
-/// The Computer Browser plugin.
-pub static BROWSERS: Plugin = Plugin {
+/// Returns the Computer Browser plugin.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &BROWSERS
+}
+
+const BROWSERS: Plugin = Plugin {
     ports: &[Port::Tcp(crate::wire::session::PORT)],
     keywords: Keywords {
         steps: steps::STEPS,

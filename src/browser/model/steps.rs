@@ -19,7 +19,7 @@ use winstorm_scenario::{
 use winstorm_sim::{HostContext, HostId, World};
 use winstorm_wire::NetbiosName;
 
-pub(super) static STEPS: &[Keyword<Step>] = &[
+pub(super) const STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("browse", Table(BrowseKeys::SPEC), "Makes hosts request the browse list once."),
         "A user opens Network Neighborhood or runs `net view`.",
@@ -84,14 +84,14 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
 ];
 
-pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
+pub(super) const WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     key("browsing", Table(BrowsingKeys::SPEC), "Makes hosts request the browse list repeatedly."),
     "Users look for shares or printers in Network Neighborhood. A client that cannot find a \
      master browser forces an election.",
     browsing,
 )];
 
-pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
+pub(super) const PROBES: &[Keyword<Probe>] = &[keyword(
     key(
         "browse_list",
         Hosts,

@@ -37,7 +37,7 @@ use winstorm_report::{
     SearchExtras, SearchHeader, SearchReport, SummaryExtras, path_argument, search_files,
     search_json, search_text,
 };
-use winstorm_scenario::metrics::studies::search::{SearchOutline, SearchResults};
+use winstorm_scenario::metrics::studies::search::SearchOutline;
 use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
 use winstorm_serve::folder_of;
 

@@ -43,7 +43,7 @@ use winstorm_scenario::{
 use winstorm_sim::{Host, HostEventKind, HostId, HostState, World};
 
 /// The cluster condition keywords, most commonly used first.
-pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) const CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("group_online", Either(ONLINE), ONLINE_DOC),
         "The application that users need is available on one of the nodes.",

@@ -26,7 +26,7 @@ use winstorm_sim::net::{Impairment, RuleEffect, RuleScope};
 use winstorm_sim::shared::{BusFault, Initiator, MediaError, Signature};
 
 /// The cluster fault keywords, most commonly used first.
-pub(super) static FAULTS: &[Keyword<Fault>] = &[
+pub(super) const FAULTS: &[Keyword<Fault>] = &[
     keyword(
         key(
             "cut_network",

@@ -20,7 +20,7 @@ pub(crate) const CLUSTER_PROFILES: &[&str] = &[
 ];
 
 /// The keys that clusters contribute to the scenario language.
-pub(super) static KEYS: &[ContributedKeys] = &[
+pub(super) const KEYS: &[ContributedKeys] = &[
     ContributedKeys {
         to: "a scenario",
         after: ScenarioKeys::ROUTER,

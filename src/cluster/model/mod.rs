@@ -46,8 +46,13 @@ pub use site::{ClusterSite, ClusterSpec, WitnessServer};
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
-/// The plugin that registers clusters with the simulator.
-pub static CLUSTER: Plugin = Plugin {
+/// Returns the plugin that registers clusters with the simulator.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &CLUSTER
+}
+
+const CLUSTER: Plugin = Plugin {
     ports: &[Port::Udp(crate::PORT)],
     keywords: Keywords {
         faults: faults::FAULTS,
@@ -157,8 +162,13 @@ pub static CLUSTER: Plugin = Plugin {
     ..Plugin::named("cluster")
 };
 
-/// The plugin that registers the repair steps, which act on a cluster from outside.
-pub static REPAIRS: Plugin = Plugin {
+/// Returns the plugin that registers the repair steps, which act on a cluster from outside.
+#[inline(never)]
+pub fn repairs_plugin() -> &'static Plugin {
+    &REPAIRS
+}
+
+const REPAIRS: Plugin = Plugin {
     keywords: Keywords { steps: repairs::STEPS, ..Keywords::EMPTY },
     ..Plugin::named("cluster-repairs")
 };

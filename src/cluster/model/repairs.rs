@@ -30,7 +30,7 @@ use winstorm_sim::shared::{BusChangeError, SharedBus, SharedDiskSpec, Signature}
 use winstorm_sim::{HostId, World};
 
 /// The repair step keywords, most commonly used first.
-pub(super) static STEPS: &[Keyword<Step>] = &[
+pub(super) const STEPS: &[Keyword<Step>] = &[
     keyword(
         key(
             "stop_cluster_service",

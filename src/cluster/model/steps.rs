@@ -24,7 +24,7 @@ use winstorm_scenario::{
 use winstorm_sim::{HostId, World};
 
 /// The cluster step keywords, most commonly used first.
-pub(super) static STEPS: &[Keyword<Step>] = &[
+pub(super) const STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("move_group", Table(MoveGroupKeys::SPEC), "Moves a group to another node."),
         "Before servicing a node, an administrator moves its groups to another node.",

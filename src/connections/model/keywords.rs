@@ -29,7 +29,7 @@ pub(super) const CONNECTIONS: Key = key(
     "Runs a program that connects to a server, keeps sending requests, and reconnects after errors.",
 );
 
-pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
+pub(super) const WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     CONNECTIONS,
     "An application uses a database or a file share. After a failover, its driver decides how long the \
      users wait.",

@@ -15,9 +15,14 @@ use crate::PORT;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
-/// The plugin for workloads of connections. It must come after the plugins of clusters, because it
+/// Returns the plugin for workloads of connections. It must come after the plugins of clusters, because it
 /// splits the outages of clients at the milestones that those report.
-pub static CONNECTIONS: Plugin = Plugin {
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &CONNECTIONS
+}
+
+const CONNECTIONS: Plugin = Plugin {
     ports: &[Port::Tcp(PORT)],
     keywords: Keywords {
         workloads: keywords::WORKLOADS,

@@ -38,7 +38,7 @@ const LEASED_ONLY: Invariant = Invariant {
 /// The tolerance for time comparisons, since leases are counted in whole seconds and clocks drift.
 pub(super) const SLACK: SimDuration = SimDuration::from_secs(5);
 
-pub(super) static INVARIANT_SETS: &[InvariantSet] = &[OF_SERVERS, OF_CLIENTS];
+pub(super) const INVARIANT_SETS: &[InvariantSet] = &[OF_SERVERS, OF_CLIENTS];
 
 /// The invariants that [`GrantedLeases`](super::history::GrantedLeases) checks.
 pub(super) const OF_SERVERS: InvariantSet = InvariantSet {

@@ -43,7 +43,7 @@ pub(super) const RELAY_KEY: &str = "dhcp_relay";
 const NODE_TYPE_NUMBERS: [u8; 4] = [1, 2, 4, 8];
 
 /// The DHCP keywords of a host entry.
-pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
+pub(super) const HOSTS: &[Keyword<InstalledService>] = &[
     keyword(
         key(
             CLIENT_KEY,
@@ -111,7 +111,7 @@ pub(super) fn ranges(host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
 }
 
 /// The DHCP keywords of a router entry.
-pub(super) static ROUTERS: &[Keyword<InstalledService>] = &[RELAY];
+pub(super) const ROUTERS: &[Keyword<InstalledService>] = &[RELAY];
 
 const RELAY: Keyword<InstalledService> = keyword(
     key(
@@ -138,7 +138,7 @@ fn relay_agent(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Installed
 }
 
 /// The steps for administrator actions on DHCP servers.
-pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
+pub(super) const STEPS: &[Keyword<Step>] = &[keyword(
     key(
         "set_dhcp_options",
         Table(ChangeKeys::SPEC),

@@ -28,8 +28,13 @@ use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 
 pub use keywords::replace_server;
 
-/// The DHCP plugin.
-pub static DHCP: Plugin = Plugin {
+/// Returns the DHCP plugin.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &DHCP
+}
+
+const DHCP: Plugin = Plugin {
     ports: &[Port::Udp(SERVER_PORT), Port::Udp(CLIENT_PORT)],
     keywords: Keywords {
         steps: keywords::STEPS,

@@ -32,7 +32,7 @@ pub struct DnsHostKeys<'a> {
 
 const _: () = assert!(DnsHostKeys::DNS_SERVER.eq_ignore_ascii_case(plugin_keys::DNS_SERVER));
 
-pub(super) static KEYS: &[ContributedKeys] =
+pub(super) const KEYS: &[ContributedKeys] =
     &[ContributedKeys { to: "a host", after: "", keys: DnsHostKeys::KEYS }];
 
 /// Returns the path of one of the [`ResolverKeys`] within the entry of a host.

@@ -22,8 +22,13 @@ use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 use zones::ServerKeys;
 
-/// The DNS plugin.
-pub static DNS: Plugin = Plugin {
+/// Returns the DNS plugin.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &DNS
+}
+
+const DNS: Plugin = Plugin {
     ports: &[Port::Udp(PORT), Port::Udp(LLMNR_PORT), Port::Udp(MDNS_PORT), Port::Udp(CLIENT_PORT)],
     keywords: Keywords {
         steps: steps::STEPS,

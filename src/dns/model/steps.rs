@@ -9,7 +9,7 @@ use winstorm_language::grammar::{Kind, key};
 use winstorm_scenario::{Keyword, Plan, Resilience, Step, keyword, unavailable_reason};
 use winstorm_sim::World;
 
-pub(super) static STEPS: &[Keyword<Step>] = &[
+pub(super) const STEPS: &[Keyword<Step>] = &[
     SET_ZONE,
     keyword(
         key("llmnr_off", Kind::Hosts, "Disables LLMNR on these hosts. mDNS is not affected."),

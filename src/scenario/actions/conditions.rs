@@ -19,7 +19,7 @@ use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
 use winstorm_sim::{Host, HostEventKind, ProgramSpec, ProgramState};
 
 /// The conditions on hosts and on the whole run.
-pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) const CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             METRIC_KEYWORD,
@@ -54,7 +54,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 ];
 
 /// The conditions on registries and services.
-pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
+pub(crate) const REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key(
             "registry_value",

@@ -20,8 +20,13 @@ use crate::{Instrumentation, Keywords, PacketFormat, Plugin, Reporting};
 /// The keyword of the condition that no invariant is violated.
 pub const INVARIANTS_HOLD: &str = "invariants_hold";
 
-/// The plugin for the faults, steps, workloads and conditions of hosts and the network.
-pub static COMMON: Plugin = Plugin {
+/// Returns the plugin for the faults, steps, workloads and conditions of hosts and the network.
+#[inline(never)]
+pub fn common_plugin() -> &'static Plugin {
+    &COMMON
+}
+
+const COMMON: Plugin = Plugin {
     keywords: Keywords {
         faults: crate::faults::FAULTS,
         steps: steps::STEPS,
@@ -44,8 +49,13 @@ pub static COMMON: Plugin = Plugin {
     ..Plugin::named("common")
 };
 
-/// The plugin for registry steps and conditions.
-pub static REGISTRIES: Plugin = Plugin {
+/// Returns the plugin for registry steps and conditions.
+#[inline(never)]
+pub fn registries_plugin() -> &'static Plugin {
+    &REGISTRIES
+}
+
+const REGISTRIES: Plugin = Plugin {
     keywords: Keywords {
         steps: registry::STEPS,
         conditions: conditions::REGISTRY_CONDITIONS,

@@ -65,7 +65,7 @@ struct ImportKeys<'a> {
 }
 
 /// The registry step keywords, most common first.
-pub(super) static STEPS: &[Keyword<Step>] = &[
+pub(super) const STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("set_registry", Table(SetKeys::SPEC), "Sets a registry value on hosts."),
         "An administrator changes a value with regedit, or a setup program changes it.",

@@ -10,7 +10,7 @@ use winstorm_language::{Keys, Spanned};
 use winstorm_sim::{HostId, HostState, World};
 
 /// The host step keywords, most common first.
-pub(super) static STEPS: &[Keyword<Step>] = &[
+pub(super) const STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("roam", Table(RoamKeys::SPEC), "Moves hosts to another subnet."),
         "A user carries a laptop to another building, or an office moves. The computer gets a new \

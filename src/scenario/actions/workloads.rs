@@ -15,7 +15,7 @@ use winstorm_language::{Keys, Spanned};
 use winstorm_sim::{HostState, StopKind};
 
 /// The built-in workload keywords, most common first.
-pub(super) static WORKLOADS: &[Keyword<Workload>] = &[
+pub(super) const WORKLOADS: &[Keyword<Workload>] = &[
     table_keyword(
         key("boot_storm", Table(BootStormKeys::SPEC), "Powers on many hosts within a short time."),
         "On Monday morning, or just after a power failure, all computers start together and \

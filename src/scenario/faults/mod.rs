@@ -22,7 +22,7 @@ mod switch_down;
 use crate::{Fault, Keyword};
 
 /// The built-in fault keywords, most common first.
-pub(crate) static FAULTS: &[Keyword<Fault>] = &[
+pub(crate) const FAULTS: &[Keyword<Fault>] = &[
     outage::CRASH,
     outage::POWER_CUT,
     pause::PAUSE,

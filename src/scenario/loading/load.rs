@@ -635,7 +635,7 @@ mod tests {
 
     /// Loads a scenario of one subnet and one host, to which `more` is appended.
     fn load_with(more: &str, varied: &[String]) -> Result<SweepPlan, Diagnostics> {
-        let plugins = Plugins::new(&[&crate::actions::COMMON]).unwrap();
+        let plugins = Plugins::new(&[crate::actions::common_plugin()]).unwrap();
         let text =
             "title = 't'\nduration = '1h'\nsubnet.a.network = '10.1.0.0/24'\nhost.h.on = 'a'";
         load_text(&plugins, Path::new("t.toml"), format!("{text}\n{more}"), &[], varied)

@@ -1,7 +1,7 @@
 //! Tests the description of clusters for network diagrams.
 
 use crate::lab;
-use winstorm_cluster::model::CLUSTER;
+use winstorm_cluster::model::plugin;
 use winstorm_scenario::metrics::{EntryKind, HostComposite};
 
 /// Returns the text of a scenario in `scenarios/cluster`.
@@ -11,7 +11,7 @@ pub(crate) fn shipped(name: &str) -> String {
 }
 
 fn clusters(text: &str) -> Vec<HostComposite> {
-    (CLUSTER.reporting.topology)(&lab::plan(text)).composites
+    (plugin().reporting.topology)(&lab::plan(text)).composites
 }
 
 #[test]

@@ -4,7 +4,7 @@ use crate::lab;
 use std::fmt::Write;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_cluster::model::CLUSTER;
+use winstorm_cluster::model::plugin;
 use winstorm_explore::{
     Diagnosis, RunOptions, TrialRunner, run_keeping_world, state, weigh_parameters,
 };
@@ -250,7 +250,7 @@ fn tables_lanes_and_the_map_show_the_votes() {
             let labels = Vec::from_iter(lane.spans.iter().map(|(_, _, label)| label.as_str()));
             writeln!(text, "lane {}: {}", lane.name, labels.join(" > ")).unwrap();
         }
-        let topology = (CLUSTER.reporting.topology)(&plan);
+        let topology = (plugin().reporting.topology)(&plan);
         text.extend(topology.roles.iter().map(|(_, role)| format!("map: {role}\n")));
         let disks = topology.composites[0].parts.iter().filter(|part| part.kind == "disk");
         text.extend(disks.map(|disk| format!("map: {}\n", disk.detail)));
@@ -273,7 +273,7 @@ fn the_description_lists_sites_and_weights() {
     let keys =
         "node_weight.n3 = 0\nsites = { east = 'n1', west = ['n2', 'n3'] }\npreferred_site = 'east'";
     let mut sections = ExplainSections::default();
-    CLUSTER.setup.unwrap().explain(&cluster(3, keys, "", ONLINE), &mut sections);
+    plugin().setup.unwrap().explain(&cluster(3, keys, "", ONLINE), &mut sections);
     let (_, clusters) = &sections.after_hosts[0];
     insta::assert_snapshot!(clusters[0][1]);
 }

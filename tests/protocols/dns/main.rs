@@ -5,15 +5,15 @@ mod packet_fields;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
-        &winstorm_netbios::wins::model::WINS,
-        &winstorm_netbios::nbt::model::NBT,
-        &winstorm_netbios::nameserver::model::scenario::NAMES,
-        &winstorm_scenario::actions::COMMON,
-        &winstorm_scenario::actions::REGISTRIES,
-        &winstorm_dhcp::model::DHCP,
-        &winstorm_browser::model::mailslots::MAILSLOTS,
-        &winstorm_browser::model::BROWSERS,
-        &winstorm_dns::model::DNS,
+        winstorm_netbios::wins::model::plugin(),
+        winstorm_netbios::nbt::model::plugin(),
+        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_scenario::actions::common_plugin(),
+        winstorm_scenario::actions::registries_plugin(),
+        winstorm_dhcp::model::plugin(),
+        winstorm_browser::model::mailslots::plugin(),
+        winstorm_browser::model::plugin(),
+        winstorm_dns::model::plugin(),
     ])
     .expect("the plugins do not conflict")
 );

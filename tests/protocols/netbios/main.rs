@@ -14,11 +14,11 @@ mod wire_properties;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
-        &winstorm_netbios::wins::model::WINS,
-        &winstorm_netbios::nbt::model::NBT,
-        &winstorm_netbios::nameserver::model::scenario::NAMES,
-        &winstorm_scenario::actions::COMMON,
-        &winstorm_scenario::actions::REGISTRIES,
+        winstorm_netbios::wins::model::plugin(),
+        winstorm_netbios::nbt::model::plugin(),
+        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_scenario::actions::common_plugin(),
+        winstorm_scenario::actions::registries_plugin(),
     ])
     .expect("the plugins do not conflict")
 );

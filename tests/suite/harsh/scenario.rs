@@ -141,10 +141,12 @@ impl Scenario {
 
 /// Returns the plugins from which the faults and steps of `family` are drawn.
 fn plugins_of(family: Family) -> Vec<&'static Plugin> {
-    use winstorm_scenario::actions::{COMMON, REGISTRIES};
-    let is_for_clusters = |name: &str| name.starts_with("cluster") || name == REGISTRIES.name;
+    use winstorm_scenario::actions::{common_plugin, registries_plugin};
+    let is_for_clusters =
+        |name: &str| name.starts_with("cluster") || name == registries_plugin().name;
     let applies = |plugin: &&Plugin| {
-        plugin.name == COMMON.name || is_for_clusters(plugin.name) == (family != Family::Names)
+        plugin.name == common_plugin().name
+            || is_for_clusters(plugin.name) == (family != Family::Names)
     };
     winstorm::plugins().iter().filter(applies).collect()
 }

@@ -18,7 +18,7 @@ use winstorm_scenario::{
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
-pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
+pub(super) const STEPS: &[Keyword<Step>] = &[table_keyword(
     key(
         "send_datagram",
         Table(SendKeys::SPEC),
@@ -29,7 +29,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
     send,
 )];
 
-pub(super) static CONDITIONS: &[Keyword<Condition>] = &[table_keyword(
+pub(super) const CONDITIONS: &[Keyword<Condition>] = &[table_keyword(
     key(
         "received_datagrams",
         Table(ReceivedKeys::SPEC),

@@ -22,8 +22,13 @@ use winstorm_scenario::{
 };
 use winstorm_wire::NameError;
 
-/// The plugin for mailslot datagrams.
-pub static MAILSLOTS: Plugin = Plugin {
+/// Returns the plugin for mailslot datagrams.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &MAILSLOTS
+}
+
+const MAILSLOTS: Plugin = Plugin {
     ports: &[Port::Udp(crate::wire::datagram::PORT)],
     keywords: Keywords {
         steps: keywords::STEPS,

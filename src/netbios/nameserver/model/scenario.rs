@@ -36,9 +36,14 @@ use winstorm_scenario::{
 use winstorm_sim::HostId;
 use winstorm_wire::NameError;
 
-/// The plugin for the functionality that the NetBT client and the WINS server share, such as the
+/// Returns the plugin for the functionality that the NetBT client and the WINS server share, such as the
 /// name service port.
-pub static NAMES: Plugin = Plugin {
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &NAMES
+}
+
+const NAMES: Plugin = Plugin {
     ports: &[Port::Udp(winstorm_wire::name_service::PORT)],
     keywords: Keywords {
         aliases: &[
@@ -160,7 +165,7 @@ impl<'a> NetbiosKeys<'a> {
     }
 }
 
-static KEYS: &[ContributedKeys] = &[
+const KEYS: &[ContributedKeys] = &[
     ContributedKeys { to: "a scenario", after: ScenarioKeys::ROUTER, keys: DomainListKeys::KEYS },
     ContributedKeys { to: "a host", after: HostKeys::ON, keys: NetbiosKeys::KEYS },
     ContributedKeys { to: "a host", after: HostKeys::COMPUTER, keys: HostNameKeys::KEYS },

@@ -38,7 +38,7 @@ const WINDOW_MIN: SimDuration = SimDuration::from_secs(1);
 const FEW_HOSTS_MAX: usize = 16;
 
 /// The NetBT conditions, most frequently used first.
-pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) const CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("hosts_resolve", Table(HostsResolveKeys::SPEC), RESOLVE_DOC),
         "Users who look up the computer get its current address.",

@@ -40,7 +40,7 @@ const GRANTED_ONLY: Invariant = Invariant {
     description: "no host uses a name whose registration its WINS server rejected",
 };
 
-pub(super) static INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
+pub(super) const INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
     invariants: &[UNIQUE_ON_SUBNET, SERVERS_FIRST, GRANTED_ONLY],
     apply_to: |plan| plan.has_nbt(),
     checking: Checking::OnRequest,

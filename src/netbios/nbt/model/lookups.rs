@@ -28,7 +28,7 @@ pub(super) const LOOKUPS: Key =
     key("lookups", Table(LookupsKeys::SPEC), "Makes hosts look up names repeatedly.");
 
 /// The lookup workload.
-pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
+pub(super) const WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     LOOKUPS,
     "Users open files on a server, print, and start programs that connect to a database. Each \
      action resolves a name to an address.",
@@ -43,7 +43,7 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
 );
 
 /// The probes for lookups and registrations.
-pub(super) static PROBES: &[Keyword<Probe>] = &[
+pub(super) const PROBES: &[Keyword<Probe>] = &[
     keyword(
         key("success", Hosts, "Samples the percentage of lookups by these hosts that succeed."),
         "The share of attempts that find the computer that a user wants. Users complain when it \

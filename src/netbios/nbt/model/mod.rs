@@ -36,8 +36,13 @@ use winstorm_scenario::{Instrumentation, Keywords, Plugin, Reporting};
 pub use events::{EVENTS, NbtProtocolEvent};
 pub use steps::netbios_unavailable;
 
-/// The NetBT plugin.
-pub static NBT: Plugin = Plugin {
+/// Returns the NetBT plugin.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &NBT
+}
+
+const NBT: Plugin = Plugin {
     keywords: Keywords {
         steps: steps::STEPS,
         workloads: lookups::WORKLOADS,

@@ -26,7 +26,7 @@ use winstorm_wire::name_service::{NbFlags, NodeType, PORT, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The NetBT steps, most frequently used first.
-pub(super) static STEPS: &[Keyword<Step>] = &[
+pub(super) const STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key(
             "register",

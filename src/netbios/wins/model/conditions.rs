@@ -44,7 +44,7 @@ use winstorm_sim::{HostEventKind, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The WINS condition keywords, most frequently used first.
-pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
+pub(super) const CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key(
             "databases_agree",

@@ -43,7 +43,7 @@ const HELD_NAME_ACTIVE: Invariant = Invariant {
                   still owns",
 };
 
-pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
+pub(super) const INVARIANT_SETS: &[InvariantSet] = &[
     InvariantSet {
         invariants: &[VERSIONS_RISE],
         apply_to: has_server,

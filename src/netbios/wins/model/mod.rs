@@ -37,8 +37,13 @@ pub use events::{DatabaseEdited, DatabaseFingerprint, WinsProtocolEvent};
 pub(crate) use steps::Operation;
 use steps::RecordChanged;
 
-/// The WINS plugin.
-pub static WINS: Plugin = Plugin {
+/// Returns the WINS plugin.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &WINS
+}
+
+const WINS: Plugin = Plugin {
     ports: &[Port::Tcp(crate::wire::replication::PORT), Port::Udp(crate::wire::discovery::PORT)],
     keywords: Keywords {
         steps: steps::STEPS,

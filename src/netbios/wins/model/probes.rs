@@ -9,7 +9,7 @@ use winstorm_language::grammar::key;
 use winstorm_scenario::{Keyword, Probe, ProbeSource, keyword};
 
 /// The WINS probe keywords, most frequently used first.
-pub(super) static PROBES: &[Keyword<Probe>] = &[
+pub(super) const PROBES: &[Keyword<Probe>] = &[
     keyword(
         key(
             "records",

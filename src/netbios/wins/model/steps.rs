@@ -28,7 +28,7 @@ use winstorm_sim::{HostId, HostState, World};
 use winstorm_wire::NetbiosName;
 
 /// The WINS step keywords, most frequently used first.
-pub(super) static STEPS: &[Keyword<Step>] = &[
+pub(super) const STEPS: &[Keyword<Step>] = &[
     keyword(
         key("add_static", Table(AddStaticKeys::SPEC), "Adds a static mapping to a WINS server."),
         "An administrator uses WINS Manager to add a computer that does not register itself, such \

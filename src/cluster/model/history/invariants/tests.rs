@@ -2,15 +2,10 @@
 
 use super::super::inspector::{ClusterInspector, Findings, SeenCheckpoint};
 use super::*;
-use crate::model::CLUSTER;
 use crate::model::events::{ClusterProtocolEvent, KeyEvent, entry};
 use crate::model::plan::ClusterPlanExt;
 use crate::{DiskId, ResourceState, SaveCause};
 use winstorm_base::{SimDuration, SortedSet};
-use winstorm_netbios::nameserver::model::scenario::NAMES;
-use winstorm_netbios::nbt::model::NBT;
-use winstorm_netbios::wins::model::WINS;
-use winstorm_scenario::actions::{COMMON, REGISTRIES};
 use winstorm_scenario::{Invariant, Plan, Plugins, load};
 use winstorm_sim::shared::{BusViolation, Initiator, Signature};
 
@@ -155,7 +150,15 @@ impl History {
     /// resource has one registry checkpoint, whose file already exists.
     fn new(profile: ClusterProfile) -> History {
         let none = |_: &str| Err(String::new());
-        let plugins = Plugins::new(&[&WINS, &NBT, &NAMES, &COMMON, &REGISTRIES, &CLUSTER]).unwrap();
+        let plugins = Plugins::new(&[
+            winstorm_netbios::wins::model::plugin(),
+            winstorm_netbios::nbt::model::plugin(),
+            winstorm_netbios::nameserver::model::scenario::plugin(),
+            winstorm_scenario::actions::common_plugin(),
+            winstorm_scenario::actions::registries_plugin(),
+            crate::model::plugin(),
+        ])
+        .unwrap();
         let mut plan = load(&plugins, "story.toml", SCENARIO, &[], &none).expect("a scenario");
         plan.parts.of_mut::<ClusterPlan>()[0].config.profile = profile;
         let resources = &plan.clusters()[0].config.resources;
