@@ -41,7 +41,7 @@ pub fn resolver_key(key: &str) -> String {
 }
 
 /// Returns the path of one of the [`ServerKeys`] within the entry of a host.
-pub(super) fn server_key(key: &str) -> String {
+pub fn server_key(key: &str) -> String {
     format!("{}.{key}", DnsHostKeys::DNS_SERVER)
 }
 

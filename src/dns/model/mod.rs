@@ -14,13 +14,13 @@ mod state;
 mod steps;
 mod zones;
 
-pub use keywords::{DnsHostKeys, resolver_key};
+pub use keywords::{DnsHostKeys, resolver_key, server_key};
 pub use resolver_config::ResolverKeys;
+pub use zones::{ServerKeys, ZoneKeys};
 
 use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
-use zones::ServerKeys;
 
 /// The DNS plugin.
 pub static DNS: Plugin = Plugin {

@@ -18,7 +18,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, keyword_of};
 use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::grammar::{Kind, key};
-use winstorm_language::{Keys, Spanned};
+use winstorm_language::{Keys, Spanned, Value};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment, NetbiosAlias};
 use winstorm_scenario::{
     Diagnostic, HostProfile, Keyword, PlanBuilder, Step, WorldPlan, table_keyword,
@@ -56,10 +56,12 @@ pub(super) struct ZoneChange {
 
 const RECORDS: Kind =
     Kind::Named("record", &Kind::Either(&[Kind::Text, Kind::List(&Kind::Address)]));
+const RECORD_TTLS: Kind = Kind::Named("record", &Kind::Duration);
 
+/// The keys of `dns_server`.
 #[derive(Keys)]
 #[keys(table = "a DNS server")]
-pub(super) struct ServerKeys<'a> {
+pub struct ServerKeys<'a> {
     /// The zones of this server. Servers that have a zone of the same name share its updates.
     /// Default: none.
     #[key(kind = List(&Table(ZoneKeys::SPEC)))]
@@ -193,18 +195,25 @@ fn needs_global_names(
     }
 }
 
+/// The keys of an entry of `dns_server.zones`.
 #[derive(Keys)]
 #[keys(table = "a zone")]
-pub(super) struct ZoneKeys<'a> {
+pub struct ZoneKeys<'a> {
     /// The name of the zone, such as `corp.example`.
     #[key(required)]
     name: Spanned<'a, Option<&'a str>>,
     /// Whether hosts may register their names by dynamic update. Default: `true` for the DNS
     /// servers of Samba and of Windows 2000 and later.
     dynamic_update: Spanned<'a, Option<bool>>,
-    /// How long positive and negative responses from this zone may be cached.
+    /// How long the static records of this zone may be cached.
     #[key(default = "1h")]
     ttl: Spanned<'a, SimDuration>,
+    /// The names in `records` that have another time to live than `ttl`. Default: none.
+    #[key(kind = RECORD_TTLS)]
+    record_ttls: Spanned<'a, &'a Table>,
+    /// How long the response that a name does not exist may be cached: the smaller of the SOA
+    /// record's TTL and its minimum (RFC 2308). Default: `ttl`.
+    negative_ttl: Spanned<'a, Option<SimDuration>>,
     /// How long the server waits for each WINS server.
     #[key(kind = Interval, default = "2s")]
     wins_timeout: Spanned<'a, SimDuration>,
@@ -283,6 +292,8 @@ fn read_zone(
     zone.records =
         without_deleted(read_records(builder, keys.content.records.value, Some(&zone.name)));
     zone.ttl = keys.ttl.value;
+    zone.record_ttls = read_record_ttls(builder, keys.record_ttls.value, &zone);
+    zone.negative_ttl = keys.negative_ttl.value.unwrap_or(zone.ttl);
     zone.forwarders = dns_addresses(builder, keys.forwarders);
     zone.wins.servers = builder.addresses_of(keys.content.wins.value);
     zone.wins.timeout = keys.wins_timeout.value;
@@ -290,6 +301,24 @@ fn read_zone(
     zone.wins.is_local = keys.wins_local.value;
     warn_of_unused_keys(builder, keys, &zone);
     Some(zone)
+}
+
+fn read_record_ttls(
+    builder: &mut PlanBuilder<'_>,
+    table: &Table,
+    zone: &Zone,
+) -> SortedMap<DnsName, SimDuration> {
+    let mut ttls = SortedMap::new();
+    for entry in &table.entries {
+        let Some(name) = dns_name(builder, &entry.key, entry.key_span) else { continue };
+        let name = qualify(name, Some(&zone.name));
+        if !zone.records.contains_key(&name) {
+            builder.warn_no_effect(Some(entry), "the name is not in the zone's `records`");
+        } else if let Some(ttl) = SimDuration::from_item(&entry.node, &Kind::Duration) {
+            ttls.insert(name, ttl);
+        }
+    }
+    ttls
 }
 
 fn warn_of_unused_keys(builder: &mut PlanBuilder<'_>, keys: &ZoneKeys<'_>, zone: &Zone) {
@@ -303,6 +332,8 @@ fn warn_of_unused_keys(builder: &mut PlanBuilder<'_>, keys: &ZoneKeys<'_>, zone:
             keys.content.records.entry,
             keys.content.wins.entry,
             keys.ttl.entry,
+            keys.record_ttls.entry,
+            keys.negative_ttl.entry,
             keys.dynamic_update.entry,
         ] {
             builder.warn_no_effect(entry, "the zone is forwarded to its `forwarders`");
@@ -627,6 +658,7 @@ mod tests {
         let keys = ZoneKeys::read(Default::default());
         let zone = Zone::new("corp.example".parse().unwrap());
         assert_eq!(keys.ttl.value, zone.ttl);
+        assert_eq!(keys.ttl.value, zone.negative_ttl);
         assert_eq!(keys.wins_timeout.value, zone.wins.timeout);
         assert_eq!(keys.wins_cache.value, zone.wins.cache);
     }

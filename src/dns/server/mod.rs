@@ -126,11 +126,12 @@ impl DnsServer {
             }
             Source::Alias(to) if client.aliases.len() < ALIASES_MAX => {
                 client.aliases.push(to.clone());
+                client.ttl_max = client.ttl_max.min(self.config.own_ttl(&name).unwrap_or(u32::MAX));
                 return self.query(client, now, out);
             }
             Source::Alias(_) => return answer(client, DnsAnswer::failed(), out),
-            Source::Wins(Zone { wins, ttl, .. }) => {
-                let negative_ttl = ttl_seconds(*ttl);
+            Source::Wins(Zone { wins, negative_ttl, .. }) => {
+                let negative_ttl = ttl_seconds(*negative_ttl);
                 let ttl = ttl_seconds(wins.cache);
                 let (label, _) = name.split();
                 let page = self.config.code_page;
@@ -362,7 +363,7 @@ impl Machine for DnsServer {
         } else if let Some(message) = DnsMessage::decode(bytes) {
             let id = message.id;
             let name = message.name.clone();
-            let client = ClientRequest { from, id, name, aliases: Vec::new() };
+            let client = ClientRequest { from, id, name, aliases: Vec::new(), ttl_max: u32::MAX };
             match message.body {
                 DnsBody::Query => self.query(client, now.time, out),
                 DnsBody::Update(addresses, ttl) => {
@@ -414,9 +415,10 @@ fn answer(client: ClientRequest, answer: DnsAnswer, out: &mut DnsOut) {
 }
 
 fn reply(client: ClientRequest, mut body: DnsBody, out: &mut DnsOut) {
-    let ClientRequest { from, id, mut name, aliases } = client;
+    let ClientRequest { from, id, mut name, aliases, ttl_max } = client;
     if let DnsBody::Answer(answer) = &mut body {
         answer.aliases.splice(..0, aliases);
+        answer.ttl = answer.ttl.min(ttl_max);
         out.push(DnsServerOutput::Observe(name.clone(), DnsServerEvent::Answered(answer.status)));
     } else {
         name = name.parent().unwrap_or(name);

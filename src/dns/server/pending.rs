@@ -16,6 +16,8 @@ pub(super) struct ClientRequest {
     pub name: DnsName,
     /// The alias targets followed so far, in order.
     pub aliases: Vec<DnsName>,
+    /// The shortest time to live among those aliases, in seconds, which limits that of the answer.
+    pub ttl_max: u32,
 }
 
 /// The kind of an upstream request.

@@ -55,8 +55,12 @@ pub struct Zone {
     pub name: DnsName,
     /// The records, keyed by fully qualified name.
     pub records: SortedMap<DnsName, ZoneData>,
-    /// How long answers from this zone may be cached, including negative answers.
+    /// How long the static records of this zone may be cached, unless they are in `record_ttls`.
     pub ttl: SimDuration,
+    /// The static records that have a time to live of their own, keyed like `records`.
+    pub record_ttls: SortedMap<DnsName, SimDuration>,
+    /// How long a negative answer from this zone may be cached (RFC 2308 section 5).
+    pub negative_ttl: SimDuration,
     /// Whether hosts may register by dynamic update.
     pub dynamic_update: bool,
     /// The addresses of the other DNS servers that hold this zone. This server forwards each
@@ -73,6 +77,9 @@ pub struct Zone {
 }
 
 impl Zone {
+    /// The time to live in a new Windows zone, for records and for negative answers.
+    pub const DEFAULT_TTL: SimDuration = SimDuration::from_mins(60);
+
     /// Creates an empty zone with the Windows default times.
     ///
     /// Scenarios do not use these times: `ZoneKeys` in `model/zones.rs` declares the same ones.
@@ -80,7 +87,9 @@ impl Zone {
         Zone {
             name,
             records: SortedMap::new(),
-            ttl: SimDuration::from_mins(60),
+            ttl: Zone::DEFAULT_TTL,
+            record_ttls: SortedMap::new(),
+            negative_ttl: Zone::DEFAULT_TTL,
             dynamic_update: true,
             replicas: Vec::new(),
             forwarders: Vec::new(),
@@ -187,15 +196,21 @@ impl DnsServerConfig {
         };
         let global = self.global_names.get(label).filter(applies);
         let local = zone.records.get(name);
-        let ttl = ttl_seconds(zone.ttl);
+        let ttl = ttl_seconds(*zone.record_ttls.get(name).unwrap_or(&zone.ttl));
         let record = if self.global_names_first { global.or(local) } else { local.or(global) };
         match record {
             Some(ZoneData::Addresses(all)) => Source::Local(DnsAnswer::of(all.clone(), ttl)),
             Some(ZoneData::Registered(all, ttl)) => Source::Local(DnsAnswer::of(all.clone(), *ttl)),
             Some(ZoneData::Alias(to)) => Source::Alias(to),
             None if is_at_top && !zone.wins.servers.is_empty() => Source::Wins(zone),
-            None => Source::Local(DnsAnswer::of(Vec::new(), ttl)),
+            None => Source::Local(DnsAnswer::of(Vec::new(), ttl_seconds(zone.negative_ttl))),
         }
+    }
+
+    /// Returns the time to live of the record `name` in seconds, if it has one of its own.
+    pub(super) fn own_ttl(&self, name: &DnsName) -> Option<u32> {
+        let zone = &self.zones[self.zones.enclosing(name)?];
+        zone.record_ttls.get(name).copied().map(ttl_seconds)
     }
 }
 

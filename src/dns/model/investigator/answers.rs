@@ -17,7 +17,7 @@ use crate::{CallerKind, DnsName, QueryStep, ResolverProfile};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_language::document::{quoted, quoted_list};
+use winstorm_language::document::{quoted, quoted_key, quoted_list};
 use winstorm_language::tables::HostKeys;
 use winstorm_netbios::nbt::model::questions::{CachedVirtualAddress, ReusedAddress, WrongAddress};
 use winstorm_scenario::HostProfile;
@@ -63,16 +63,26 @@ impl Case<'_, '_> {
             cause.summary = format!("{summary} {}", cause.summary);
             return;
         }
-        let ttl_fix = self.no_caching_fix(trail, ZoneKeys::TTL);
+        let ttl_key = if is_negative { ZoneKeys::NEGATIVE_TTL } else { ZoneKeys::TTL };
+        let ttl_fix = self.no_caching_fix(trail, ttl_key);
         let blame =
             Blame::key(key).by_default(&quoted(&life.to_exact_string())).wanted("0s".to_string());
         self.blame(client, code, summary, blame.or(ttl_fix));
     }
 
     /// Returns the override that sets the lifetime `key` of the zone at the end of `trail` to zero.
+    /// A record's own time to live takes the place of the zone's `ttl`.
     fn no_caching_fix(&self, trail: &Trail, key: &str) -> Option<String> {
         let index = self.zone_of(trail.server, &trail.name)?;
-        Some(self.set(trail.server, &zone_key(index, key), "0s"))
+        let zone = &self.server(trail.server).config.zones[index];
+        let key = if key == ZoneKeys::TTL && zone.record_ttls.contains_key(&trail.name) {
+            let name = trail.name.as_str();
+            let label = name.strip_suffix(&format!(".{}", zone.name)).unwrap_or(name);
+            format!("{}.{}", ZoneKeys::RECORD_TTLS, quoted_key(label))
+        } else {
+            key.to_string()
+        };
+        Some(self.set(trail.server, &zone_key(index, &key), "0s"))
     }
 
     /// Explains a wrong answer from Samba's name cache. Returns `false` if it came from elsewhere.

@@ -215,6 +215,23 @@ fn answers_are_cached_for_their_ttl_and_negative_ones_for_15_minutes() {
 }
 
 #[test]
+fn negative_answers_records_and_aliases_can_have_their_own_ttls() {
+    let zone = "name = 'corp.example'\nnegative_ttl = '3min'\nrecord_ttls = { donly = '3min', a = '3min' }";
+    let change = "set_zone = { on = 'dns', zone = 'corp.example', records = { new = '10.9.0.6', \
+                  donly = '10.9.0.6', both = '10.9.0.6' } }";
+    for (name, expected) in
+        [("NEW", "- - 6"), ("DONLY", "2 2 6"), ("A", "2 2 6"), ("BOTH", "2 2 2")]
+    {
+        let lookups = ["5min", "7min", "9min"].map(|at| lookup_step(at, &format!("{name}#00")));
+        let scenario =
+            with_client("w11", &[DNS, &step("6min", change), &lookups.concat()].concat());
+        let scenario =
+            scenario.replace("name = 'corp.example'", zone).replace("a = 'b'", "a = 'both'");
+        assert_eq!(found(&run(&scenario)), expected, "{name}");
+    }
+}
+
+#[test]
 fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
     let server = "dhcp = true\nbrowser = true\n[host.dhcp]\non = 'office'\n[host.dhcp.dhcp_server]
         scopes = [{ subnet = 'office', range = '10.2.0.50..10.2.0.60' }]
