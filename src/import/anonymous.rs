@@ -91,7 +91,11 @@ impl_anonymize! {
     OptionFacts { wins netbios_scope router dns domain alternatives; node_type netbios lease }
     AlternativeOptions { at options; unknown settled_by }
     FailoverFact { at own partners scopes; is_primary }
-    ZoneFact { at name servers addresses aliases controller wins; dynamic_update has_apex software }
+    ZoneFact {
+        at name servers addresses aliases ttls controller wins;
+        dynamic_update has_apex software negative_ttl
+    }
+    TtlFact { name; ttl }
     WinsLookupFact { at servers; timeout cache is_local }
     ClientFact {
         at name addresses workgroup options search names preloaded;

@@ -320,6 +320,10 @@ pub struct ZoneFact {
     pub addresses: Vec<(Citation, String, Ipv4Addr)>,
     /// The CNAME records: the name relative to the zone, and the fully qualified target.
     pub aliases: Vec<(Citation, String, String)>,
+    /// The times to live of the A and CNAME records, as far as the source shows them.
+    pub ttls: Vec<TtlFact>,
+    /// How long a negative response may be cached, if the source has the whole SOA record.
+    pub negative_ttl: Option<SimDuration>,
     /// The fully qualified name of a domain controller from an SRV record.
     pub controller: Option<String>,
     /// Whether any record has the timestamp of a dynamic update.
@@ -328,6 +332,28 @@ pub struct ZoneFact {
     pub has_apex: bool,
     /// The zone's WINS lookup record.
     pub wins: Option<WinsLookupFact>,
+}
+
+impl ZoneFact {
+    /// Notes the time to live of a record of `name`, which is relative to the zone, if it is known.
+    pub(crate) fn add_ttl(&mut self, name: &str, ttl: Option<SimDuration>) {
+        self.ttls.extend(ttl.map(|ttl| TtlFact { name: name.into(), ttl }));
+    }
+
+    /// Sets the negative TTL from the SOA record's own `ttl`, if that is known, and its MINIMUM field
+    /// (RFC 2308 section 5).
+    pub(crate) fn set_negative_ttl(&mut self, ttl: Option<SimDuration>, minimum: SimDuration) {
+        self.negative_ttl = Some(ttl.map_or(minimum, |ttl| ttl.min(minimum)));
+    }
+}
+
+/// The time to live of a DNS record.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct TtlFact {
+    /// The record's name, relative to its zone.
+    pub name: String,
+    /// How long the record may be cached.
+    pub ttl: SimDuration,
 }
 
 /// The record that makes a DNS server query WINS (Q164176).

@@ -192,6 +192,10 @@ function Save-DnsZone([string] $Server, [string] $Zone) {
             'A' { "$($data.IPv4Address)" }
             'CNAME' { $data.HostNameAlias }
             'NS' { $data.NameServer }
+            'SOA' {
+                $data.SerialNumber, $data.PrimaryServer, $data.ResponsiblePerson, $data.RefreshInterval,
+                $data.RetryDelay, $data.ExpireLimit, $data.MinimumTimeToLive -join ' '
+            }
             'SRV' { $data.DomainName }
             'WINS' { Add-WinsServer $data.WinsServers; $data.WinsServers -join ' ' }
         }
@@ -202,6 +206,7 @@ function Save-DnsZone([string] $Server, [string] $Zone) {
             HostName = $record.HostName
             RecordType = $record.RecordType
             Timestamp = $record.Timestamp
+            TimeToLive = $record.TimeToLive
             RecordData = $text
         }
     }

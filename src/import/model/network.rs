@@ -167,6 +167,8 @@ pub(crate) struct ImportedSubnet {
 #[derive(Default)]
 pub(crate) struct ImportedZone {
     pub records: SortedMap<String, ImportedName>,
+    /// The longest negative TTL in the sources, if one has the zone's SOA record.
+    pub negative_ttl: Option<SimDuration>,
     pub wins: Option<WinsLookupFact>,
     /// The servers that hold the zone, primary first. Empty only if there are no DNS servers.
     pub servers: Vec<Ipv4Addr>,
@@ -183,6 +185,8 @@ pub(crate) struct ImportedName {
     pub at: Citation,
     /// A set of addresses, or one fully qualified name.
     pub data: SortedSet<String>,
+    /// The time to live, if a source shows it.
+    pub ttl: Option<SimDuration>,
 }
 
 /// A lookup workload in which every one of `hosts` looks up every one of `names`.

@@ -7,7 +7,7 @@ use super::evidence::lookups;
 use super::machines::DNS_SERVERS;
 use super::network::{ImportedName, ImportedNetwork, comma_list, is_usable};
 use crate::facts::{
-    Citation, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact,
+    Citation, ClientFact, Export, MachineRef, OptionFacts, TtlFact, WinsLookupFact, ZoneFact,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
@@ -92,7 +92,7 @@ impl ImportedNetwork {
         }
     }
 
-    /// Creates the zone if necessary, and merges its WINS lookup record.
+    /// Creates the zone if necessary, and merges its WINS lookup record and its negative TTL.
     fn add_zone_settings(&mut self, fact: &ZoneFact) {
         let zone = self.zones.entry(fact.name.clone()).or_default();
         if let (Some(taken), Some(other)) = (&zone.wins, &fact.wins)
@@ -105,6 +105,7 @@ impl ImportedNetwork {
             );
         }
         zone.wins = zone.wins.take().or(fact.wins.clone());
+        zone.negative_ttl = zone.negative_ttl.max(fact.negative_ttl);
         zone.has_file |= fact.at.has_line();
     }
 
@@ -113,14 +114,15 @@ impl ImportedNetwork {
         // Active Directory keeps the controller's SRV record in a separate `_msdcs` zone.
         let domain = fact.name.trim_start_matches("_msdcs.");
         if is_dns_name(domain) && domain != GLOBAL_NAMES && is_record_data(controller) {
-            let record = ImportedName { at: fact.at.clone(), data: [controller.clone()].into() };
+            let record =
+                ImportedName { at: fact.at.clone(), data: [controller.clone()].into(), ttl: None };
             self.zones.entry(domain.into()).or_default().records.insert(CONTROLLERS.into(), record);
         }
     }
 
     /// Adds `name`, which is relative to `zone`, unless an earlier source has the name.
     fn add_dns_record(&mut self, zone: &str, name: &str, record: ImportedName) {
-        let ImportedName { at, data } = &record;
+        let ImportedName { at, data, ttl } = &record;
         let full = format!("{name}.{zone}");
         let is_within = if zone == GLOBAL_NAMES {
             !name.contains('.')
@@ -139,6 +141,7 @@ impl ImportedNetwork {
             None => &mut self.global_names,
         };
         let taken = records.entry(name.into()).or_insert(record.clone());
+        taken.ttl = taken.ttl.or(*ttl);
         // A capture shows the address that an alias resolves to, not the alias itself.
         let is_alias = taken.data.iter().any(|text| text.contains(char::is_alphabetic));
         let is_comparable = !is_alias || at.has_line();
@@ -194,7 +197,8 @@ impl ImportedNetwork {
     /// name in a zone. If several names point to the same address, the first is used.
     pub(super) fn hosts_of_zones(&self) -> Vec<ClientFact> {
         let mut hosts = SortedMap::new();
-        for (label, ImportedName { at, data }) in self.zones.values().flat_map(|zone| &zone.records)
+        for (label, ImportedName { at, data, .. }) in
+            self.zones.values().flat_map(|zone| &zone.records)
         {
             // Neither an alias nor a list of several addresses parses as an address.
             let Ok(address) = comma_list(data).parse() else { continue };
@@ -330,12 +334,18 @@ impl ImportedNetwork {
 fn records_by_name(zone: &ZoneFact) -> SortedMap<&String, ImportedName> {
     let mut records = SortedMap::new();
     for (at, name, address) in &zone.addresses {
-        let empty = ImportedName { at: at.clone(), data: SortedSet::new() };
+        let empty = ImportedName { at: at.clone(), data: SortedSet::new(), ttl: None };
         records.entry(name).or_insert(empty).data.insert(address.to_string());
     }
     for (at, name, target) in &zone.aliases {
-        let alias = ImportedName { at: at.clone(), data: [target.clone()].into() };
+        let alias = ImportedName { at: at.clone(), data: [target.clone()].into(), ttl: None };
         records.entry(name).or_insert(alias);
+    }
+    // If the records of a name differ, the lowest TTL applies to all (RFC 2181 section 5.2).
+    for TtlFact { name, ttl } in &zone.ttls {
+        if let Some(record) = records.get_mut(&name) {
+            record.ttl = Some(record.ttl.map_or(*ttl, |other| other.min(*ttl)));
+        }
     }
     records
 }

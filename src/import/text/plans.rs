@@ -82,13 +82,6 @@ fn step(at: SimDuration, what: impl std::fmt::Display) -> String {
     format!("{{ at = {}, {what} }}", toml_string(at.to_exact_string()))
 }
 
-fn plan(page: &mut TomlWriter, name: &str, about: &str, steps: &[&[String]]) {
-    page.line("");
-    page.comment(about);
-    page.line(format_args!("[vary.plan.{name}]"));
-    page.list("step", steps.concat());
-}
-
 impl ImportedNetwork {
     pub(super) fn write_demands(&self, times: PlanTimes, page: &mut TomlWriter) {
         for (n, demand) in (1..).zip(&self.demands) {
@@ -135,23 +128,52 @@ impl ImportedNetwork {
 
     pub(super) fn write_plans(&self, PlanTimes { change, .. }: PlanTimes, page: &mut TomlWriter) {
         page.heading("Plans");
-        plan(page, "unchanged", "Make no changes.", &[]);
+        self.write_plan(page, change, "unchanged", "Make no changes.", &[]);
         let live = Vec::from_iter(self.live_servers());
         if live.is_empty() {
             return self.write_netbios_plan(change, &live, page);
         }
         let about =
             "Stop all WINS servers at once, while clients are still configured to use them.";
-        plan(page, "switch-off", about, &[&self.stop(change, &live)]);
+        self.write_plan(page, change, "switch-off", about, &[&self.stop(change, &live)]);
         if live.len() > 1 {
             for server in live.iter().take(SINGLE_SERVER_PLANS_MAX) {
                 let name = format!("without-{}", self.machines[server].id);
-                plan(page, &name, "Stop one WINS server.", &[&self.stop(change, &[*server])]);
+                self.write_plan(
+                    page,
+                    change,
+                    &name,
+                    "Stop one WINS server.",
+                    &[&self.stop(change, &[*server])],
+                );
             }
         }
         self.write_prepared_plans(change, &live, page);
         self.write_plans_that_keep_wins(change, &live, page);
         self.write_netbios_plan(change, &live, page);
+    }
+
+    /// Writes a plan that begins at `change`.
+    fn write_plan(
+        &self,
+        page: &mut TomlWriter,
+        change: SimDuration,
+        name: &str,
+        about: &str,
+        steps: &[&[String]],
+    ) {
+        page.line("");
+        page.comment(about);
+        page.line(format_args!("[vary.plan.{name}]"));
+        let mut steps = steps.concat();
+        let mut records = self.zones.values().flat_map(|zone| zone.records.values());
+        if records.any(|record| record.ttl > Some(HOUR)) && !self.dns_servers.is_empty() {
+            page.comment("`flush_dns` stands in for waiting until long TTLs have run out.");
+            for hosts in self.host_texts(self.machines.keys().copied()) {
+                steps.push(step(change + HOUR, format_args!("flush_dns = {hosts}")));
+            }
+        }
+        page.list("step", steps);
     }
 
     fn write_netbios_plan(&self, change: SimDuration, live: &[Ipv4Addr], page: &mut TomlWriter) {
@@ -168,7 +190,7 @@ impl ImportedNetwork {
         steps.extend(all.map(|hosts| step(change, format_args!("llmnr_off = {hosts}"))));
         let about =
             "Switch NetBIOS and LLMNR off, as security guides demand. WINS ends with NetBIOS.";
-        plan(page, "netbios-llmnr-off", about, &[&steps]);
+        self.write_plan(page, change, "netbios-llmnr-off", about, &[&steps]);
     }
 
     fn stop(&self, at: SimDuration, servers: &[Ipv4Addr]) -> [String; 1] {
@@ -182,18 +204,24 @@ impl ImportedNetwork {
         if !by_dhcp.is_empty() {
             let about = "Remove WINS from DHCP, then stop the servers after all clients have renewed \
                  their leases.";
-            plan(page, "option-44-first", about, &[&by_dhcp, &later]);
+            self.write_plan(page, change, "option-44-first", about, &[&by_dhcp, &later]);
             self.write_short_leases(page);
         }
         if !into_dns.is_empty() {
             let about = "Add the names that clients look up to DNS, then stop the servers.";
-            plan(page, "dns-first", about, &[&into_dns, &later]);
+            self.write_plan(page, change, "dns-first", about, &[&into_dns, &later]);
         }
         let at = change + REPLACEMENT_TIME;
         let by_dhcp = self.option_44_steps(at, "[]");
         let by_hand = self.manual_steps(at, "[]");
         let about = "Remove WINS from every configuration, then stop the servers.";
-        plan(page, "step-by-step", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
+        self.write_plan(
+            page,
+            change,
+            "step-by-step",
+            about,
+            &[&into_dns, &by_dhcp, &by_hand, &later],
+        );
         self.write_short_leases(page);
     }
 
@@ -213,7 +241,13 @@ impl ImportedNetwork {
             let later = self.stop(change + HOUR, others);
             let about =
                 "Keep one WINS server for the clients that need it, and point all clients to it.";
-            plan(page, "one-server", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
+            self.write_plan(
+                page,
+                change,
+                "one-server",
+                about,
+                &[&into_dns, &by_dhcp, &by_hand, &later],
+            );
             self.write_short_leases(page);
         }
         let mut exchanges = Vec::new();
@@ -225,7 +259,7 @@ impl ImportedNetwork {
         }
         let about = "Replace the servers with `winstorm serve wins`, keeping their addresses and \
              databases. Clients see only a restart.";
-        plan(page, "replacement", about, &[&exchanges]);
+        self.write_plan(page, change, "replacement", about, &[&exchanges]);
     }
 
     fn option_44_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {

@@ -5,12 +5,12 @@ use super::page::{TomlWriter, address_texts, name_text, range_text, toml_array, 
 use super::templates::templates;
 use crate::facts::{RecordFact, ScopeFact, SettingValue};
 use crate::model::{
-    FOREVER, Forwarder, Forwarding, ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings,
-    PlacedScope, merge_ranges, subtract_ranges,
+    FOREVER, Forwarder, Forwarding, ImportedName, ImportedNetwork, ImportedSubnet, ImportedZone,
+    PartnerSettings, PlacedScope, merge_ranges, subtract_ranges,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, keyword_of, sorted_by_key};
-use winstorm_dns::DnsSoftware;
+use winstorm_dns::{CONTROLLERS, DnsSoftware, Zone};
 use winstorm_language::document::quoted_key;
 use winstorm_netbios::wins::model::keywords::{PullKeys, ServerKeys};
 use winstorm_netbios::wins::{NameKind, WinsProfile};
@@ -173,6 +173,9 @@ impl ImportedNetwork {
             if self.may_lack_global_names(server) {
                 page.comment("guessed: this server has the GlobalNames zone");
             }
+            if !self.global_names.is_empty() {
+                page.comment("The TTLs of GlobalNames are not imported; the zones' `ttl` applies.");
+            }
             write_records("global_names", &self.global_names, page);
         }
         for (name, zone) in self.zones_on(server) {
@@ -197,7 +200,12 @@ impl ImportedNetwork {
                     page.line("wins_local = true");
                 }
             }
+            let ttl = write_zone_ttls(zone, page);
             write_records("records", &zone.records, page);
+            for (name, record) in &zone.records {
+                let key = format!("record_ttls.{}", quoted_key(name));
+                page.optional(&key, record.ttl.filter(|&own| own != ttl).map(bounded));
+            }
         }
         let Forwarding::ByZone(all) = forwarding else { return };
         for (forwarder, name) in all {
@@ -211,6 +219,37 @@ impl ImportedNetwork {
 /// Formats `time`, limited to [`FOREVER`].
 pub(super) fn bounded(time: SimDuration) -> String {
     FOREVER.min(time).to_exact_string()
+}
+
+/// Writes the zone's `ttl` and `negative_ttl`, or says that they are guessed. Returns the `ttl`.
+fn write_zone_ttls(zone: &ImportedZone, page: &mut TomlWriter) -> SimDuration {
+    let mut ttl = Zone::DEFAULT_TTL;
+    if let Some(negative_ttl) = zone.negative_ttl {
+        let mut counts: SortedMap<SimDuration, usize> = SortedMap::new();
+        for own in zone.records.values().filter_map(|record| record.ttl) {
+            *counts.entry(own).or_default() += 1;
+        }
+        if let Some((&commonest, _)) = counts.iter().max_by_key(|(_, count)| **count) {
+            ttl = commonest;
+            page.string("ttl", bounded(ttl));
+        }
+        page.string("negative_ttl", bounded(negative_ttl));
+    } else {
+        // Either key would state the negative TTL, and `retire` could not tell that it is a guess.
+        page.comment(&format!(
+            "guessed: `negative_ttl` has its default of {}, because no source has the zone's whole \
+             SOA record",
+            ttl.to_exact_string()
+        ));
+    }
+    // The SRV record of the controllers becomes an alias, which takes the TTL of its target.
+    if zone.records.iter().any(|(name, record)| record.ttl.is_none() && name != CONTROLLERS) {
+        page.comment(&format!(
+            "guessed: records whose TTL was not imported have a `ttl` of {}",
+            bounded(ttl)
+        ));
+    }
+    ttl
 }
 
 fn write_records(key: &str, records: &SortedMap<String, ImportedName>, page: &mut TomlWriter) {

@@ -52,6 +52,7 @@ fn what_the_collector_gathers_is_imported() {
             "nbt.node_type = \"P\"",
             "search = [\"pottery.test\", \"yonder.test\"]",
             "showroom",
+            "negative_ttl = \"30min\"",
             "[host.quay1.dhcp_server]",
             "the DHCP failover partner DOWN is missing",
             "10.7.5.20",

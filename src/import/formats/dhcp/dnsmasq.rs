@@ -284,6 +284,8 @@ impl<'a> DnsmasqConf<'a> {
             }
             ("port", [port]) => self.has_no_dns = *port != "53",
             ("address" | "host-record" | "cname", _) => self.names.setting(line, key, parts)?,
+            ("local-ttl", [ttl]) => self.names.local_ttl = fields::duration(ttl)?,
+            ("dhcp-ttl", [ttl]) => self.names.dhcp_ttl = Some(fields::duration(ttl)?),
             ("shared-network", _) => return Err(code::SHARED_NETWORK_SPLIT),
             ("conf-file" | "conf-dir" | "conf-script" | "addn-hosts" | "hostsdir", _)
             | ("dhcp-hostsfile" | "dhcp-hostsdir" | "dhcp-optsfile" | "dhcp-optsdir", _) => {

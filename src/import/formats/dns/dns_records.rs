@@ -2,12 +2,16 @@
 //!
 //! The [collector](crate::formats::COLLECTOR) adds the columns `ZoneName` and `DnsServer`.
 
-use super::zone::{UNUSED_TYPE, ZoneParser, guess_zone_name, is_reverse};
+use super::zone::{
+    ResourceRecord, SOA_MINIMUM, UNUSED_TYPE, ZoneParser, guess_zone_name, is_reverse,
+};
 use crate::facts::{Export, ZoneFact};
-use crate::formats::text::fields::{address, contains_any, dns_name, is_among, is_prompt};
+use crate::formats::text::fields::{
+    address, contains_any, dns_name, duration, is_among, is_prompt,
+};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
 use crate::formats::text::table::rows;
-use winstorm_base::SortedMap;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_dns::{CONTROLLERS, DnsSoftware};
 
 /// The marks with which Windows PowerShell and PowerShell 7 end a cell that is too long.
@@ -25,14 +29,19 @@ struct Record<'a> {
     listing: u32,
     name: String,
     kind: String,
+    ttl: Option<SimDuration>,
     data: String,
     has_timestamp: bool,
 }
 
 pub(crate) fn is_typical(line: &str) -> bool {
+    let is_type = |word: &str| is_among(word, "a aaaa cname ns soa srv wins");
     let mut words = line.split_whitespace().skip(1);
-    let has_type = words.next().is_some_and(|word| is_among(word, "a aaaa cname ns soa srv wins"));
-    is_heading(line) || has_type && words.any(is_time) || line.contains("dnsserverresourcerecord")
+    let is_table_row = words.next().is_some_and(is_type) && words.any(is_time);
+    // Unless it counts as typical, a row with a time is taken for a log entry.
+    let cells = || line.split([',', ';']).map(|cell| cell.trim_matches('"'));
+    let is_csv_row = cells().any(is_type) && cells().any(is_time);
+    is_heading(line) || is_table_row || is_csv_row || line.contains("dnsserverresourcerecord")
 }
 
 fn is_heading(line: &str) -> bool {
@@ -44,6 +53,15 @@ fn is_time(word: &str) -> bool {
     word.matches(':').count() == 2
         && !word.contains("::")
         && word.bytes().all(|byte| byte.is_ascii_digit() || b".:".contains(&byte))
+}
+
+/// Parses a time such as `01:00:00` or `1.00:00:00`, or a number of seconds.
+fn time_span(word: &str) -> Option<SimDuration> {
+    let (days, time) = word.split_once('.').unwrap_or(("0", word));
+    match time.split(':').collect::<Vec<_>>()[..] {
+        [hours, minutes, seconds] => duration(&format!("{days}d{hours}h{minutes}m{seconds}s")).ok(),
+        _ => duration(word).ok(),
+    }
 }
 
 pub(crate) fn read(text: &str, export: &mut Export) {
@@ -100,6 +118,7 @@ fn read_csv<'a>(text: &'a str, export: &mut Export) -> Vec<Record<'a>> {
             listing: 0,
             name: cell(&["hostname"]),
             kind: cell(&["recordtype"]),
+            ttl: time_span(&cell(&["timetolive", "ttl"])),
             // Export-Csv writes the name of the data's class in place of the data.
             data: if data.starts_with("dnsserverresourcerecord") { String::new() } else { data },
             has_timestamp: cell(&["timestamp"]).len() > 1,
@@ -134,6 +153,7 @@ fn read_table<'a>(text: &'a str, export: &mut Export) -> Vec<Record<'a>> {
                 listing,
                 name: words[0].into(),
                 kind: words[1].into(),
+                ttl: Some(words[start - 1]).filter(|word| is_time(word)).and_then(time_span),
                 data: words[start..].join(" "),
                 has_timestamp: words.iter().filter(|word| is_time(word)).count() > 1,
                 ..Record::default()
@@ -167,6 +187,14 @@ fn data_start(words: &[&str]) -> Option<usize> {
 fn add_record(record: &Record, zone: &mut ZoneFact, export: &Export) -> LineResult {
     let Record { name, kind, data, .. } = record;
     let is_cut = |text: &str| contains_any(text, &ELLIPSES);
+    let words = data.split(['[', ']', '{', '}', ',', ';', ' ']);
+    let mut words = words.filter(|word| !word.is_empty() && !is_cut(word));
+    if kind == "soa"
+        && let Some(minimum) = words.nth(SOA_MINIMUM).and_then(time_span)
+    {
+        zone.set_negative_ttl(record.ttl, minimum);
+        return Ok(());
+    }
     let is_needed =
         is_among(kind, "a cname wins") || kind == "srv" && name.starts_with(CONTROLLERS);
     if !is_needed && (kind != "ns" || data.is_empty() || is_cut(data) || is_cut(name)) {
@@ -177,19 +205,18 @@ fn add_record(record: &Record, zone: &mut ZoneFact, export: &Export) -> LineResu
         full if full == zone.name || full.ends_with(&format!(".{}", zone.name)) => full.into(),
         label => format!("{label}.{}", zone.name),
     };
-    let words = data.split(['[', ']', '{', '}', ',', ';', ' ']);
-    let words = words.filter(|word| !word.is_empty() && !is_cut(word));
     let words = Vec::from_iter(words.filter(|word| kind != "wins" || address(word).is_ok()));
     zone.dynamic_update |= record.has_timestamp;
     let at = export.cite(record.line);
+    let parsed = ResourceRecord { owner: &owner, ttl: record.ttl, kind, data: &words };
     if kind == "wins" && (words.is_empty() || is_cut(data)) {
-        _ = ZoneParser::default().read_record(at, &owner, kind, &words, zone);
+        _ = ZoneParser::default().read_record(at, &parsed, zone);
         Err("this zone looks up missing names in WINS, but not all servers are shown".into())
     } else if is_cut(name) || is_cut(data) {
         Err("PowerShell shortened this record; use `winstorm import --collector`".into())
     } else if words.is_empty() {
         Err("the record's data is missing; use `winstorm import --collector`".into())
     } else {
-        ZoneParser::default().read_record(at, &owner, kind, &words, zone)
+        ZoneParser::default().read_record(at, &parsed, zone)
     }
 }

@@ -1,10 +1,10 @@
 //! Parses the DNS settings of `dnsmasq.conf` (dnsmasq(8)) into zones.
 
 use crate::facts::{Export, ZoneFact};
-use crate::formats::text::fields::{address, dns_name};
+use crate::formats::text::fields::{address, dns_name, duration};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_dns::DnsSoftware;
 
 /// The data of a record.
@@ -14,12 +14,32 @@ enum Data {
     Alias(String),
 }
 
+/// The source of a record's time to live.
+#[derive(Copy, Clone)]
+enum Ttl {
+    Stated(SimDuration),
+    Local,
+    Dhcp,
+}
+
+/// A record with its fully qualified name.
+struct LocalName<'a> {
+    line: ExportLine<'a>,
+    name: String,
+    data: Data,
+    ttl: Ttl,
+}
+
 /// The names for which dnsmasq answers.
 #[derive(Default)]
 pub(crate) struct LocalNames<'a> {
     /// The DNS domains of the DHCP clients, each with the line that names it.
     pub domains: SortedMap<String, ExportLine<'a>>,
-    records: Vec<(ExportLine<'a>, String, Data)>,
+    /// The value of `local-ttl`, whose default is zero.
+    pub local_ttl: SimDuration,
+    /// The value of `dhcp-ttl`, which replaces `local-ttl` for the names of DHCP clients.
+    pub dhcp_ttl: Option<SimDuration>,
+    records: Vec<LocalName<'a>>,
 }
 
 impl<'a> LocalNames<'a> {
@@ -49,15 +69,18 @@ impl<'a> LocalNames<'a> {
         if names.is_empty() || names.iter().any(|name| name.starts_with(['*', '.'])) {
             return Err(wildcard);
         }
+        let stated =
+            parts.last().filter(|part| !is_name(part)).and_then(|part| duration(part).ok());
+        let ttl = stated.map_or(Ttl::Local, Ttl::Stated);
         for name in names {
-            self.records.push((line, dns_name(name)?, data.clone()));
+            self.records.push(LocalName { line, name: dns_name(name)?, data: data.clone(), ttl });
         }
         Ok(())
     }
 
     /// Adds the name of a reserved host, for which dnsmasq answers while the host has its lease.
     pub(crate) fn add_host(&mut self, line: ExportLine<'a>, name: String, address: Ipv4Addr) {
-        self.records.push((line, name, Data::Address(address)));
+        self.records.push(LocalName { line, name, data: Data::Address(address), ttl: Ttl::Dhcp });
     }
 
     /// Adds the zones to `export` if clients query this server, and otherwise reports the records.
@@ -79,7 +102,7 @@ impl<'a> LocalNames<'a> {
                 export.warn(line, LineIssue::warning(why));
             }
         }
-        for (line, name, data) in &self.records {
+        for LocalName { line, name, data, ttl } in &self.records {
             let splits = || name.match_indices('.').map(|(at, _)| (&name[..at], &name[at + 1..]));
             let split =
                 splits().find(|&(_, domain)| self.domains.contains_key(domain)).or(splits().next());
@@ -94,6 +117,12 @@ impl<'a> LocalNames<'a> {
                 Some((own, zone)) => {
                     let zone = zones.entry(zone).or_insert_with(|| new(export, *line, zone));
                     let at = export.cite(*line);
+                    let ttl = match *ttl {
+                        Ttl::Stated(ttl) => ttl,
+                        Ttl::Local => self.local_ttl,
+                        Ttl::Dhcp => self.dhcp_ttl.unwrap_or(self.local_ttl),
+                    };
+                    zone.add_ttl(own, Some(ttl));
                     let own = own.to_string();
                     match data {
                         Data::Address(address) => zone.addresses.push((at, own, *address)),

@@ -5,8 +5,9 @@
 
 use super::zone::{UNUSED_TYPE, guess_zone_name};
 use crate::facts::{Export, ZoneFact};
-use crate::formats::text::fields::{address, dns_name};
+use crate::formats::text::fields::{address, dns_name, duration};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
+use winstorm_base::SimDuration;
 use winstorm_dns::DnsSoftware;
 
 pub(crate) fn is_typical(line: &str) -> bool {
@@ -31,12 +32,19 @@ pub(crate) fn read(text: &str, export: &mut Export) {
         } else if text.starts_with("password for [") {
             return Ok(());
         }
-        let record = text.rsplit_once(" (flags=").and_then(|(record, _)| record.split_once(": "));
-        let (kind, data) = record.ok_or("expected a name or a DNS record")?;
-        read_record(line, &owner, kind, data, export)
+        let expected = "expected a name or a DNS record";
+        let (record, properties) = text.rsplit_once(" (flags=").ok_or(expected)?;
+        let (kind, data) = record.split_once(": ").ok_or(expected)?;
+        let ttl = time_in(properties.trim_end_matches(')'), "ttl=");
+        read_record(line, &owner, kind, data, ttl, export)
     });
     // The records of a reverse zone are all of unused types.
     export.zones.retain(|zone| zone.addresses.len() + zone.aliases.len() > 0);
+}
+
+/// Returns the time that follows `key` in a list of `fields` with commas.
+fn time_in(fields: &str, key: &str) -> Option<SimDuration> {
+    fields.split(", ").find_map(|field| duration(field.strip_prefix(key)?).ok())
 }
 
 fn read_record(
@@ -44,6 +52,7 @@ fn read_record(
     owner: &str,
     kind: &str,
     data: &str,
+    ttl: Option<SimDuration>,
     export: &mut Export,
 ) -> LineResult {
     let at = export.cite(line);
@@ -68,10 +77,23 @@ fn read_record(
     let name = dns_name(owner).or(Err(LineIssue::warning(
         "the name is not a valid DNS host name, so the record is not imported",
     )));
+    if kind == "soa"
+        && let Some(minimum) = time_in(data, "minttl=")
+    {
+        zone.set_negative_ttl(ttl, minimum);
+    }
     match kind {
         "soa" | "ns" | "a" if owner.is_empty() => {}
-        "a" => zone.addresses.push((at, name?, address(data)?)),
-        "cname" => zone.aliases.push((at, name?, dns_name(data)?)),
+        "a" => {
+            let name = name?;
+            zone.add_ttl(&name, ttl);
+            zone.addresses.push((at, name, address(data)?));
+        }
+        "cname" => {
+            let name = name?;
+            zone.add_ttl(&name, ttl);
+            zone.aliases.push((at, name, dns_name(data)?));
+        }
         _ => return Err(UNUSED_TYPE),
     }
     Ok(())

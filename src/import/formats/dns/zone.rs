@@ -12,6 +12,8 @@ use winstorm_dns::{CONTROLLERS, DnsSoftware};
 
 const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC \
                            NSEC3 NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";
+/// The index of MINIMUM among the fields of an SOA record.
+pub(crate) const SOA_MINIMUM: usize = 6;
 /// Zone name used when none can be determined (RFC 2606).
 const FALLBACK_ZONE_NAME: &str = "zone.example";
 
@@ -27,6 +29,21 @@ pub(crate) struct ZoneParser {
     owner: Option<String>,
     /// The DNS server that wrote the file, if its header shows that.
     software: Option<DnsSoftware>,
+    /// The value of the latest `$TTL` directive (RFC 2308 section 4).
+    default_ttl: Option<SimDuration>,
+    /// The SOA record's MINIMUM field, if it serves as the default TTL.
+    soa_ttl: Option<SimDuration>,
+    /// The TTL of the latest record that states one.
+    last_ttl: Option<SimDuration>,
+}
+
+/// A resource record. All text is in lower case.
+pub(crate) struct ResourceRecord<'a> {
+    /// The fully qualified name.
+    pub owner: &'a str,
+    pub ttl: Option<SimDuration>,
+    pub kind: &'a str,
+    pub data: &'a [&'a str],
 }
 
 pub(crate) fn is_typical(line: &str) -> bool {
@@ -139,17 +156,23 @@ impl ZoneParser {
                     Some(if *name == "." { String::new() } else { dns_name(&self.qualify(name))? });
                 return Ok(());
             }
-            ["$ttl", _] => return Err(LineIssue::left_out("TTLs are not imported")),
+            ["$ttl", ttl] => {
+                self.default_ttl = Some(duration(ttl)?);
+                return Ok(());
+            }
             ["$include", ..] => return Err(LineIssue::INCLUDE),
             [owner, rest @ ..] if !line.is_indented || *owner == "@" => (Some(*owner), rest),
             _ => (None, words),
         };
         let is_age = |word: &str| word.starts_with("[ag");
         let before = rest.iter().take_while(|w| **w == "in" || is_age(w) || duration(w).is_ok());
-        let [kind, data @ ..] = &rest[before.count()..] else {
+        let (before, rest_of_record) = rest.split_at(before.count());
+        let [kind, data @ ..] = rest_of_record else {
             return Err("the record has no type".into());
         };
         let is_soa = *kind == "soa";
+        let minimum = data.get(SOA_MINIMUM).filter(|_| is_soa).and_then(|word| duration(word).ok());
+        let ttl = self.ttl_of(before.iter().find_map(|word| duration(word).ok()), minimum);
         if self.origin.is_none() {
             let own = owner.filter(|_| is_soa).and_then(|owner| owner.strip_suffix('.'));
             self.origin = Some(own.map(str::to_string).unwrap_or_else(|| {
@@ -176,19 +199,39 @@ impl ZoneParser {
         }
         let zone = export.zones.last_mut().expect("the first record adds a zone");
         zone.dynamic_update |= rest.iter().any(|word| is_age(word));
-        let outcome = self.read_record(at, &owner, kind, data, zone);
+        if let Some(minimum) = minimum {
+            zone.set_negative_ttl(ttl, minimum);
+        }
+        let outcome =
+            self.read_record(at, &ResourceRecord { owner: &owner, ttl, kind, data }, zone);
         if zone.dynamic_update || zone.wins.is_some() {
             zone.software = Some(DnsSoftware::Windows);
         }
         outcome
     }
 
+    /// Returns the TTL of the next record, given the one that it states. `minimum` is the MINIMUM
+    /// field if the record is an SOA record.
+    ///
+    /// Without `$TTL`, RFC 1035 section 5.1 repeats the last stated TTL. Windows uses MINIMUM
+    /// instead, and so does BIND if the SOA record states no TTL.
+    fn ttl_of(
+        &mut self,
+        stated: Option<SimDuration>,
+        minimum: Option<SimDuration>,
+    ) -> Option<SimDuration> {
+        if minimum.is_some() {
+            let is_default = stated.is_none() || self.software == Some(DnsSoftware::Windows);
+            self.soa_ttl = minimum.filter(|_| is_default);
+        }
+        self.last_ttl = stated.or(self.last_ttl);
+        stated.or(self.default_ttl).or(self.soa_ttl).or(self.last_ttl)
+    }
+
     pub(crate) fn read_record(
         &self,
         at: Citation,
-        owner: &str,
-        kind: &str,
-        data: &[&str],
+        &ResourceRecord { owner, ttl, kind, data }: &ResourceRecord<'_>,
         zone: &mut ZoneFact,
     ) -> LineResult {
         let is_top = owner == zone.name;
@@ -224,9 +267,15 @@ impl ZoneParser {
             ("ns", [_]) => {
                 return Err(LineIssue::left_out("a delegation; the child zone has its own file"));
             }
-            ("a", [host]) => zone.addresses.push((at, within?, address(host)?)),
+            ("a", [host]) => {
+                let (name, host) = (within?, address(host)?);
+                zone.add_ttl(&name, ttl);
+                zone.addresses.push((at, name, host));
+            }
             ("cname", [target]) => {
-                zone.aliases.push((at, within?, dns_name(&self.qualify(target))?))
+                let (name, target) = (within?, dns_name(&self.qualify(target))?);
+                zone.add_ttl(&name, ttl);
+                zone.aliases.push((at, name, target));
             }
             ("type65281", _) if zone.software == Some(DnsSoftware::Bind) => {
                 return Err(LineIssue::warning(
