@@ -2,8 +2,7 @@
 //!
 //! Every step belongs to a [`Phase`]. [`steps`] builds the steps subject by subject and then sorts
 //! them by phase. The sort is stable, so steps of one phase stay in the order in which they were
-//! built. The `rollout` module simulates the changes in the order of the checklist, so a change to
-//! the order of the phases must be made there too.
+//! built. The waits are those of the [`Schedule`].
 //!
 //! Changes that are needed for different guesses get separate steps where possible, so that the
 //! reader can skip a step after settling its guess.
@@ -11,11 +10,13 @@
 use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData};
 use super::commands::dns::Record;
 use super::commands::{Script, Shell, dns, hosts, join};
-use super::dhcp_steps::dhcp_steps;
+use super::dhcp_steps::{dhcp_steps, is_made_by_dhcp};
 use super::placeholders::manual_step;
 use super::rollout::{by_host, search_list, servers_of};
+use super::schedule::{Phase, Schedule};
 use super::site::nbt_key;
 use super::site::{Host, Site};
+use super::waits::wait_steps;
 use serde::{Serialize, Serializer};
 use std::fmt;
 use std::net::Ipv4Addr;
@@ -29,22 +30,6 @@ use winstorm_scenario::HostProfile;
 
 /// The time after which monthly jobs have run.
 const MONTH: SimDuration = SimDuration::from_days(31);
-
-/// The parts of a checklist, in order.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Phase {
-    Records,
-    DnsOptions,
-    Clients,
-    /// The steps that make clients ask DNS. They follow the local lines that override DNS.
-    Resolvers,
-    NetbiosOptions,
-    Leases,
-    ManualWins,
-    Stop,
-    Disable,
-    Observe,
-}
 
 #[derive(Debug, Serialize)]
 pub(super) struct Step {
@@ -82,6 +67,13 @@ impl Step {
     }
 
     pub(super) fn wait(phase: Phase, time: SimDuration, reason: &str, note: &str) -> Step {
+        // The title has two units, so round up to the smaller one. It must never say less than `time`.
+        let unit = match time.secs() {
+            ..3600 => 1,
+            3600..172_800 => 60,
+            _ => 3600,
+        };
+        let time = SimDuration::from_secs(time.nanos().div_ceil(unit * 1_000_000_000) * unit);
         let title = format!("Wait {}, {reason}", duration(time.as_secs_f64()));
         let step = Step::new(phase, title, Vec::new(), Script::new(Shell::Manual, vec![], vec![]));
         Step { wait_s: Some(time.secs()), notes: vec![Note::Remark(note.into())], ..step }
@@ -116,13 +108,14 @@ impl Serialize for Note {
 pub(super) fn steps(
     site: &Site,
     changes: &Changes,
+    schedule: &Schedule,
     profiles: &SortedMap<Change, HostProfile>,
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
     let mut by_hand: SortedMap<_, Step> = SortedMap::new();
     let mut with_commands = Changes::new();
     for change in changes.iter().filter(|change| !is_made_by_dhcp(site, changes, change)) {
-        let Some(mut step) = manual_step(site, change) else {
+        let Some(mut step) = manual_step(site, change, Phase::of(site, changes, change)) else {
             with_commands.insert(change.clone());
             continue;
         };
@@ -152,6 +145,7 @@ pub(super) fn steps(
         }
     }
     warn_of_stale_names(site, &mut steps);
+    steps.extend(wait_steps(schedule));
     steps.push(observation_step(changes));
     sort_by_key(&mut steps, |step| step.phase);
     steps
@@ -170,7 +164,7 @@ fn wins_record_step(site: &Site, name: &str, servers: &[Ipv4Addr]) -> Step {
         "The record is not replicated. Repeat this on every server of the zone that has one."
     } else {
         "If the record is not replicated (`LOCAL`), omit `-Replicate`, and repeat this on every \
-         server of the zone."
+         server of the zone. Continue only when all of them have the change."
     };
     Step { notes: vec![Note::Remark(note.into())], ..step }
 }
@@ -202,21 +196,6 @@ fn observation_step(changes: &Changes) -> Step {
          steps in reverse order."
     );
     Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", &note)
-}
-
-/// Returns `true` if `change` is for a host that gets the setting from DHCP, so that the step on the
-/// server makes the change. A host that keeps a retired server needs a manual setting.
-fn is_made_by_dhcp(site: &Site, changes: &Changes, change: &Change) -> bool {
-    match change {
-        Change::Host(id, HostChange::Wins(_)) => {
-            site.hosts.get(id).is_some_and(|host| host.has_leased_wins)
-                && !changes.contains(&Change::Host(id.clone(), HostChange::Exempt))
-        }
-        Change::Host(id, HostChange::HybridNode) => {
-            site.hosts.get(id).is_some_and(|host| host.has_leased_node_type)
-        }
-        _ => false,
-    }
 }
 
 /// A record that a step adds to a zone.
@@ -260,7 +239,7 @@ fn record_step(site: &Site, zone: &str, added: &[NewRecord]) -> Step {
     }
     if !replicas.is_empty() && zone != GLOBAL_NAMES {
         step.notes.push(Note::Remark(format!(
-            "Use the zone's primary server, and check that the records reach {}.",
+            "Use the zone's primary server, and continue only when the records have reached {}.",
             abbreviate_list(replicas)
         )));
     }
@@ -269,8 +248,9 @@ fn record_step(site: &Site, zone: &str, added: &[NewRecord]) -> Step {
         Vec::from_iter(dns_servers.filter(|id| servers.iter().all(|server| server != id)));
     if !forwarders.is_empty() {
         step.notes.push(Note::Remark(format!(
-            "Check with `nslookup` that these DNS servers resolve the new names too: {}. If one \
-             of them is the zone's primary server, add the records there instead.",
+            "Continue only when `nslookup` shows that these DNS servers resolve the new names too: \
+             {}. A server that has cached a negative response does so once its cache is cleared. \
+             If one of them is the zone's primary server, add the records there instead.",
             forwarders.join(", ")
         )));
     }
@@ -316,7 +296,8 @@ fn global_names_step(
     let servers = servers.map(|(host, _)| plan.name_of(host).to_string());
     let others = Vec::from_iter(servers.filter(|server| *server != first));
     let title = "Enable GlobalNames on the other DNS servers".into();
-    let notes = vec![Note::Remark(format!("Check that the zone has arrived from {first}."))];
+    let notes =
+        vec![Note::Remark(format!("Continue only when the zone has arrived from {first}."))];
     let step = Step::new(Phase::Records, title, others, dns::enable_global_names());
     (!step.hosts.is_empty()).then_some(Step { guess, notes, ..step })
 }
@@ -392,46 +373,32 @@ impl Client<'_> {
     /// Returns the action for `change`, if the change has one of its own.
     fn setting_action(&self, change: &HostChange) -> Option<Action> {
         let host = &Host { profile: self.profile_for(change), ..self.host.clone() };
-        let action = |phase, title: &str, script| {
-            Some(Action { phase, guess: self.guess_for(change), title: title.into(), script })
+        let action = |title: &str, script| {
+            let (phase, guess) = (Phase::on_host(change), self.guess_for(change));
+            Some(Action { phase, guess, title: title.into(), script })
         };
-        let also_has = |other: HostChange| self.changes.contains(&&other);
         match change {
             // `file_actions` and `search_list_action` combine these changes.
             HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_) => None,
             HostChange::Exempt => None,
             HostChange::DnsServers(servers) => {
-                let script = hosts::set_dns_servers(host, servers);
-                action(Phase::Resolvers, "Set the DNS servers", script)
+                action("Set the DNS servers", hosts::set_dns_servers(host, servers))
             }
             HostChange::SambaUsesDns => {
-                let title = "Add `host` to Samba's `name resolve order`";
-                action(Phase::Resolvers, title, hosts::make_samba_use_dns())
+                action("Add `host` to Samba's `name resolve order`", hosts::make_samba_use_dns())
             }
-            // The action that removes the WINS servers changes the node type too.
-            HostChange::HybridNode if also_has(HostChange::Wins(Vec::new())) => None,
             HostChange::HybridNode => {
-                let title = "Change the node type from P to H";
-                action(Phase::Clients, title, hosts::make_hybrid_node(host))
+                action("Change the node type from P to H", hosts::make_hybrid_node(host))
             }
             HostChange::Wins(servers) => {
-                let script = hosts::set_wins_servers(host, servers);
-                if !servers.is_empty() {
-                    let title = format!("Use only the WINS server at {}", join(servers, " and "));
-                    action(Phase::Clients, &title, script)
-                } else if also_has(HostChange::HybridNode) {
-                    let title = "Remove the manually configured WINS servers and the node type P";
-                    action(Phase::ManualWins, title, script.and(hosts::make_hybrid_node(host)))
-                } else {
-                    action(Phase::ManualWins, "Remove the manually configured WINS servers", script)
-                }
+                let title = match servers[..] {
+                    [] => "Remove the manually configured WINS servers".into(),
+                    _ => format!("Use only the WINS server at {}", join(servers, " and ")),
+                };
+                action(&title, hosts::set_wins_servers(host, servers))
             }
-            HostChange::NetbiosOff => {
-                action(Phase::Disable, "Disable NetBIOS", hosts::disable_netbios(host))
-            }
-            HostChange::LlmnrOff => {
-                action(Phase::Disable, "Disable LLMNR", hosts::disable_llmnr(host))
-            }
+            HostChange::NetbiosOff => action("Disable NetBIOS", hosts::disable_netbios(host)),
+            HostChange::LlmnrOff => action("Disable LLMNR", hosts::disable_llmnr(host)),
         }
     }
 

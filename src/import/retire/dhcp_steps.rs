@@ -4,14 +4,15 @@
 //! removal uncovers a value of a wider level. A DNS option is set at the place that defines the
 //! scope, so the scopes with which it shares a wider level keep their values.
 
-use super::changes::{Change, Changes, ScopeChange, StatementChange};
-use super::checklist::{Note, Phase, Step};
+use super::changes::{Change, Changes, HostChange, ScopeChange, StatementChange};
+use super::checklist::{Note, Step};
 use super::commands::dhcp::{self, DhcpOption, Edit, Place, Value};
 use super::commands::{Script, Shell};
 use super::origins::Statement;
+use super::schedule::Phase;
 use super::site::{Scope, Site};
 use crate::facts::{OptionFacts, OptionSyntax, OriginLevel};
-use crate::model::{FOREVER, is_placeholder_address};
+use crate::model::is_placeholder_address;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, unique_in_order};
@@ -27,8 +28,6 @@ const PARTNER_NOTE: &str =
 const ON_MISSING_PARTNER: &str = "This server was not imported, and may have other options, at other \
     places. Check that it sends the same DNS servers and domain (options 6 and 15) as its partner, and \
     then repeat the previous change. If its leases are longer, extend the wait below.";
-const LEASE_NOTE: &str = "Running clients renew after half of this time. `ipconfig /renew` renews \
-                          at once. VPN clients get the new settings when they reconnect.";
 
 /// The purpose of a step. Within a phase, the steps on a server are in this order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,26 +55,58 @@ struct Work<'s> {
     edits: Vec<Edit>,
 }
 
-/// Returns the steps on each server, followed by the wait for the leases.
+/// Returns the steps on each server.
 pub(super) fn dhcp_steps(
     site: &Site,
     changes: &Changes,
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
     let mut steps = Vec::new();
-    let mut leases = SortedSet::new();
     for (task, work) in group_by_task(site, changes, guess_of) {
-        let served = Vec::from_iter(site.scopes.iter().filter(|scope| scope.server == task.server));
-        if served.is_empty() {
+        let served = scopes_on(site, task.server);
+        if !served.is_empty() {
+            steps.extend(task_steps(site, task, work, &served));
+        }
+    }
+    steps
+}
+
+/// Returns the lease durations of the clients that the steps of `phase` give other options.
+pub(super) fn leases_to_renew(
+    site: &Site,
+    changes: &Changes,
+    phase: Phase,
+) -> SortedSet<SimDuration> {
+    let mut leases = SortedSet::new();
+    for (task, work) in group_by_task(site, changes, &|_| None) {
+        let served = scopes_on(site, task.server);
+        if task.action.phase() != phase || served.is_empty() {
             continue;
         }
         let renewing = if work.is_limited_to_scopes() { &work.scopes } else { &served };
         leases.extend(renewing.iter().map(|scope| scope.lease));
         leases.extend(site.dhcp_setting::<Vec<SimDuration>>(task.server, ServerKeys::OTHER_LEASES));
-        steps.extend(task_steps(site, task, work, &served));
     }
-    steps.extend(renewal_steps(&leases));
-    steps
+    leases
+}
+
+/// Returns `true` if `change` is for a host that gets the setting from DHCP, so that the step on the
+/// server makes the change. A host that keeps a retired server needs a manual setting.
+pub(super) fn is_made_by_dhcp(site: &Site, changes: &Changes, change: &Change) -> bool {
+    match change {
+        Change::Host(id, HostChange::Wins(_)) => {
+            site.hosts.get(id).is_some_and(|host| host.has_leased_wins)
+                && !changes.contains(&Change::Host(id.clone(), HostChange::Exempt))
+        }
+        Change::Host(id, HostChange::HybridNode) => {
+            site.hosts.get(id).is_some_and(|host| host.has_leased_node_type)
+        }
+        _ => false,
+    }
+}
+
+fn scopes_on<'s>(site: &'s Site, server: &str) -> Vec<&'s Scope> {
+    site.scopes.iter().filter(|scope| scope.server == server).collect()
 }
 
 fn group_by_task<'s>(
@@ -148,24 +179,6 @@ fn task_steps(site: &Site, task: Task, mut work: Work, served: &[&Scope]) -> Vec
         let script =
             Script::single(Shell::Manual, ON_MISSING_PARTNER, "Restore the previous settings.");
         steps.push(Step { guess, ..Step::new(action.phase(), work.title(action), hosts, script) });
-    }
-    steps
-}
-
-/// Returns the steps after which the clients with these lease durations have the new options.
-fn renewal_steps(leases: &SortedSet<SimDuration>) -> Vec<Step> {
-    let mut steps = Vec::new();
-    if leases.iter().any(|&lease| lease >= FOREVER) {
-        let renew = "Run `ipconfig /renew`, or restart the computer.";
-        steps.push(Step::new(
-            Phase::Leases,
-            "Renew the leases that never expire".into(),
-            vec!["each computer with an infinite lease".into()],
-            Script::single(Shell::Manual, renew, "Renew again once the options are restored."),
-        ));
-    }
-    if let Some(&longest) = leases.range(..FOREVER).max() {
-        steps.push(Step::wait(Phase::Leases, longest, "until every lease is renewed", LEASE_NOTE));
     }
     steps
 }

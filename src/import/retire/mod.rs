@@ -3,6 +3,7 @@
 //! `site` reads the settings of a scenario, `remedies` predicts which changes restore a lookup, and
 //! `search` verifies them by simulation. `rollout` adds the retirement itself, and turns the result
 //! into a scenario. `checklist` and `commands` describe the same changes for an administrator.
+//! Both take the order of the changes and the waits between them from `schedule`.
 //!
 //! This module runs no simulation itself and applies nothing.
 
@@ -17,8 +18,10 @@ mod placeholders;
 mod remedies;
 mod report;
 mod rollout;
+mod schedule;
 mod search;
 mod site;
+mod waits;
 
 pub use alternatives::Alternative;
 pub use report::Fix;

@@ -3,9 +3,10 @@
 //! A change that needs such a value becomes an instruction, which names the real computers.
 
 use super::changes::{Change, HostChange, RecordData};
-use super::checklist::{Phase, Step};
+use super::checklist::Step;
 use super::commands::{Script, Shell};
 use super::rollout::servers_of;
+use super::schedule::Phase;
 use super::site::Site;
 use crate::model::is_placeholder_address;
 use std::net::Ipv4Addr;
@@ -15,30 +16,33 @@ const FIND_ADDRESSES: &str = "The imported files do not give every address for t
                               zone file or the WINS database to get the addresses and the commands.";
 
 /// Returns the instruction for `change`, if its commands would contain an invented value.
-pub(super) fn manual_step(site: &Site, change: &Change) -> Option<Step> {
-    match change {
+pub(super) fn manual_step(site: &Site, change: &Change, phase: Phase) -> Option<Step> {
+    let (hosts, (title, script)) = match change {
         Change::Record { zone, label, data } => {
             let addresses = match data {
                 RecordData::Addresses(all) => &all[..],
                 RecordData::Alias(_) => &[],
             };
-            let step = add_name(site, label, addresses, &format!("the zone {zone}"))?;
-            Some(Step { phase: Phase::Records, hosts: servers_of(site, zone), ..step })
+            let instruction = add_name(site, label, addresses, &format!("the zone {zone}"))?;
+            (servers_of(site, zone), instruction)
         }
         Change::ZoneWins(zone, servers) => {
             let action = format!("Point the WINS lookup record of {zone} to");
-            let step = set_servers(site, Phase::ManualWins, &action, servers)?;
-            Some(Step { hosts: servers_of(site, zone), ..step })
+            (servers_of(site, zone), set_servers(site, &action, servers)?)
         }
         Change::Host(id, change) => {
             let host = site.represented_by(id).unwrap_or_else(|| id.clone());
-            Some(Step { hosts: vec![host], ..on_host(site, change)? })
+            (vec![host], on_host(site, change)?)
         }
-        _ => None,
-    }
+        _ => return None,
+    };
+    Some(Step::new(phase, title, hosts, script))
 }
 
-fn on_host(site: &Site, change: &HostChange) -> Option<Step> {
+/// The title and the script of a step.
+type Instruction = (String, Script);
+
+fn on_host(site: &Site, change: &HostChange) -> Option<Instruction> {
     match change {
         HostChange::Lmhosts(name, lines) => {
             let addresses = lines.iter().filter_map(|line| line.split(' ').next()?.parse().ok());
@@ -48,25 +52,23 @@ fn on_host(site: &Site, change: &HostChange) -> Option<Step> {
         HostChange::HostsLine(name, address) => {
             add_name(site, name.as_str(), &[*address], "the hosts file")
         }
-        HostChange::DnsServers(all) => {
-            set_servers(site, Phase::Resolvers, "Set the DNS servers to", all)
-        }
-        HostChange::Wins(all) => set_servers(site, Phase::Clients, "Use only the WINS server", all),
+        HostChange::DnsServers(all) => set_servers(site, "Set the DNS servers to", all),
+        HostChange::Wins(all) => set_servers(site, "Use only the WINS server", all),
         _ => None,
     }
 }
 
-fn add_name(site: &Site, name: &str, addresses: &[Ipv4Addr], place: &str) -> Option<Step> {
+fn add_name(site: &Site, name: &str, addresses: &[Ipv4Addr], place: &str) -> Option<Instruction> {
     let (names, advice) = match site.represented_by(name) {
         Some(computers) => (computers, FIND_NAMES),
         None if addresses.iter().any(is_placeholder_address) => (name.into(), FIND_ADDRESSES),
         None => return None,
     };
     let script = Script::single(Shell::Manual, advice, "Delete the entries.");
-    Some(Step::new(Phase::Clients, format!("Add {names} to {place}"), Vec::new(), script))
+    Some((format!("Add {names} to {place}"), script))
 }
 
-fn set_servers(site: &Site, phase: Phase, action: &str, servers: &[Ipv4Addr]) -> Option<Step> {
+fn set_servers(site: &Site, action: &str, servers: &[Ipv4Addr]) -> Option<Instruction> {
     if !servers.iter().any(is_placeholder_address) {
         return None;
     }
@@ -76,5 +78,5 @@ fn set_servers(site: &Site, phase: Phase, action: &str, servers: &[Ipv4Addr]) ->
         names.push(name.map_or(server.to_string(), String::from));
     }
     let script = Script::single(Shell::Manual, FIND_ADDRESSES, "Restore the previous setting.");
-    Some(Step::new(phase, format!("{action} {}", names.join(" and ")), Vec::new(), script))
+    Some((format!("{action} {}", names.join(" and ")), script))
 }

@@ -11,6 +11,7 @@ use super::changes::{Change, Changes, HostChange, touched};
 use super::checklist::{Note, Step, steps};
 use super::commands::{Script, Shell, join};
 use super::rollout::{complete, overrides, time_text};
+use super::schedule::Schedule;
 use super::search::{OMITTED, Outcome, Simulator, Unchecked, search};
 use super::site::{Goal, Host};
 use serde::Serialize;
@@ -85,6 +86,8 @@ struct Remaining {
 enum Reason {
     NotFound,
     Elsewhere,
+    /// The lookup fails for a while during the steps.
+    Interrupted,
     /// No lookup after the last step shows whether the name resolves.
     Untested,
     /// The lookup fails if this guess is wrong.
@@ -106,6 +109,7 @@ impl Reason {
         match effect? {
             ImpactKind::NotFound => Some(Reason::NotFound),
             ImpactKind::Elsewhere => Some(Reason::Elsewhere),
+            ImpactKind::Interrupted => Some(Reason::Interrupted),
             ImpactKind::NotAsked => Some(Reason::Untested),
             _ => None,
         }
@@ -177,9 +181,13 @@ impl Fix {
         let site = &outcome.variant.site;
         let fix = &outcome.trial.changes;
         let completed = complete(site, &goal, fix);
+        let mut schedule = Schedule::new(site, &completed);
+        for (_, other) in &outcome.sites {
+            schedule.cover(other, &complete(other, &goal, fix));
+        }
         let mut settings =
             Vec::from_iter(OMITTED.iter().filter_map(|key| base.source.removal_of(key)));
-        settings.extend(overrides(site, &goal, &completed));
+        settings.extend(overrides(site, &goal, &completed, &schedule));
         settings.push(format!("impact.since={}", time_text(goal.since)));
         settings.extend(guesses_override(base, site, &outcome.sites, &completed));
         // The verdict must agree with a run of the fixed scenario, which is not one of the trials.
@@ -209,7 +217,7 @@ impl Fix {
             changes: touched(fix.iter().filter(|change| !outcome.precautions.contains(*change))),
             is_irredundant: outcome.unproven == 0,
             runs: outcome.runs,
-            steps: checklist(&outcome, &goal, &completed),
+            steps: checklist(&outcome, &goal, &completed, &schedule),
             unchecked_guesses: unique_in_order(unchecked_guesses.into_iter()),
             exceptions: exceptions(&outcome, &goal),
             identifications: site
@@ -225,9 +233,9 @@ impl Fix {
         })
     }
 
-    /// Returns `true` if a lookup is known to fail after the checklist.
+    /// Returns `true` if a lookup is known to fail during or after the checklist.
     pub fn leaves_failures(&self) -> bool {
-        self.remaining.iter().any(|name| name.reason <= Reason::Elsewhere)
+        self.remaining.iter().any(|name| name.reason <= Reason::Interrupted)
     }
 
     /// Returns the JSON document of `winstorm retire`, with the rows of the impact in `findings`.
@@ -273,7 +281,8 @@ impl Fix {
     pub fn markdown(&self) -> String {
         let mut text = String::from(
             "# Checklist\n\nwinstorm has applied nothing. Read each command before you run it, and \
-             follow the steps in order. Hosts are named as in the scenario. An undo command \
+             follow the steps in order. Finish each step on all its hosts, including any restart, \
+             before you begin the next one or a wait. Hosts are named as in the scenario. An undo command \
              restores the scenario's value, so note the current settings first. To repeat the \
              simulation, run `winstorm run fixed.toml` in this folder.\n\n",
         );
@@ -329,6 +338,9 @@ impl Fix {
             lines.push(match reason {
                 Reason::NotFound => format!("Not fixed: {name} is not found by {hosts}."),
                 Reason::Elsewhere => format!("Not fixed: {name} is misdirected for {hosts}."),
+                Reason::Interrupted => {
+                    format!("Not fixed: {name} fails for a while during the steps, for {hosts}.")
+                }
                 Reason::Untested => format!(
                     "Untested: {name} for {hosts}. After the last step, the name was not looked \
                      up, only caches answered, or its owner was down."
@@ -381,13 +393,18 @@ impl Fix {
 }
 
 /// Returns the steps that make the `completed` changes, each with the guess that it depends on.
-fn checklist(outcome: &Outcome<'_>, goal: &Goal, completed: &Changes) -> Vec<Step> {
+fn checklist(
+    outcome: &Outcome<'_>,
+    goal: &Goal,
+    completed: &Changes,
+    schedule: &Schedule,
+) -> Vec<Step> {
     let site = &outcome.variant.site;
     // The changes that are made even if every guess is right.
     let mut certain = outcome.trial.changes.clone();
     certain.retain(|change| !outcome.for_guess.contains_key(change));
     let certain = complete(site, goal, &certain);
-    steps(site, completed, &outcome.profiles, &|change| {
+    steps(site, completed, schedule, &outcome.profiles, &|change| {
         if !certain.contains(change)
             && let Some(guess) = guess_of(outcome, change)
         {

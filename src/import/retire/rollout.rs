@@ -1,7 +1,8 @@
 //! Completes a fix with the retirement itself, and expresses both as overrides of a scenario.
 //!
-//! The settings of clients apply from the start of the run. All other changes are steps, in the
-//! order of the checklist. Leases are shortened, so that the run need not wait for days.
+//! The settings of clients apply from the start of the run. All other changes are steps, at the
+//! times of the [`Schedule`]. Leases and times to live are shortened, so that the run need not wait
+//! for days.
 //!
 //! The search handles only the fix. [`complete`] derives the retirement anew for each trial,
 //! because a fix may keep a server or exempt a host. [`overrides`] expects the completed changes.
@@ -9,13 +10,15 @@
 use super::changes::{
     Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange, StatementChange,
 };
+use super::schedule::{LEASE_MAX, Phase, Schedule, TTL_MAX};
 use super::site::nbt_key;
-use super::site::{Goal, Host, Scope, Site, host_path};
+use super::site::{Goal, Host, Scope, Site, host_path, zones_path};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of, unique_in_order};
 use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_dhcp::model::keys::{ScopeKeys, ServerKeys, server_key};
-use winstorm_dns::model::{ResolverKeys, resolver_key};
+use winstorm_dns::model::plan::DnsPlanExt;
+use winstorm_dns::model::{ResolverKeys, ZoneKeys, resolver_key};
 use winstorm_dns::{NameSource, ResolverProfile};
 use winstorm_language::Keys;
 use winstorm_language::document::{
@@ -28,16 +31,8 @@ use winstorm_netbios::nbt::NbtProfile;
 use winstorm_netbios::nbt::model::keywords::ClientKeys;
 use winstorm_wire::name_service::NodeType;
 
-/// The duration to which longer leases are shortened.
-const LEASE: SimDuration = SimDuration::from_mins(30);
-/// The times of the steps, from the start of the plan. Clients renew after half a [`LEASE`].
-const OPTIONS_AFTER: SimDuration = SimDuration::from_mins(16);
-const HOSTS_AFTER: SimDuration = SimDuration::from_mins(32);
-const STOP_AFTER: SimDuration = SimDuration::from_mins(35);
-/// The time from the start of the plan after which no cache holds an answer from WINS.
-pub(super) const SETTLED_AFTER: SimDuration = SimDuration::from_mins(60);
-/// The least time from the start of the plan to the end of the run.
-const END_AFTER: SimDuration = SimDuration::from_mins(160);
+/// The least time for which lookups are observed once the caches have settled.
+const OBSERVED: SimDuration = SimDuration::from_mins(100);
 
 /// The number of client settings above which the whole `host` table is replaced at once. Each
 /// override takes time in proportion to the size of the scenario.
@@ -251,50 +246,87 @@ pub(super) fn servers_of(site: &Site, zone: &str) -> Vec<String> {
     unique_in_order(zones.flat_map(|hosted| hosted.servers.iter().cloned()))
 }
 
-/// Returns the overrides that make the scenario of `site` carry out `changes`.
-pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<String> {
+/// Returns the overrides that make the scenario of `site` carry out `changes` by `schedule`.
+pub(super) fn overrides(
+    site: &Site,
+    goal: &Goal,
+    changes: &Changes,
+    schedule: &Schedule,
+) -> Vec<String> {
     let mut overrides = client_overrides(site, changes);
     let mut steps = Vec::new();
-    let mut for_hosts: SortedMap<&HostChange, Vec<&str>> = SortedMap::new();
+    let mut for_hosts: SortedMap<(Phase, &HostChange), Vec<&str>> = SortedMap::new();
     let mut long_leases = SortedSet::new();
     for change in changes {
+        let phase = Phase::of(site, changes, change);
+        let mut add = |action| steps.push(Step { phase, action });
         match change {
             Change::Record { zone, label, data } => {
                 let data = match data {
                     RecordData::Addresses(addresses) => quoted_list(addresses),
                     RecordData::Alias(to) => quoted(to),
                 };
-                let setting = format!("records.{} = {data}", quoted_key(label));
-                steps.push(zone_step(site, SimDuration::ZERO, zone, &setting));
+                add(zone_action(site, zone, &format!("records.{} = {data}", quoted_key(label))));
             }
             Change::ZoneWins(zone, servers) => {
-                let setting = format!("wins = {}", quoted_list(servers));
-                steps.push(zone_step(site, HOSTS_AFTER, zone, &setting));
+                add(zone_action(site, zone, &format!("wins = {}", quoted_list(servers))));
             }
             Change::Scope(subnet, change) => {
                 for scope in site.scopes_for(subnet, change) {
-                    steps.push(scope_step(scope, change));
+                    add(scope_action(scope, change));
                     long_leases.extend(long_lease_paths(site, scope));
                 }
             }
             Change::Host(id, change) if site.hosts.contains_key(id) => {
-                for_hosts.entry(change).or_default().push(id);
+                for_hosts.entry((phase, change)).or_default().push(id);
             }
-            Change::StopServer(id) => {
-                let action = format!("stop_wins = {}", quoted(id));
-                steps.push(Step { after: STOP_AFTER, action });
-            }
+            Change::StopServer(id) => add(format!("stop_wins = {}", quoted(id))),
             Change::Host(..) | Change::Statement { .. } | Change::KeepServer(_) => {}
         }
     }
-    steps
-        .extend(for_hosts.into_iter().filter_map(|(change, hosts)| host_step(site, change, hosts)));
-    overrides.push(steps_override(site, goal, steps));
-    for path in long_leases {
-        overrides.push(format!("{path}={}", quoted(&LEASE.to_exact_string())));
+    for ((phase, change), hosts) in for_hosts {
+        steps.extend(host_action(site, change, hosts).map(|action| Step { phase, action }));
     }
-    let end = (SimTime::ZERO + site.plan.duration).max(goal.since + END_AFTER);
+    overrides.push(steps_override(site, goal, schedule, steps));
+    for path in long_leases {
+        overrides.push(format!("{path}={}", quoted(&LEASE_MAX.to_exact_string())));
+    }
+    overrides.extend(ttl_overrides(site));
+    let observed_until = goal.since + schedule.settled(site) + OBSERVED;
+    let end = (SimTime::ZERO + site.plan.duration).max(observed_until);
     overrides.push(format!("duration={}", time_text(end)));
+    overrides
+}
+
+/// Returns the overrides that shorten the zones' times to live to [`TTL_MAX`]. With longer ones, only
+/// caches would answer after the last step.
+fn ttl_overrides(site: &Site) -> SortedSet<String> {
+    let limited = |ttl: SimDuration| quoted(&ttl.min(TTL_MAX).to_exact_string());
+    let mut overrides = SortedSet::new();
+    for (host, config) in site.plan.dns_servers() {
+        let zones = zones_path(site.plan.name_of(host));
+        let Some(zones) = site.plan.source.defining_path(&zones) else { continue };
+        for (number, zone) in (1..).zip(config.zones.iter()) {
+            if !zone.forwarders.is_empty() {
+                continue;
+            }
+            for (key, ttl) in
+                [(ZoneKeys::TTL, zone.ttl), (ZoneKeys::NEGATIVE_TTL, zone.negative_ttl)]
+            {
+                if ttl > TTL_MAX {
+                    overrides.insert(format!("{zones}.{number}.{key}={}", limited(ttl)));
+                }
+            }
+            if zone.record_ttls.values().any(|&ttl| ttl > TTL_MAX) {
+                let mut entries = Vec::new();
+                for (name, &ttl) in &zone.record_ttls {
+                    entries.push(format!("{} = {}", quoted_key(name.as_str()), limited(ttl)));
+                }
+                let key = ZoneKeys::RECORD_TTLS;
+                overrides.insert(format!("{zones}.{number}.{key}={{ {} }}", entries.join(", ")));
+            }
+        }
+    }
     overrides
 }
 
@@ -304,7 +336,7 @@ fn long_lease_paths(site: &Site, scope: &Scope) -> impl Iterator<Item = String> 
         // The step of a clustered server waits for the leases of all its scopes.
         let is_affected =
             other.server == scope.server && (other.is_clustered || other.number == scope.number);
-        is_affected && other.lease > LEASE
+        is_affected && other.lease > LEASE_MAX
     });
     long.map(|other| lease_path(site, other))
 }
@@ -318,23 +350,18 @@ fn lease_path(site: &Site, scope: &Scope) -> String {
 
 /// A step of the fixed scenario.
 struct Step {
-    /// The time from the start of the plan.
-    after: SimDuration,
+    phase: Phase,
     /// The key and value of the action, as TOML.
     action: String,
 }
 
-fn zone_step(site: &Site, after: SimDuration, zone: &str, setting: &str) -> Step {
+fn zone_action(site: &Site, zone: &str, setting: &str) -> String {
     let servers = quoted_list(servers_of(site, zone));
     let zone = quoted(zone);
-    Step { after, action: format!("set_zone = {{ on = {servers}, zone = {zone}, {setting} }}") }
+    format!("set_zone = {{ on = {servers}, zone = {zone}, {setting} }}")
 }
 
-fn scope_step(scope: &Scope, change: &ScopeChange) -> Step {
-    let after = match change {
-        ScopeChange::DnsServers(_) | ScopeChange::Domain(_) => SimDuration::ZERO,
-        ScopeChange::Wins { .. } | ScopeChange::NetbiosOff => OPTIONS_AFTER,
-    };
+fn scope_action(scope: &Scope, change: &ScopeChange) -> String {
     let mut options = match change {
         ScopeChange::DnsServers(servers) => format!("dns = {}", quoted_list(servers)),
         ScopeChange::Domain(name) => format!("domain = {}", quoted(name.as_str())),
@@ -349,11 +376,11 @@ fn scope_step(scope: &Scope, change: &ScopeChange) -> Step {
     if !scope.is_clustered {
         target += &format!(", subnet = {}", quoted(&scope.subnet));
     }
-    Step { after, action: format!("set_dhcp_options = {{ {target}, {options} }}") }
+    format!("set_dhcp_options = {{ {target}, {options} }}")
 }
 
-/// Returns the step that makes `change` on `hosts`, if the change takes one.
-fn host_step(site: &Site, change: &HostChange, mut hosts: Vec<&str>) -> Option<Step> {
+/// Returns the action that makes `change` on `hosts`, if the change takes a step.
+fn host_action(site: &Site, change: &HostChange, mut hosts: Vec<&str>) -> Option<String> {
     // The simulator cannot disable NetBIOS on a WINS server, so a stopped server keeps it.
     if *change == HostChange::NetbiosOff {
         hosts.retain(|id| !site.wins_servers.contains_key(*id));
@@ -364,21 +391,16 @@ fn host_step(site: &Site, change: &HostChange, mut hosts: Vec<&str>) -> Option<S
     let list = quoted_list(&hosts);
     Some(match change {
         HostChange::Wins(servers) => {
-            let after = if servers.is_empty() { HOSTS_AFTER } else { SimDuration::ZERO };
-            let servers = quoted_list(servers);
-            let action = format!("set_wins_servers = {{ on = {list}, servers = {servers} }}");
-            Step { after, action }
+            format!("set_wins_servers = {{ on = {list}, servers = {} }}", quoted_list(servers))
         }
-        HostChange::NetbiosOff => {
-            Step { after: STOP_AFTER, action: format!("netbios_off = {list}") }
-        }
-        HostChange::LlmnrOff => Step { after: STOP_AFTER, action: format!("llmnr_off = {list}") },
+        HostChange::NetbiosOff => format!("netbios_off = {list}"),
+        HostChange::LlmnrOff => format!("llmnr_off = {list}"),
         _ => return None,
     })
 }
 
 /// Returns the override that puts `steps` in place of the plan's [`REPLACED_STEPS`].
-fn steps_override(site: &Site, goal: &Goal, mut steps: Vec<Step>) -> String {
+fn steps_override(site: &Site, goal: &Goal, schedule: &Schedule, mut steps: Vec<Step>) -> String {
     let mut entries = Vec::new();
     for old in site.plan.source.get(ScenarioKeys::STEP).map_or(&[][..], Item::items) {
         let at = StepEntryKeys::read(old.keys()).at.value;
@@ -387,9 +409,10 @@ fn steps_override(site: &Site, goal: &Goal, mut steps: Vec<Step>) -> String {
             entries.push(write_value(old));
         }
     }
-    winstorm_base::sort_by_key(&mut steps, |step| step.after);
-    for Step { after, action } in steps {
-        entries.push(format!("{{ at = {}, {action} }}", time_text(goal.since + after)));
+    winstorm_base::sort_by_key(&mut steps, |step| step.phase);
+    for Step { phase, action } in steps {
+        let at = time_text(goal.since + schedule.start_of(phase));
+        entries.push(format!("{{ at = {at}, {action} }}"));
     }
     format!("step=[{}]", entries.join(", "))
 }
@@ -540,7 +563,8 @@ fn existing_lines(site: &Site, id: &str, key: &str) -> Vec<String> {
 pub fn scenario_text(document: &Table) -> String {
     let mut text =
         "# The network with the steps of checklist.md, as `winstorm retire` verified it.\n\
-                    # Client settings apply from the start, and DHCP leases are shortened.\n"
+                    # Client settings apply from the start. Long DHCP leases and DNS times to live are\n\
+                    # shortened, and so are the waits for them.\n"
             .to_string();
     write_table(&mut text, &[], document);
     text

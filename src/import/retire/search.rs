@@ -14,7 +14,8 @@ use super::alternatives::Alternative;
 use super::baseline::{Baseline, Pair, Pairs, baseline, fill_gaps, has_gaps};
 use super::changes::{Change, Changes, HostChange};
 use super::remedies::{Advisor, Remedy};
-use super::rollout::{SETTLED_AFTER, complete, overrides, time_text};
+use super::rollout::{complete, overrides, time_text};
+use super::schedule::Schedule;
 use super::site::guesses_path;
 use super::site::{Goal, Site};
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
@@ -174,6 +175,7 @@ pub(super) fn search<'a>(
     search.runs_max -= reserved;
     let mut trial = search.prune(&variant, trial, &start)?;
     search.runs_max = runs_max;
+    search.add_untested_remedies(&variant, &original.pairs, &mut trial);
     let precautions = if original.is_estimated {
         search.add_precautions(&variant, &mut trial)
     } else {
@@ -302,9 +304,11 @@ impl Search<'_> {
     }
 
     fn plan(&self, site: &Site, changes: &Changes) -> Result<Plan, String> {
-        let mut settings = overrides(site, self.goal, changes);
+        let schedule = Schedule::new(site, changes);
+        let mut settings = overrides(site, self.goal, changes, &schedule);
         // Only a lookup after the last step shows that a name is still found.
-        settings.push(format!("impact.since={}", time_text(self.goal.since + SETTLED_AFTER)));
+        let settled = self.goal.since + schedule.settled(site);
+        settings.push(format!("impact.since={}", time_text(settled)));
         site.plan.with_overrides(&settings).map_err(|errors| errors.to_string())
     }
 
@@ -412,6 +416,33 @@ impl Search<'_> {
         }
         self.unproven += untested.len();
         Ok(trial)
+    }
+
+    /// Adds the first remedy of each pair that fails in `original`, the plan without a fix, but that
+    /// is not looked up after the last step. No trial can show that such a pair needs its remedy.
+    fn add_untested_remedies(&mut self, variant: &Variant, original: &Pairs, trial: &mut Trial) {
+        let mut lost = Vec::from_iter(failing(&variant.baseline, original));
+        lost.retain(|pair| trial.pairs.get(pair).is_none_or(|outcome| outcome.after.is_none()));
+        if lost.is_empty() {
+            return;
+        }
+        let advisor = Advisor::new(&variant.site, self.goal, &variant.baseline, &lost);
+        let mut changes = trial.changes.clone();
+        for pair in &lost {
+            for answer in &variant.baseline[pair] {
+                let mut remedies = advisor.remedies(pair, answer);
+                remedies.retain(|remedy| remedy.iter().all(|change| !conflicts(change, &changes)));
+                if answer.is_lost_in(&original[pair]) {
+                    changes.extend(remedies.into_iter().next().unwrap_or_default());
+                }
+            }
+        }
+        if changes != trial.changes
+            && let Ok(next) = self.trial(variant, changes)
+            && next.is_no_worse_than(trial)
+        {
+            *trial = next;
+        }
     }
 
     /// Adds [`Outcome::precautions`] to `trial` and returns them. Adds none if they cannot be

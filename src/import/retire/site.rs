@@ -12,6 +12,7 @@ use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap, unique_in_order};
 use winstorm_dhcp::model::keys::{SERVER_KEY, ScopeKeys, ServerKeys, server_key};
 use winstorm_dhcp::model::{DhcpSoftware, OriginKeys, Platform};
+use winstorm_dns::model::ZoneKeys;
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::{DnsName, DnsSoftware, ResolverConfig, Zone, ZoneData};
 use winstorm_language::document::Item;
@@ -145,6 +146,10 @@ pub(super) struct HostedZone {
     pub zone: Zone,
     pub servers: Vec<String>,
     pub software: DnsSoftware,
+    /// The longest negative TTL that one of the servers gives.
+    pub negative_ttl: SimDuration,
+    /// Whether `negative_ttl` is only the default, because the scenario does not state it.
+    pub is_negative_ttl_guessed: bool,
 }
 
 pub(super) struct Site {
@@ -531,10 +536,21 @@ fn zones_of(plan: &Plan) -> Vec<HostedZone> {
     let mut zones: Vec<HostedZone> = Vec::new();
     for (host, config) in plan.dns_servers() {
         let id = plan.name_of(host);
-        for zone in config.zones.iter().filter(|zone| zone.forwarders.is_empty()) {
+        let entries = plan.source.get(&zones_path(id)).map_or(&[][..], Item::items);
+        for (zone, entry) in config.zones.iter().zip(entries) {
+            if !zone.forwarders.is_empty() {
+                continue;
+            }
+            let is_negative_ttl_guessed = [ZoneKeys::TTL, ZoneKeys::NEGATIVE_TTL]
+                .iter()
+                .all(|key| entry.keys().get(key).is_none());
             match zones.iter_mut().find(|known| known.zone.name == zone.name) {
                 Some(known) => {
                     known.servers.push(id.into());
+                    if zone.negative_ttl > known.negative_ttl {
+                        known.negative_ttl = zone.negative_ttl;
+                        known.is_negative_ttl_guessed = is_negative_ttl_guessed;
+                    }
                     if known.zone.wins.servers.is_empty() {
                         known.zone.wins = zone.wins.clone();
                     }
@@ -543,11 +559,18 @@ fn zones_of(plan: &Plan) -> Vec<HostedZone> {
                     zone: zone.clone(),
                     servers: vec![id.into()],
                     software: config.software,
+                    negative_ttl: zone.negative_ttl,
+                    is_negative_ttl_guessed,
                 }),
             }
         }
     }
     zones
+}
+
+/// Returns the path of the list of zones of the DNS server `id`.
+pub(super) fn zones_path(id: &str) -> String {
+    host_path(id, &winstorm_dns::model::server_key(winstorm_dns::model::ServerKeys::ZONES))
 }
 
 /// Returns the path of one of the [`ClientKeys`] within the entry of a host.

@@ -115,6 +115,7 @@ fn one_record_fixes_all_clients_and_the_steps_are_in_order() {
         retired.titles(),
         [
             "Add archive to the zone corp.example",
+            "Wait 15 min, until cached negative DNS responses expire",
             "Remove the WINS servers (option 44) from DHCP for office",
             "Wait 8 h, until every lease is renewed",
             "Remove the manually configured WINS servers",
@@ -249,7 +250,7 @@ fn a_lookup_that_was_not_repeated_is_not_called_fixed() {
         [&retired.json["fix"]["is_verified"], &retired.json["pairs"][0]["is_fixed"]],
         [false; 2]
     );
-    assert_contains(&retired.checklist, &["NOT VERIFIED", "Untested: ARCHIVE"]);
+    assert_contains(&retired.checklist, &["NOT VERIFIED", "Untested: ARCHIVE", "Add archive to"]);
 }
 
 #[test]
@@ -573,7 +574,7 @@ fn a_p_node_broadcasts_once_wins_is_gone() {
     let scope = retired.step("option 44");
     assert_contains(&scope["commands"].to_string(), &["-OptionId 46 -Value '8'"]);
     assert_contains(&scope["undo"].to_string(), &["-OptionId 46 -Value $old"]);
-    assert_eq!(retired.step("and the node type P")["hosts"], json!(["press"]));
+    assert_eq!(retired.step("node type from P to H")["hosts"], json!(["press"]));
 }
 
 #[test]

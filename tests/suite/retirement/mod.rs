@@ -8,3 +8,5 @@ mod partner_checklist;
 mod samba_wins;
 mod uncertainty;
 mod verification;
+mod waits;
+mod zone_times;

@@ -284,8 +284,9 @@ fn the_wait_covers_the_leases_of_reservations_pools_and_classes() {
         (IOS, "ip dhcp pool PRESS\n host 10.2.1.9 255.255.255.0\n lease infinite", 1, true),
     ] {
         let steps = Steps::of(&import(&format!("{base}{more}\n"), &[]), &[]);
+        let is_for_leases = |step: &&Value| step["title"].to_string().contains("every lease");
         assert_eq!(
-            steps.0.iter().find_map(|step| step["wait_s"].as_u64()),
+            steps.0.iter().rfind(is_for_leases).and_then(|step| step["wait_s"].as_u64()),
             Some(days * DAY),
             "{more}"
         );
