@@ -19,7 +19,6 @@ const RENAMED: &[(&str, &str)] = &[
     ("release", "net release"),
     ("status", "net status"),
     ("pull", "net pull"),
-    ("browse", "net browse"),
     ("replay", "admin replay"),
     ("sweep --measure", "--metric"),
     ("compare --measure", "--metric"),

@@ -11,7 +11,7 @@
 //! | `control` | the control socket and the commands of `winstorm admin` |
 //! | `monitoring`, `log` | counters, logging and notifications |
 //! | `record`, `replay` | records every input to a file, and replays it |
-//! | `client`, `partner`, `survey` | the clients of `winstorm net` |
+//! | `client`, `partner` | the clients of `winstorm net` |
 //! | `fuzz` | entry points for the fuzz targets |
 //! | `platform` | differences between Unix and Windows |
 //!
@@ -54,7 +54,6 @@ mod replay;
 mod settings;
 #[cfg(unix)]
 mod startup;
-pub mod survey;
 mod tap;
 
 pub use access::Network;

@@ -84,7 +84,6 @@ const STEPS: &[Step] = &[
     step("web", Always, Foreground(|sh| web::npm(sh, "check"))),
     step("main-job", Always, Foreground(main_job)),
     step("samba-suites", Always, Background(|sh| scripts(sh, &["samba/suites.sh"]))),
-    step("samba-browser", Always, Background(|sh| scripts(sh, &["samba/browser.sh"]))),
     step("samba-import", Full, Background(|sh| scripts(sh, &["samba/import.sh"]))),
     step("samba-peers", Always, Background(|sh| scripts(sh, SAMBA_PEERS))),
     step("test", Always, Foreground(test)),

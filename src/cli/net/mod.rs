@@ -1,7 +1,6 @@
 //! `winstorm net`: the commands that talk to a real network or read its traffic.
 
 pub(crate) mod audit;
-pub(crate) mod browse;
 pub(crate) mod pull;
 pub(crate) mod query;
 pub(crate) mod register;
@@ -26,8 +25,6 @@ pub(super) enum NetCommand {
     Status(status::StatusArguments),
     /// Read the database of a real WINS server by replication.
     Pull(pull::PullArguments),
-    /// List the master browsers of a real network, and the computers missing from their lists.
-    Browse(browse::BrowseArguments),
 }
 
 pub(super) fn main(command: &NetCommand) -> Result<Exit, Exit> {
@@ -38,6 +35,5 @@ pub(super) fn main(command: &NetCommand) -> Result<Exit, Exit> {
         NetCommand::Release(arguments) => release::main(arguments),
         NetCommand::Status(arguments) => status::main(arguments),
         NetCommand::Pull(arguments) => pull::main(arguments),
-        NetCommand::Browse(arguments) => browse::main(arguments),
     }
 }

@@ -4,7 +4,6 @@
 pub(crate) mod effects;
 #[cfg(unix)]
 pub(crate) mod flood;
-pub(crate) mod interfaces;
 #[cfg(unix)]
 pub(crate) mod listeners;
 pub(crate) mod sessions;

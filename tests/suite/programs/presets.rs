@@ -263,18 +263,8 @@ fn an_incomplete_list_is_not_blamed_on_a_missing_master() {
 #[ignore = "needs Samba"]
 fn simulated_browsers_and_samba_fetch_each_others_lists() {
     let scenario = fs::read_to_string("scenarios/programs/windows-among-samba.toml").unwrap();
-    // `net browse` reads the lists once before `windows` shuts down, and once after.
-    let survey = format!(
-        "[host.survey]
-         on = 'office'
-         boot = '10min'
-         program.command = '{}'
-         program.args = ['net', 'browse', '--workgroup=BENCH']
-         program.every = '2min'",
-        env!("CARGO_BIN_EXE_winstorm")
-    );
     let folder = Workspace::new("");
-    folder.write("test.toml", &(scenario + &survey));
+    folder.write("test.toml", &scenario);
     output(0, &mut folder.command("run test.toml --allow-programs --trace --out out"));
 
     let events = fs::read_to_string(folder.0.path().join("out/events.jsonl")).unwrap();
@@ -284,10 +274,6 @@ fn simulated_browsers_and_samba_fetch_each_others_lists() {
         "fetches the browse list from HEAD",
         "browse list from NEWER: the server refuses SMB1",
         "fetches the browse list from STRONG",
-        "master STRONG 10.1.0.13 lists 3 servers",
-        "backup WINDOWS 10.1.0.12 lists 3 servers",
-        "listed WINDOWS 10.1.0.12 made here",
-        "master STRONG 10.1.0.13 lists 2 servers",
     ] {
         (_, rest) = rest.split_once(next).expect(next);
     }
