@@ -5,7 +5,7 @@
 //!   entered in the table and batched for the store; and the response is carried back. Commits
 //!   (redb on the simulated disk) are measured and reported separately.
 //! - `machine` feeds datagrams to the sans-IO server and takes the responses from its outbox. This
-//!   is the cost of `winstorm serve` without its sockets.
+//!   is the cost of `winstorm-wins serve` without its sockets.
 //! - `bare` is the lower bound for a registration: a `BTreeMap` from names to addresses, and a copy
 //!   of the two datagrams.
 //!

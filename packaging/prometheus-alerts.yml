@@ -1,4 +1,4 @@
-# Example Prometheus alert rules for `winstorm serve wins --metrics IP:PORT`.
+# Example Prometheus alert rules for `winstorm-wins serve --metrics IP:PORT`.
 # The rules assume a scrape job named "winstorm" and the default backup and pull intervals.
 groups:
   - name: winstorm-wins

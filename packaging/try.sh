@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests the Debian package and the last stage of the Containerfile, each in a fresh Debian made by mmdebstrap.
+# Tests the Debian packages and the last stage of the Containerfile, each in a fresh Debian made by mmdebstrap.
 #
 #     cargo xtask release && sudo packaging/try.sh target/release-files
 #
@@ -21,11 +21,11 @@ ip link set lo up
 start() { chroot "$root" sh -c "exec $command" & sleep 3; }
 stop() { kill -TERM $!; wait $!; }
 start
-chroot "$root" winstorm net register KEPT 192.0.2.7 --server 127.0.0.1
+chroot "$root" winstorm-wins register KEPT 192.0.2.7 --server 127.0.0.1
 stop
 start
 kill -HUP $!
-chroot "$root" winstorm net query KEPT --server 127.0.0.1
+chroot "$root" winstorm-wins query KEPT --server 127.0.0.1
 chroot "$root" "$@"
 stop
 TRY
@@ -35,10 +35,14 @@ root=$work/package
 mmdebstrap --quiet --variant=apt bookworm "$root"
 cp -a "$root" "$work/container"
 
-echo "== the package"
+echo "== the packages"
 cp "$release"/winstorm_*.deb "$root/winstorm.deb"
+cp "$release"/winstorm-wins_*.deb "$root/winstorm-wins.deb"
 chroot "$root" sh -c 'apt-get update && apt-get install -y --no-install-recommends \
-    systemd curl python3-prometheus-client /winstorm.deb' > /dev/null
+    systemd curl python3-prometheus-client /winstorm.deb /winstorm-wins.deb' > /dev/null
+chroot "$root" winstorm --version
+# The server must not need the simulator.
+chroot "$root" dpkg --purge winstorm
 complaints=$(chroot "$root" systemd-analyze verify winstorm-wins.service 2>&1)
 [ -z "$complaints" ] || { echo "$complaints"; exit 1; }
 [ "$(chroot "$root" systemctl is-enabled winstorm-wins)" = disabled ]
@@ -46,14 +50,14 @@ complaints=$(chroot "$root" systemd-analyze verify winstorm-wins.service 2>&1)
 install -d -o 65534 "$root/var/lib/winstorm"
 user="setpriv --reuid 65534 --no-new-privs --inh-caps +net_bind_service --ambient-caps +net_bind_service"
 sed -i 's/^#metrics/metrics/' "$root/etc/winstorm/wins.toml"
-chroot "$root" winstorm serve wins --config /etc/winstorm/wins.toml --check-config
+chroot "$root" winstorm-wins serve --config /etc/winstorm/wins.toml --check-config
 serves "$root" "$user $(sed -n 's/^ExecStart=//p' packaging/winstorm-wins.service)" \
     sh -c 'curl -fsS --noproxy "*" 127.0.0.1:9137/metrics | python3 -c "
 import sys, prometheus_client.parser as parser
 found = {it.name: it for it in parser.text_fd_to_metric_families(sys.stdin)}
 assert found[sys.argv[1]].samples[0].value > 0
 print(*found)" winstorm_wins_records'
-chroot "$root" dpkg --purge winstorm
+chroot "$root" dpkg --purge winstorm-wins
 [ ! -e "$root/etc/winstorm/wins.toml" ]
 [ -s "$root/var/lib/winstorm/wins.redb" ]
 
@@ -61,7 +65,7 @@ echo "== the container"
 root=$work/container
 while read -r -u 3 step rest; do
     case $step in
-        COPY) install "$release/winstorm" "$root/${rest##* }" ;;
+        COPY) install "$release/winstorm-wins" "$root/${rest##* }" ;;
         RUN) chroot "$root" sh -c "$rest" > /dev/null ;;
         USER) user="setpriv --reuid ${rest%:*} --regid ${rest#*:} --clear-groups" ;;
         ENTRYPOINT) serves "$root" "$user $(tr -d '[],' <<< "$rest") --listen 127.0.0.1" true ;;

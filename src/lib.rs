@@ -18,9 +18,12 @@
 //! assert_eq!(scenario.assert_passes(1).digest, scenario.run(1).digest);
 //! ```
 //!
+//! The default feature `cli` adds the command line, with the importers and the server of `view`. A
+//! test compiles sooner without it: set `default-features = false`.
+//!
 //! # Adding a protocol
 //!
-//! A protocol is a [`plugin::Plugin`]. Pass it to [`cli::main_with`] for a program with all of
+//! A protocol is a [`plugin::Plugin`]. Pass it to `cli::main_with` for a program with all of
 //! winstorm's commands, or to [`Plugins::with`] for tests. See `docs/plugins.md` and
 //! `examples/ntp`.
 //!
@@ -36,7 +39,11 @@
 
 #![warn(missing_docs)]
 
-#[cfg(not(target_family = "wasm"))]
+#[cfg(feature = "cli")]
+#[macro_use]
+extern crate winstorm_console;
+
+#[cfg(feature = "cli")]
 pub mod cli;
 mod runner;
 

@@ -1,7 +1,7 @@
 //! Measures a WINS server on real sockets: requests per second, latency, and correctness of the
 //! responses.
 //!
-//! - `cargo bench -p winstorm-benches --bench serve` starts `winstorm serve wins` in strict and
+//! - `cargo bench -p winstorm-benches --bench serve` starts `winstorm-wins serve` in strict and
 //!   lazy mode, and measures every mix with 64 and 1,000 outstanding requests.
 //! - `cargo bench -p winstorm-benches --bench serve -- --server IP[:PORT] --mix mixed --outstanding
 //!   64 --seconds 3` measures any running server and prints one line.
@@ -147,7 +147,7 @@ impl Server {
         drop(free);
         let (ip, port) = (at.ip().to_string(), at.port().to_string());
         let child = Command::new(std::env::current_exe().expect("the path of this program"))
-            .args(["serve", "wins", "--listen", &ip, "--name-port", &port, "--commit", commit])
+            .args(["serve", "--listen", &ip, "--name-port", &port, "--commit", commit])
             .args(["--replication-port", &replication, "--max-records=0", "--quiet", "--store"])
             .arg(store)
             .stdin(Stdio::null())
@@ -204,8 +204,8 @@ fn measure_our_own(options: &Options) -> bool {
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     // `Server::start` runs this program again as the server.
-    if arguments.starts_with(&["serve".into(), "wins".into()]) {
-        return winstorm::cli::main(&winstorm::plugins());
+    if arguments.starts_with(&["serve".into()]) {
+        return winstorm_wins::main();
     }
     let Some(options) = options(&arguments) else { return usage("what is that?") };
     let good = match options.server {

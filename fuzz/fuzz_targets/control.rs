@@ -1,4 +1,4 @@
-//! Fuzzes the control protocol of `winstorm admin` with sequences of requests.
+//! Fuzzes the control protocol of `winstorm-wins admin` with sequences of requests.
 
 #![no_main]
 

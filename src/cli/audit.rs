@@ -1,4 +1,4 @@
-//! `winstorm net audit`: reports which clients still depend on WINS.
+//! `winstorm audit`: reports which clients still depend on WINS.
 
 use crate::cli::exit::{Exit, print, print_data, print_json_text, style};
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ const BUFFER_BYTES: usize = 1 << 16;
                         a file is missing or is not a capture; 4 system error.")]
 pub(crate) struct AuditArguments {
     /// Captures of one network: pcap, pcapng or Network Monitor files, which may be compressed with
-    /// gzip, recordings from `serve wins --record`, or folders that contain such files.
+    /// gzip, recordings from `winstorm-wins serve --record`, or folders that contain such files.
     #[arg(required = true, value_name = "CAPTURE")]
     captures: Vec<PathBuf>,
     /// The output format.

@@ -2,9 +2,7 @@
 
 use super::exit::{Exit, cannot_write, print, print_data, report_invalid_input};
 use super::files::{PathArgument, ensure_distinct};
-use super::net::pull::PartnerArguments;
-use super::net::request::report_request_error;
-use super::net::traffic;
+use super::traffic;
 use clap::{Args, ValueEnum};
 use std::fs::File;
 use std::io::Read;
@@ -19,7 +17,8 @@ use winstorm_report::{
     command_line, is_desktop_file, is_results_folder, path_argument, shell_line,
 };
 use winstorm_scenario::{Plugins, load_text};
-use winstorm_serve::partner::pull;
+use winstorm_wins_common::client::report_request_error;
+use winstorm_wins_common::partner::{PartnerArguments, pull};
 use winstorm_wire::CodePage;
 
 /// The length in bytes above which the path to the imported folders is omitted from file names.

@@ -3,41 +3,26 @@
 //! Each command returns `Result<Exit, Exit>`. Both sides are exit codes: `Err` only lets `?` end a
 //! command early, after the reason has been printed.
 
-/// Like `std::eprintln!`, but keeps control characters from files, packets and options from
-/// reaching the terminal.
-macro_rules! noteln {
-    ($($text:tt)*) => { $crate::cli::exit::write_stderr(&format!("{}\n", format_args!($($text)*))) };
-}
-/// Like `std::eprint!`, but keeps control characters from reaching the terminal.
-macro_rules! note {
-    ($($text:tt)*) => { $crate::cli::exit::write_stderr(&format!($($text)*)) };
-}
-
-/// Prints a usage error and evaluates to the corresponding exit code.
-macro_rules! usage_error {
-    ($($text:tt)*) => { $crate::cli::exit::report_invalid_input(format_args!("error: {}", format_args!($($text)*))) };
-}
-
+mod audit;
 mod diagnose;
+mod elsewhere;
 mod exit;
 mod files;
 mod import;
-mod net;
 mod output;
 mod reference;
 mod renamed;
 mod retire;
-mod server;
 mod signals;
 mod simulate;
+mod traffic;
 mod trials;
 mod wildcards;
 
 use clap::{Arg, ArgAction, CommandFactory, FromArgMatches, Parser, Subcommand};
-use exit::{CODES, Exit};
-use std::borrow::Cow;
+use exit::CODES;
 use std::process::ExitCode;
-use winstorm_base::escape_controls;
+use winstorm_console::{completions, completions_help, manpages, program_name, report_parse_error};
 use winstorm_report::command_line;
 use winstorm_scenario::Plugins;
 
@@ -45,7 +30,8 @@ use winstorm_scenario::Plugins;
 const ABOUT: &str = "winstorm simulates Windows name resolution (Windows Internet Name Service or \
                      WINS, NetBIOS, DNS, DHCP and browsing) and cluster failover, to show what \
                      clients experience when servers and networks fail. It also helps you to \
-                     inspect a real WINS network, and to plan its retirement.";
+                     inspect a real WINS network, and to plan its retirement. The real WINS server and its clients \
+                     are a separate program, winstorm-wins.";
 
 /// The option without which no scenario can run an external program.
 const ALLOW_PROGRAMS: &str = "allow-programs";
@@ -98,24 +84,19 @@ enum Command {
     Import(import::ImportArguments),
     /// Show what retiring WINS or NetBIOS breaks, and write a checklist that fixes it.
     Retire(retire::RetireArguments),
-    /// Query real WINS servers and computers, or audit packet captures.
-    #[command(subcommand)]
-    Net(net::NetCommand),
-    /// Run a WINS server on a real network (Linux only).
-    Serve(server::serve::ServeArguments),
-    /// Inspect and change a running WINS server (Linux only), or replay a recording.
-    Admin(server::admin::AdminArguments),
+    /// Analyze packet captures to find which clients still depend on WINS, and for which names.
+    Audit(audit::AuditArguments),
     /// Explain a command, or find scenario keys, faults, steps and metrics by a word.
     Help(reference::help::HelpArguments),
     /// Print the JSON schema of scenario files, for editors.
     #[command(hide = true)]
     Schema,
     /// Print a script that completes commands and options in a shell.
-    #[command(hide = true)]
-    Completions(reference::generate::CompletionsArguments),
+    #[command(hide = true, after_help = completions_help("winstorm"))]
+    Completions(winstorm_console::CompletionsArguments),
     /// Write manual pages for all commands to a folder.
     #[command(hide = true)]
-    Manpages(reference::generate::ManpagesArguments),
+    Manpages(winstorm_console::ManpagesArguments),
 }
 
 /// Runs the program with third-party plugins after the built-in ones, and returns its exit code.
@@ -139,18 +120,10 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Ok(words) => words,
         Err(exit) => return exit.into(),
     };
-    let matches = match reference::help::grouped(Arguments::command()).try_get_matches_from(words) {
+    let matches = match reference::help::grouped(Arguments::command()).try_get_matches_from(&words)
+    {
         Ok(matches) => matches,
-        Err(error) => {
-            // clap also reports `--help` and `--version` as errors, but they exit successfully.
-            let exit = if error.use_stderr() { Exit::InvalidInput } else { Exit::Success };
-            let plain = error.render().to_string();
-            match escape_controls(&plain) {
-                Cow::Owned(text) => note!("{text}"),
-                Cow::Borrowed(_) => drop(error.print()),
-            }
-            return exit.into();
-        }
+        Err(error) => return report_parse_error(&elsewhere::add_tip(error, &words)).into(),
     };
     let arguments =
         Arguments::from_arg_matches(&matches).expect("the arguments have been validated");
@@ -181,17 +154,15 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Help(arguments) => {
             reference::help::main(plugins, Arguments::command(), &arguments)
         }
-        Command::Net(command) => net::main(&command),
+        Command::Audit(arguments) => audit::main(&arguments),
         Command::Import(arguments) => import::main(plugins, &arguments),
         Command::Retire(arguments) => retire::main(plugins, &arguments),
-        Command::Serve(arguments) => server::serve::main(&arguments),
-        Command::Admin(arguments) => server::admin::main(&arguments),
         Command::Schema => reference::schema::main(plugins),
         Command::Completions(arguments) => {
-            reference::generate::completions(Arguments::command(), &program_name(), &arguments)
+            completions(Arguments::command(), &program_name(), &arguments)
         }
         Command::Manpages(arguments) => {
-            reference::generate::manpages(Arguments::command(), &arguments)
+            manpages(Arguments::command(), env!("CARGO_PKG_DESCRIPTION"), &arguments)
         }
     };
     exit.unwrap_or_else(|early| early).into()
@@ -207,11 +178,4 @@ fn add_permission(command: clap::Command) -> clap::Command {
     } else {
         command
     }
-}
-
-/// Returns the name under which the program was started, without its folder and `.exe`.
-fn program_name() -> String {
-    let program = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
-    let name = program.file_name().and_then(|name| name.to_str()).unwrap_or("winstorm");
-    name.strip_suffix(std::env::consts::EXE_SUFFIX).unwrap_or(name).to_string()
 }

@@ -13,20 +13,13 @@ const RENAMED: &[(&str, &str)] = &[
     ("when", "why --onset"),
     ("metrics", "help metrics"),
     ("measures", "help metrics"),
-    ("audit", "net audit"),
-    ("query", "net query"),
-    ("register", "net register"),
-    ("release", "net release"),
-    ("status", "net status"),
-    ("pull", "net pull"),
-    ("replay", "admin replay"),
     ("sweep --measure", "--metric"),
     ("compare --measure", "--metric"),
     ("why --full", "--verbose"),
     ("show --full", "--verbose"),
-    ("net audit --all", "--verbose"),
-    ("net audit --json", "--format json"),
-    ("net audit --csv", "--format csv"),
+    ("audit --all", "--verbose"),
+    ("audit --json", "--format json"),
+    ("audit --csv", "--format csv"),
 ];
 
 /// Returns the program's `arguments` in their current spelling, and warns of each old one.

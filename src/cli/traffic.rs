@@ -9,7 +9,8 @@ use winstorm_import::traffic::{
     CaptureReadError, CaptureSummary, SeenRemark, SeenTraffic, TrafficDigest, capture_fingerprint,
     capture_start, has_capture_magic,
 };
-use winstorm_serve::{Recording, ReplayVerdict, has_recording_magic, replay_tapped};
+use winstorm_wins_common::record::{Recording, has_recording_magic};
+use winstorm_wins_common::replay::{ReplayVerdict, replay_tapped};
 use winstorm_wire::CodePage;
 
 /// The number of leading bytes needed to recognize a capture, which may be compressed.

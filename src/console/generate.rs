@@ -1,32 +1,38 @@
-//! `winstorm completions` and `winstorm manpages`: generate shell completions and manual pages from
-//! the definition of the command line.
+//! The commands `completions` and `manpages`, which generate their output from the definition of a
+//! command line.
 
-use crate::cli::exit::{Exit, cannot_write, print};
+use crate::{Exit, cannot_write, print};
 use clap::{Args, Command};
 use clap_complete::Shell;
 use std::path::PathBuf;
 
 #[derive(Args, Debug)]
-#[command(after_help = "\
-To enable completions, add the line for your shell to its startup file:
-  bash:        source <(winstorm completions bash)
-  zsh:         source <(winstorm completions zsh)    (after compinit)
-  fish:        winstorm completions fish | source
-  PowerShell:  winstorm completions powershell | Out-String | Invoke-Expression")]
-pub(crate) struct CompletionsArguments {
+pub struct CompletionsArguments {
     /// The shell for which to print the script.
     shell: Shell,
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct ManpagesArguments {
+pub struct ManpagesArguments {
     /// The folder for the pages, such as ~/.local/share/man/man1. It is created if necessary.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
 }
 
+/// Returns the text that follows the options in the help of `completions`.
+pub fn completions_help(program: &str) -> String {
+    format!(
+        "\
+To enable completions, add the line for your shell to its startup file:
+  bash:        source <({program} completions bash)
+  zsh:         source <({program} completions zsh)    (after compinit)
+  fish:        {program} completions fish | source
+  PowerShell:  {program} completions powershell | Out-String | Invoke-Expression"
+    )
+}
+
 /// Prints the script that completes the arguments of `program`, the name of the executable.
-pub(crate) fn completions(
+pub fn completions(
     mut command: Command,
     program: &str,
     arguments: &CompletionsArguments,
@@ -37,11 +43,15 @@ pub(crate) fn completions(
     print(&String::from_utf8_lossy(&script)).map(|()| Exit::Success)
 }
 
-/// Writes one manual page for the program and one for each subcommand.
-pub(crate) fn manpages(command: Command, arguments: &ManpagesArguments) -> Result<Exit, Exit> {
-    // The NAME section of a manual page needs a one-line summary.
+/// Writes one manual page for the program and one for each subcommand. `summary` is the line for
+/// the NAME section.
+pub fn manpages(
+    command: Command,
+    summary: &'static str,
+    arguments: &ManpagesArguments,
+) -> Result<Exit, Exit> {
     let description = command.get_about().cloned().unwrap_or_default();
-    let command = command.long_about(description).about(env!("CARGO_PKG_DESCRIPTION"));
+    let command = command.long_about(description).about(summary);
     let folder = &arguments.folder;
     if folder.is_file() {
         return Err(usage_error!("{} is a file; specify a folder", folder.display()));

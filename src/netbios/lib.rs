@@ -4,7 +4,7 @@
 //! and [`nameserver`] the host that runs both on port 137. [`wire`] holds the formats of
 //! replication, partner discovery and LMHOSTS files.
 //!
-//! The state machines use no sockets or clocks, so the simulator and `winstorm serve` run the same
+//! The state machines use no sockets or clocks, so the simulator and `winstorm-wins serve` run the same
 //! code. No packet causes a panic. Only the `model` modules, which the feature of that name enables,
 //! depend on the simulator.
 //!

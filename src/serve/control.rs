@@ -1,4 +1,4 @@
-//! The control protocol, through which `winstorm admin` operates a running server.
+//! The control protocol, through which `winstorm-wins admin` operates a running server.
 //!
 //! A client sends a [`Request`] as one line of JSON. The server answers with any number of
 //! [`ExportLine`]s, followed by one [`Outcome`] line. docs/admin.md describes the commands.
@@ -9,11 +9,8 @@
 //! | `session` | one client's requests, performed in bounded steps without I/O |
 //! | `target` | what a session needs from the server |
 //! | `listing`, `reports`, `edits`, `import` | the commands |
-//! | `change` | the recorded form of an operator action |
 //! | `socket`, `client` | the two ends of the Unix socket |
 
-pub(crate) mod change;
-#[cfg(unix)]
 mod client;
 mod edits;
 mod export;
@@ -23,15 +20,12 @@ mod listing;
 mod reports;
 mod request;
 pub(crate) mod session;
-#[cfg(unix)]
 pub(crate) mod socket;
 pub(crate) mod target;
 
-#[cfg(unix)]
 pub use client::{ControlClient, ControlError};
 pub use export::{Export, ExportLine, RecordLine};
 pub use request::{Outcome, Request};
-#[cfg(unix)]
 pub use socket::default_socket_path;
 
 #[cfg(test)]

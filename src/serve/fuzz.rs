@@ -10,9 +10,7 @@ mod seeds;
 
 pub use seeds::{name_service_seeds, replication_seeds};
 
-use super::input::{HostInput, feed, served_host};
 use super::options::LiveOptions;
-use super::settings::Settings;
 use clap::{Args, FromArgMatches};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::LazyLock;
@@ -20,6 +18,8 @@ use winstorm_base::{Now, SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::{Effects, NameHost, Scratch};
 use winstorm_netbios::wins::{LoadedStore, StreamId};
 use winstorm_netbios::wire::replication::{HEADER_RESERVED, Message, ReplicationBody};
+use winstorm_wins_common::input::{HostInput, feed, served_host};
+use winstorm_wins_common::settings::Settings;
 use winstorm_wire::name_service::PORT;
 
 const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);

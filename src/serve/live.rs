@@ -22,11 +22,8 @@ mod storage;
 
 use self::storage::StorageState;
 use super::clock::RealClock;
-use super::input::{HostInput, served_host};
 use super::log::EventLog;
 use super::options::{LiveOptions, OptionLoader, ServeError};
-use super::record::Recorder;
-use super::settings::Settings;
 use super::startup::{
     NAMES, REPLICATION, SIGNALS, SignalFlags, back_up_restored, create_poll, finish_recording,
     is_imported, open_store, read_statics, survive_file_size_limit,
@@ -59,6 +56,9 @@ use std::time::Duration;
 use winstorm_base::{Now, SimDuration, SimTime};
 use winstorm_netbios::nameserver::{NameHost, Scratch, is_request};
 use winstorm_netbios::wins::WinsServer;
+use winstorm_wins_common::input::{HostInput, served_host};
+use winstorm_wins_common::record::Recorder;
+use winstorm_wins_common::settings::Settings;
 
 // `startup` defines the remaining tokens below 4.
 const DISK: Token = Token(2);

@@ -1,8 +1,6 @@
 //! The startup options of a live server, and the errors that stop it or prevent it from starting.
 
-use super::client::ClientError;
 use super::log::LogFormat;
-use super::settings::{SettingError, Settings};
 use crate::network::flood::DEFAULT_RATE;
 use clap::Args;
 use std::collections::BTreeMap;
@@ -14,8 +12,10 @@ use thiserror::Error;
 use winstorm_base::SimDuration;
 use winstorm_base::parse::parse_duration;
 use winstorm_netbios::wins::{StoreError, WinsConfig, is_host_address};
+use winstorm_wins_common::client::ClientError;
+use winstorm_wins_common::settings::{SettingError, Settings};
 
-/// The options of `winstorm serve wins` that are not part of its settings. `display_order` places
+/// The options of `winstorm-wins serve` that are not part of its settings. `display_order` places
 /// each file option next to the related setting in the help.
 #[derive(Clone, Debug, Args)]
 pub struct LiveOptions {
@@ -34,14 +34,14 @@ pub struct LiveOptions {
     /// Run as this user and its primary group. Root is used only to bind the ports.
     #[arg(long, value_name = "NAME", display_order = 1)]
     pub user: Option<String>,
-    /// The control socket for `winstorm admin`, which only the server's user and group can open.
+    /// The control socket for `winstorm-wins admin`, which only the server's user and group can open.
     /// The default is the path of the database followed by `.control`.
-    #[arg(long, value_name = "SOCKET", conflicts_with = "salvage", display_order = 14)]
+    #[arg(long, value_name = "SOCKET", display_order = 14)]
     pub control: Option<PathBuf>,
     /// Copy the database of this WINS server by pull replication. If --listen is the same address,
     /// wait until this computer has the address, then continue as the same owner. Otherwise, become
     /// the server's partner.
-    #[arg(long, value_name = "IP", conflicts_with = "salvage", display_order = 5)]
+    #[arg(long, value_name = "IP", display_order = 5)]
     pub take_over: Option<Ipv4Addr>,
     /// Import static mappings from this LMHOSTS file. Can be repeated.
     #[arg(long = "static", value_name = "LMHOSTS", display_order = 7)]
@@ -52,14 +52,11 @@ pub struct LiveOptions {
     /// --record.
     #[arg(long, value_name = "FILE", conflicts_with = "record", display_order = 13)]
     pub backup: Option<PathBuf>,
-    /// Copy the intact records of a damaged database to this new file, then exit.
-    #[arg(long, value_name = "NEWFILE", display_order = 13)]
-    pub salvage: Option<PathBuf>,
     /// Run this program whenever a name is added, refreshed or deleted: PROGRAM OPERATION NAME TYPE
     /// TTL IP..
     #[arg(long, value_name = "PROGRAM", display_order = 14)]
     pub on_change: Option<PathBuf>,
-    /// Record every input to this file for `winstorm admin replay`.
+    /// Record every input to this file for `winstorm-wins admin replay`.
     #[arg(long, value_name = "FILE", display_order = 14)]
     pub record: Option<PathBuf>,
     /// Maximum requests per second from one address, or 0 for no limit. Programs on this computer
@@ -80,7 +77,7 @@ pub struct LiveOptions {
     pub counters_every: Option<SimDuration>,
     /// Serve Prometheus metrics at /metrics and a health check at /health on this address and port,
     /// such as 127.0.0.1:9137.
-    #[arg(long, value_name = "IP:PORT", conflicts_with = "salvage")]
+    #[arg(long, value_name = "IP:PORT")]
     pub metrics: Option<SocketAddr>,
 }
 
@@ -149,6 +146,9 @@ pub enum ServeError {
     /// The database cannot be opened, read or written.
     #[error("--store {file}: {error}{advice}", file = .0.display(), error = .1, advice = advice(.1))]
     Store(PathBuf, StoreError),
+    /// The database is damaged for the given reason, and no backup could be restored.
+    #[error("--store {file}: the database is damaged: {why}", file = .0.display(), why = .1)]
+    Damaged(PathBuf, String),
     /// The server was stopped while the disk was failing.
     #[error(
         "--store {}: cannot close the database: {why}. {outcome}. Keep the journal with the \
@@ -185,19 +185,27 @@ pub enum ServeError {
 /// Returns advice to append to the message of `error`.
 fn advice(error: &StoreError) -> &'static str {
     match error {
-        StoreError::Damaged(_) => {
-            "; the file was not modified. Use --salvage NEWFILE to copy the intact records to a \
-             new file"
-        }
         StoreError::OtherServer { .. } => "; use --adopt to take it over",
+        StoreError::ForeignJournal => {
+            "; if it is a damaged journal, move it elsewhere and start again"
+        }
         StoreError::InUse => "; a database can be used by only one server at a time",
         StoreError::OtherFormat { .. } => {
             "; the file was not modified. To convert it, serve it with the program that wrote it \
-             and run `winstorm admin export`, then start this program with a new --store and run \
-             `winstorm admin restore`"
+             and run `winstorm-wins admin export`, then start this program with a new --store and run \
+             `winstorm-wins admin restore`"
         }
         _ => "",
     }
+}
+
+/// Quotes `word` for a POSIX shell, if necessary.
+pub fn shell_word(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,".contains(c);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        return word.to_string();
+    }
+    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 impl From<Vec<SettingError>> for ServeError {
@@ -225,6 +233,9 @@ mod tests {
     #[test]
     fn another_format_is_refused_with_the_commands_that_convert_it() {
         let text = ServeError::Store("db".into(), StoreError::OtherFormat { found: 1 }).to_string();
-        assert!(text.contains("winstorm admin export") && text.contains("winstorm admin restore"));
+        assert!(
+            text.contains("winstorm-wins admin export")
+                && text.contains("winstorm-wins admin restore")
+        );
     }
 }

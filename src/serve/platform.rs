@@ -1,7 +1,6 @@
 //! File and signal operations that differ between Unix and Windows. Windows has only those that the
 //! client commands need.
 
-pub use system::file_number;
 pub(super) use system::{EMPTY_FILE, read_exact_at, sync_folder, write_all_at};
 #[cfg(unix)]
 pub(super) use system::{
@@ -24,12 +23,6 @@ mod system {
     use std::sync::atomic::AtomicBool;
 
     pub(crate) const EMPTY_FILE: &str = "/dev/null";
-
-    /// Returns the device and inode number of a file. Hard and symbolic links to one file have the
-    /// same pair.
-    pub fn file_number(file: &Metadata) -> Option<(u64, u64)> {
-        Some((file.dev(), file.ino()))
-    }
 
     pub(crate) fn link_count(file: &Metadata) -> u64 {
         file.nlink()
@@ -112,17 +105,12 @@ mod system {
 
 #[cfg(windows)]
 mod system {
-    use std::fs::{File, Metadata};
+    use std::fs::File;
     use std::io::{self, ErrorKind};
     use std::os::windows::fs::FileExt;
     use std::path::Path;
 
     pub(crate) const EMPTY_FILE: &str = "NUL";
-
-    /// Returns `None`, because stable Rust does not expose the device and file number on Windows.
-    pub fn file_number(_: &Metadata) -> Option<(u64, u64)> {
-        None
-    }
 
     pub(crate) fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
         transfer_all(out.len(), |done| file.seek_read(&mut out[done..], offset + done as u64))

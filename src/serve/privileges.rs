@@ -7,24 +7,15 @@
 use super::options::{LiveOptions, ServeError};
 use super::platform::{mode, set_mode};
 use crate::database::backups::backup_generations;
-use crate::database::store_file::{backup_temp_path, folder_of, journal_path};
+use crate::database::store_file::{backup_temp_path, journal_path};
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{Uid, User, geteuid, getuid, seteuid, setgid, setgroups, setuid};
 use std::fs;
 use std::path::{Path, PathBuf};
+use winstorm_console::folder_of;
 
 /// The most permissive mode that a file of the server may have.
 const FILE_MODE_MAX: u32 = 0o640;
-
-/// Makes new files private, and permanently switches to the user that `--user` names, if any.
-///
-/// # Errors
-///
-/// Returns an error if the user does not exist or the process may not change its user.
-pub fn drop_privileges(options: &LiveOptions) -> Result<(), ServeError> {
-    lower(options)?;
-    give_up_root(options)
-}
 
 /// Looks up the user that `--user` names, by name or by number.
 pub(super) fn find_user(options: &LiveOptions) -> Result<Option<User>, ServeError> {

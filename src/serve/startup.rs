@@ -5,14 +5,14 @@ use super::log::BULK;
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
 use super::privileges::find_user;
-use super::record::Recorder;
 use crate::database::backups::{
     check_not_behind, check_same_database, existing_backups, write_backup,
 };
 use crate::database::disk::{Disk, RetryingFile};
-use crate::database::restore::{restore, sync_parent_dir, unused_path};
+use crate::database::restore::{Restored, restore, sync_parent_dir, unused_path};
 use crate::database::static_files::is_stored;
 use crate::database::store_file::{StoreFile, journal_path};
+use crate::database::takeover::recover_own_records;
 use crate::monitoring::hook::Hook;
 use crate::network::listeners::NameSockets;
 use mio::net::TcpListener;
@@ -24,9 +24,10 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_netbios::wins::{
-    LmhostsWarning, StoreError, StoreOptions, WinsConfig, WinsServer, WinsStore, lmhosts_warnings,
-    mappings_from_lmhosts, parse_lmhosts,
+    LmhostsWarning, StoreError, StoreOptions, WinsConfig, WinsServer, WinsStore, identify,
+    lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
 };
+use winstorm_wins_common::record::{Recorder, file_digest};
 use winstorm_wire::CodePage;
 
 pub(super) const NAMES: Token = Token(0);
@@ -110,7 +111,12 @@ pub(super) fn open_store(
     match WinsStore::open_journaled(on_disk(file.clone()), on_disk(journal), &store_options) {
         Ok(store) => Ok((store, recorder)),
         Err(StoreError::Damaged(why)) => {
-            Ok((open_backup(options, &backups, why, &file, disk)?, recorder))
+            Ok((open_restored(options, config, &backups, why, &file, disk)?, recorder))
+        }
+        // Only a database has a journal, except that a takeover creates the journal first.
+        Err(StoreError::Foreign) if had_journal && options.take_over.is_none() => {
+            let why = "it is no longer recognizable as a winstorm WINS database".to_string();
+            Ok((open_restored(options, config, &backups, why, &file, disk)?, recorder))
         }
         Err(error) => {
             if error.is_foreign() && !had_journal {
@@ -141,40 +147,61 @@ fn check_backups(options: &LiveOptions, backups: &[PathBuf]) -> Result<(), Serve
 }
 
 /// Replaces a damaged or missing database with the newest usable one of `backups` (Q167806), and
-/// opens the result. `_locked` keeps other processes from opening the damaged file in the meantime.
-fn open_backup(
+/// opens the result. `locked` keeps other processes from opening the damaged file in the meantime.
+fn open_restored(
     options: &LiveOptions,
+    config: &WinsConfig,
     backups: &[PathBuf],
     mut why: String,
-    _locked: &StoreFile,
+    locked: &StoreFile,
     disk: &Arc<Disk>,
 ) -> Result<WinsStore, ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
     let store_options = options.settings.store_options();
+    let mut sources = backups.to_vec();
+    // With `--restored`, the administrator accepts a database that has lost only its journal.
+    if options.settings.restored && matches!(identify(locked), Ok(Some(_))) {
+        sources.push(options.store.clone());
+    }
     let own_length = why.len();
-    let restored = backups.iter().enumerate().find_map(|(at, backup)| {
-        let failed = |error: &StoreError| {
-            why += &format!("; the backup {} cannot be restored either: {error}", backup.display());
-        };
-        Some((at, restore(&options.store, backup, &store_options).inspect_err(failed).ok()?))
-    });
-    let Some((at, (records, kept))) = restored else {
-        return Err(store_error(StoreError::Damaged(why)));
+    let mut restored = None;
+    for (at, source) in sources.iter().enumerate() {
+        match restore(&options.store, source, &store_options) {
+            Ok(result) => {
+                restored = Some((at, result));
+                break;
+            }
+            Err(StoreError::Full) => return Err(store_error(StoreError::Full)),
+            Err(error) => {
+                why += &format!("; {} cannot be restored either: {error}", source.display())
+            }
+        }
+    }
+    let Some((at, Restored { summary, kept })) = restored else {
+        return Err(ServeError::Damaged(options.store.clone(), why));
     };
     // Set the unusable generations aside: they may be ahead of the restored database.
     for unusable in &backups[..at] {
         std::fs::rename(unusable, unused_path(unusable, ".damaged"))
             .map_err(|error| ServeError::Backup(unusable.clone(), error))?;
     }
-    let (store, copy) = (options.store.display(), backups[at].display());
-    let outcome =
-        format!("Restored the backup {copy} and all newer intact records: {records} records");
+    let store = options.store.display();
+    let source = match backups.get(at) {
+        Some(backup) => format!("the backup {}", backup.display()),
+        None => "its last checkpoint".to_string(),
+    };
+    let outcome = format!(
+        "Restored {source} and the later commits that the journal still has: {} records. Other \
+         changes return only from partners and clients",
+        summary.records
+    );
     if kept.exists() {
         let kept = kept.display();
         tracing::error!("{store} is damaged: {why}. {outcome}. The damaged file is kept as {kept}");
     } else {
         tracing::error!("{store} is missing or empty{}. {outcome}", &why[own_length..]);
     }
+    recover_own_records(options, summary.complete_upto, &config.profile).map_err(store_error)?;
     let file = StoreFile::open(&options.store).map_err(store_error)?;
     let journal = StoreFile::open(&journal_path(&options.store)).map_err(store_error)?;
     let [file, journal] = [file, journal].map(|file| RetryingFile::new(file, disk));
@@ -207,7 +234,7 @@ pub(super) fn finish_recording(
     let Some(recorder) = recorder else { return Ok(()) };
     let path = recorder.path.clone();
     let finished = StoreFile::read_only(store)
-        .and_then(|file| file.digest())
+        .and_then(|file| file_digest(&file))
         .and_then(|(length, stored)| recorder.finish(digest, length, stored));
     let inputs = finished.map_err(|error| ServeError::Record(path.clone(), error))?;
     tracing::info!(inputs, "recording written to {}", path.display());

@@ -1,7 +1,7 @@
 //! The recorded form of an operator action. Every change that an administrator makes is encoded,
 //! recorded and then decoded again, so a replay performs exactly the same action.
 
-use super::request::MappingType;
+use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 use winstorm_netbios::wins::{
@@ -12,7 +12,7 @@ use winstorm_wire::{NetbiosName, ScopeId};
 /// An [`OperatorAction`] that can be stored as JSON. Recordings depend on the names of the variants
 /// and fields.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Change {
+pub enum Change {
     AddStatic {
         key: Key,
         kind: MappingType,
@@ -47,16 +47,45 @@ pub(crate) enum Change {
 
 /// The bytes of a name and its scope.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Key([u8; 16], Vec<u8>);
+pub struct Key([u8; 16], Vec<u8>);
+
+/// The external form of a [`StaticType`].
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum MappingType {
+    /// A computer with one address (suffixes 00, 03 and 20).
+    #[default]
+    Unique,
+    /// A computer with several addresses (suffixes 00, 03 and 20).
+    Multihomed,
+    /// A normal group (suffix 1E).
+    Group,
+    /// The controllers of a domain (suffix 1C).
+    Domain,
+    /// A group with a list of members (suffixes 00, 03 and 20).
+    InternetGroup,
+}
+
+impl From<MappingType> for StaticType {
+    fn from(kind: MappingType) -> StaticType {
+        match kind {
+            MappingType::Unique => StaticType::Unique,
+            MappingType::Multihomed => StaticType::Multihomed,
+            MappingType::Group => StaticType::Group,
+            MappingType::Domain => StaticType::DomainName,
+            MappingType::InternetGroup => StaticType::InternetGroup,
+        }
+    }
+}
 
 impl Change {
-    pub(super) fn restore(record: &NameRecord) -> Change {
+    pub fn restore(record: &NameRecord) -> Change {
         let mut bytes = Vec::new();
         record.encode(&mut bytes);
         Change::Restore(bytes)
     }
 
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("a change has only string keys")
     }
 
@@ -106,7 +135,7 @@ impl Change {
 }
 
 impl Key {
-    pub(super) fn new(name: &NetbiosName, scope: &ScopeId) -> Key {
+    pub fn new(name: &NetbiosName, scope: &ScopeId) -> Key {
         Key(*name.as_bytes(), scope.as_bytes().to_vec())
     }
 

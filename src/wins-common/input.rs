@@ -5,7 +5,7 @@
 //!
 //! Broadcasts are not handled, because a server bound to one address does not receive them.
 
-use super::control::change::Change;
+use super::change::Change;
 use super::settings::Settings;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ const STATIC_TYPES: [StaticType; 5] = [
 
 /// An input to the served host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum HostInput<'a> {
+pub enum HostInput<'a> {
     /// The service starts.
     Start,
     /// Tells the host to register its own NetBIOS names. Send this input only after the WINS server
@@ -109,7 +109,7 @@ pub(crate) enum HostInput<'a> {
 ///
 /// Returns an error if a name in the settings is not a valid NetBIOS name. [`Settings::config`]
 /// detects this earlier.
-pub(crate) fn served_host(
+pub fn served_host(
     settings: &Settings,
     config: WinsConfig,
     loaded: LoadedStore,
@@ -136,12 +136,12 @@ pub(crate) fn served_host(
 }
 
 /// Applies the security settings, at startup and after a reload.
-pub(crate) fn apply_policy(settings: &Settings, wins: &mut WinsServer) {
+pub fn apply_policy(settings: &Settings, wins: &mut WinsServer) {
     wins.set_policy(settings.policy());
 }
 
 /// Delivers `input` to the host.
-pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl Effects) {
+pub fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl Effects) {
     let input = match input {
         HostInput::Datagram { from, bytes } => {
             // A live server has no CPU queue; the only backlog is responses that wait for the disk.
@@ -188,7 +188,7 @@ pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut
 }
 
 /// Encodes a mapping without a scope as `name(16) type(1) exact(1) address(4)..`.
-pub(crate) fn encode_mapping(mapping: &StaticMapping) -> Vec<u8> {
+pub fn encode_mapping(mapping: &StaticMapping) -> Vec<u8> {
     let kind = STATIC_TYPES.iter().position(|&kind| kind == mapping.kind);
     let mut bytes = mapping.name.as_bytes().to_vec();
     bytes.extend([kind.expect("every type is listed") as u8, mapping.exact.into()]);

@@ -7,7 +7,10 @@
 
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
-use super::client::{ClientError, duration, time_remaining};
+use super::client::{
+    ClientError, duration, local_address, parse_from, parse_interval, time_remaining,
+};
+use clap::Args;
 use socket2::{Domain, Protocol, Socket, Type};
 use std::fmt::Display;
 use std::io::{self, ErrorKind, Read, Write};
@@ -15,7 +18,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Instant;
 use winstorm_base::SimDuration;
 use winstorm_netbios::wire::replication::{
-    FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, Start, StopReason,
+    self, FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, Start, StopReason,
     VERSION_MAJOR, VERSION_MINOR_W2K,
 };
 
@@ -56,6 +59,32 @@ pub struct PullOptions {
     /// Whether the user can set these options on the command line, with flags such as `--from` and
     /// `--timeout`. If so, error messages suggest those flags.
     pub has_options: bool,
+}
+
+/// The options for reading a server by replication.
+#[derive(Args, Debug)]
+pub struct PartnerArguments {
+    /// The server's TCP port for replication.
+    #[arg(long, value_name = "PORT", default_value_t = replication::PORT)]
+    port: u16,
+    /// The local address to connect from. Use the address that the server lists as its partner.
+    #[arg(long, value_name = "ADDR", value_parser = parse_from)]
+    from: Option<SocketAddrV4>,
+    /// How long to wait for the connection and for each message.
+    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
+    timeout: SimDuration,
+    /// The maximum number of records to read.
+    #[arg(long, value_name = "N", default_value_t = RECORDS_MAX)]
+    limit: u64,
+}
+
+impl PartnerArguments {
+    pub fn pull_options(&self, server: Ipv4Addr, owner: Option<Ipv4Addr>) -> PullOptions {
+        let server = SocketAddrV4::new(server, self.port);
+        let from = local_address(self.from);
+        let PartnerArguments { timeout, limit: records_max, .. } = *self;
+        PullOptions { server, from, timeout, owner, records_max, has_options: true }
+    }
 }
 
 impl PullOptions {
@@ -284,7 +313,7 @@ impl Puller {
         if own == *server {
             return format!(
                 "most servers respond only to configured partners, and cannot be their own partner. \
-                 On the computer of a winstorm server, use `winstorm admin list` instead{or}"
+                 On the computer of a winstorm server, use `winstorm-wins admin list` instead{or}"
             );
         }
         format!(
@@ -296,7 +325,7 @@ dn: CN={own},CN=PARTNERS
 objectClass: wreplPartner
 address: {own}
 type: 0x2
-  winstorm serve wins: add --partner {own}"
+  winstorm-wins serve: add --partner {own}"
         )
     }
 

@@ -28,7 +28,7 @@ pub(crate) use reader::RecordingEntry;
 
 use super::input::HostInput;
 use super::settings::Settings;
-use crate::database::store_file::{StoreFile, digest_of};
+use redb::StorageBackend;
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{self, Write};
@@ -44,6 +44,8 @@ const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
 const FORMAT: u8 = 2;
 /// Number of bytes buffered in memory before they are written.
 const BUFFER_BYTES: usize = 256 << 10;
+/// Chunk size for reading a whole file.
+const CHUNK_BYTES: usize = 1 << 16;
 /// Maximum number of buffers that wait for the disk.
 const QUEUE_MAX: usize = 64;
 /// Maximum time to wait for the disk when a recording is closed.
@@ -113,7 +115,7 @@ pub enum RecordingError {
     #[error("{0}")]
     Io(#[from] io::Error),
     /// The file is not a recording.
-    #[error("the file is not a `winstorm serve` recording")]
+    #[error("the file is not a `winstorm-wins serve` recording")]
     NotARecording,
     /// The recording has an unsupported format version.
     #[error("the recording has format version {0}, but this program reads version {FORMAT}")]
@@ -151,6 +153,47 @@ pub fn has_recording_magic(start: &[u8]) -> bool {
     start.starts_with(MAGIC)
 }
 
+/// Returns the length and the digest of a database file.
+///
+/// # Errors
+///
+/// Returns an error if the file cannot be read.
+pub fn file_digest(file: &impl StorageBackend) -> io::Result<(u64, u64)> {
+    let mut digest = Digest::default();
+    let mut length = 0;
+    read_all(file, |bytes| {
+        length += bytes.len() as u64;
+        digest.fold_bytes(bytes);
+        Ok(())
+    })?;
+    Ok((length, digest.value()))
+}
+
+/// Returns the digest that a file containing `bytes` would have.
+pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
+    let mut digest = Digest::default();
+    for chunk in bytes.chunks(CHUNK_BYTES) {
+        digest.fold_bytes(chunk);
+    }
+    digest.value()
+}
+
+/// Passes the whole `file` to `take` in chunks.
+fn read_all(
+    file: &impl StorageBackend,
+    mut take: impl FnMut(&[u8]) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut chunk = vec![0; CHUNK_BYTES];
+    let length = file.len()?;
+    for at in (0..length).step_by(CHUNK_BYTES) {
+        // Always read full chunks, because the digest depends on the chunk boundaries.
+        let piece = &mut chunk[..(length - at).min(CHUNK_BYTES as u64) as usize];
+        file.read(at, piece)?;
+        take(piece)?;
+    }
+    Ok(())
+}
+
 /// The running state of a recording, kept by both the writer and the reader.
 #[derive(Debug, Default)]
 struct RecordingCursor {
@@ -163,6 +206,7 @@ struct RecordingCursor {
 
 impl RecordingCursor {
     /// Adds `entry` to the running checksum and returns the new value.
+    #[inline]
     fn check(&mut self, entry: &[u8]) -> u32 {
         self.check.fold_bytes(entry);
         self.check.value() as u32
@@ -171,8 +215,8 @@ impl RecordingCursor {
 
 /// Writes a recording.
 #[derive(Debug)]
-pub(crate) struct Recorder {
-    pub(super) path: PathBuf,
+pub struct Recorder {
+    pub path: PathBuf,
     /// The queue of the writer thread, or `None` once the recording has ended.
     queue: Option<SyncSender<Vec<u8>>>,
     /// Receives the result of the writer thread when it ends.
@@ -180,7 +224,7 @@ pub(crate) struct Recorder {
     buffer: Vec<u8>,
     cursor: RecordingCursor,
     /// The error that ended the recording. Later inputs are not written.
-    pub(super) failed: Option<io::Error>,
+    pub failed: Option<io::Error>,
 }
 
 impl Recorder {
@@ -189,16 +233,16 @@ impl Recorder {
     /// # Errors
     ///
     /// Returns an error if the file cannot be written or the database cannot be read.
-    pub(crate) fn create(
+    pub fn create<F: StorageBackend>(
         path: &Path,
         settings: &Settings,
         config: &WinsConfig,
-        store: &StoreFile,
-        journal: &StoreFile,
+        store: &F,
+        journal: &F,
     ) -> io::Result<Recorder> {
         let mut file = File::create(path)?;
-        let (store_len, store_digest) = store.digest()?;
-        let (journal_len, journal_digest) = journal.digest()?;
+        let (store_len, store_digest) = file_digest(store)?;
+        let (journal_len, journal_digest) = file_digest(journal)?;
         let header = RecordingHeader {
             program: env!("CARGO_PKG_VERSION").to_string(),
             settings: settings.clone(),
@@ -213,7 +257,7 @@ impl Recorder {
         file.write_all(&header)?;
         for (content, length) in [(store, store_len), (journal, journal_len)] {
             file.write_all(&length.to_le_bytes())?;
-            content.read_all(|bytes| file.write_all(bytes))?;
+            read_all(content, |bytes| file.write_all(bytes))?;
         }
         let (queue, buffers) = sync_channel::<Vec<u8>>(QUEUE_MAX);
         let (result, written) = sync_channel(1);
@@ -228,7 +272,8 @@ impl Recorder {
 
     /// Records an input that the host has processed, with the digest of everything the host has
     /// done so far.
-    pub(crate) fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
+    #[inline]
+    pub fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
         let Recorder { buffer, cursor, .. } = self;
         let begin = buffer.len();
         let offset = now.wall.0.wrapping_sub(now.time.0) as i64;
@@ -251,7 +296,7 @@ impl Recorder {
 
     /// Passes the buffered entries to the writer thread without blocking. Sets `failed` if a write
     /// has failed or the queue is full.
-    pub(super) fn flush(&mut self) {
+    pub fn flush(&mut self) {
         let bytes = std::mem::take(&mut self.buffer);
         let Some(queue) = &self.queue else { return };
         let refused = !bytes.is_empty() && queue.try_send(bytes).is_err();
@@ -279,7 +324,7 @@ impl Recorder {
     /// # Errors
     ///
     /// Returns an error if any part of the recording could not be written.
-    pub(crate) fn finish(mut self, digest: u64, store_len: u64, store: u64) -> io::Result<u64> {
+    pub fn finish(mut self, digest: u64, store_len: u64, store: u64) -> io::Result<u64> {
         let begin = self.buffer.len();
         self.buffer.push(END);
         for number in [self.cursor.inputs, digest, store_len, store] {
@@ -302,6 +347,7 @@ fn disk_too_slow() -> io::Error {
 }
 
 /// Returns the `kind` byte of an input and a short description of it.
+#[inline]
 pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
     match input {
         HostInput::Start => (START, "server start"),
@@ -325,6 +371,7 @@ pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
     }
 }
 
+#[inline]
 fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
     let push_bytes = |bytes: &[u8], out: &mut Vec<u8>| {
         push_varint(bytes.len() as u64, out);
@@ -364,6 +411,7 @@ fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
     }
 }
 
+#[inline]
 fn push_varint(mut number: u64, out: &mut Vec<u8>) {
     while number >= 0x80 {
         out.push(number as u8 | 0x80);

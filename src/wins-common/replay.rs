@@ -5,9 +5,8 @@
 //! same commits, so the final file must be identical.
 
 use super::input::{HostInput, feed, served_host};
-use super::record::{Recording, RecordingEntry, RecordingError, config_digest, kind};
+use super::record::{Recording, RecordingEntry, RecordingError, config_digest, digest_of, kind};
 use super::tap::ReplayTap;
-use crate::database::store_file::digest_of;
 use crate::settings::SettingError;
 use redb::StorageBackend;
 use std::io::ErrorKind;
@@ -196,8 +195,8 @@ impl Effects for ReplayEffects<'_> {
 }
 
 /// A database file in memory.
-#[derive(Clone, Debug)]
-struct MemoryFile(Arc<Mutex<Vec<u8>>>);
+#[derive(Clone, Debug, Default)]
+pub(crate) struct MemoryFile(Arc<Mutex<Vec<u8>>>);
 
 impl MemoryFile {
     fn new(bytes: &[u8]) -> MemoryFile {

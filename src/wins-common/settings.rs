@@ -5,7 +5,9 @@
 //! and the event loop's limits are separate. A recording stores the settings as JSON, and a replay
 //! builds identical state machines from them.
 
-use super::access::{MAX_RECORDS, MAX_RECORDS_PER_CLIENT, Network, access_list, per_client_help};
+pub use super::access::Network;
+
+use super::access::{MAX_RECORDS, MAX_RECORDS_PER_CLIENT, access_list, per_client_help};
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{ArgAction, Args, ValueEnum};
 use serde::{Deserialize, Serialize};
@@ -21,7 +23,7 @@ use winstorm_netbios::wins::{
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{CodePage, NetbiosName, Suffix, name_service};
 
-/// The settings of a server, given as options of `winstorm serve wins`. Recordings store durations
+/// The settings of a server, given as options of `winstorm-wins serve`. Recordings store durations
 /// in nanoseconds.
 #[derive(Clone, PartialEq, Eq, Debug, Args, Serialize, Deserialize)]
 pub struct Settings {
@@ -72,7 +74,7 @@ pub struct Settings {
     /// Declare that the database was restored from an older copy, such as a disk image. The version
     /// counter is advanced so that no version ID is reused. Copies made by --backup are detected
     /// automatically. With --backup, also restore a database that is missing together with its
-    /// journal, and make a backup immediately.
+    /// journal, and make a backup immediately. Also accept a database whose journal is lost or damaged.
     #[arg(long)]
     pub restored: bool,
     /// The time between backups, if enabled. A final backup is made at shutdown.
@@ -158,7 +160,7 @@ pub struct SettingError {
 }
 
 impl SettingError {
-    pub(crate) fn new(option: &'static str, message: String) -> SettingError {
+    pub fn new(option: &'static str, message: String) -> SettingError {
         SettingError { option: Some(option), message }
     }
 
@@ -176,7 +178,7 @@ impl SettingError {
     }
 
     /// Returns the message of each error.
-    pub(crate) fn messages(errors: Vec<SettingError>) -> Vec<String> {
+    pub fn messages(errors: Vec<SettingError>) -> Vec<String> {
         errors.into_iter().map(|error| error.message).collect()
     }
 }
@@ -207,7 +209,7 @@ impl Settings {
     }
 
     /// Returns the options for opening the database.
-    pub(crate) fn store_options(&self) -> StoreOptions {
+    pub fn store_options(&self) -> StoreOptions {
         StoreOptions {
             address: Some(self.listen),
             adopt: self.adopt,
@@ -219,7 +221,7 @@ impl Settings {
     }
 
     /// Returns the access lists and limits.
-    pub(super) fn policy(&self) -> Policy {
+    pub fn policy(&self) -> Policy {
         let per_client = self.max_records_per_client.unwrap_or(MAX_RECORDS_PER_CLIENT);
         Policy {
             static_only: self.static_only_names().to_vec(),
@@ -235,7 +237,7 @@ impl Settings {
     }
 
     /// Returns what replication peers that are not partners may do.
-    pub(super) fn non_partners(&self) -> PeerAccess {
+    pub fn non_partners(&self) -> PeerAccess {
         match (self.any_partner_writes, self.any_partner) {
             (true, _) => PeerAccess::Write,
             (_, true) => PeerAccess::Read,

@@ -3,12 +3,11 @@
 //!
 //! These tests are modules of one program, because every program links the libraries again. They
 //! run concurrently in one process: none may change the current directory or the environment, and
-//! each has its own ports, loopback addresses and directories. Tests that count allocations are in
+//! each has its own ports and directories. Tests that count allocations are in
 //! `tests/memory`.
 
 mod clients;
 mod commands;
-mod daemon;
 mod explanations;
 mod exploration;
 mod figures;
@@ -20,7 +19,6 @@ mod programs;
 mod reports;
 mod repository;
 mod retirement;
-mod serve;
 mod simulation;
 mod support;
 mod view;

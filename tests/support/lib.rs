@@ -9,6 +9,7 @@ pub mod generated;
 pub mod golden;
 pub mod lab;
 pub mod packets;
+pub mod process;
 pub mod scaled;
 pub mod strategies;
 

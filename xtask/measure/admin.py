@@ -1,6 +1,6 @@
-"""Measures how long `winstorm admin list`, `backup` and `reload` delay queries on a server with many records.
+"""Measures how long `winstorm-wins admin list`, `backup` and `reload` delay queries on a server with many records.
 
-    WINSTORM=target/dist/winstorm unshare --net python3 xtask/measure/admin.py [RECORDS]
+    WINSTORM_WINS=target/dist/winstorm-wins unshare --net python3 xtask/measure/admin.py [RECORDS]
 
 Needs root for the private network. RECORDS defaults to a million. The exit status is 1 if a query takes more than
 50 ms during a command. The first row shows the delays that the machine itself causes.
@@ -16,7 +16,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/scripts/faults"))
 
-from harness import PATIENCE, WINSTORM, Server, query_packet, run, udp_socket
+from harness import PATIENCE, WINSTORM_WINS, Server, query_packet, run, udp_socket
 
 DELAY_MAX_MS = 50
 STATIC_MAPPINGS = 1000
@@ -59,7 +59,7 @@ def main(records):
         print("| command | seconds | queries | median delay (ms) | longest delay (ms) |\n|---|---|---|---|---|")
         longest = 0
         for name in ("none", "list", "backup", "reload"):
-            command = ["sleep", "1"] if name == "none" else [WINSTORM, "admin", name, "--store", server.store]
+            command = ["sleep", "1"] if name == "none" else [WINSTORM_WINS, "admin", name, "--store", server.store]
             seconds, delays = 0, []
             for generation in range(1, ROUNDS + 1):
                 if name == "reload":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes captures, and has `winstorm net audit` and `tshark -T fields` read them in turn. Prints a table.
+"""Makes captures, and has `winstorm audit` and `tshark -T fields` read them in turn. Prints a table.
 
     cargo xtask measure audit [MEGABYTES [ROUNDS]]
 
@@ -124,7 +124,7 @@ def measure(name, make, rounds):
             os.fsync(file)
         tshark = ["tshark", "-n", "-r", path, "-T", "fields", *(word for field in FIELDS for word in ("-e", field))]
         for _ in range(rounds):
-            ours = timed([WINSTORM, "net", "audit", "--format=json", path], out)
+            ours = timed([WINSTORM, "audit", "--format=json", path], out)
             with open(out) as file:
                 audit = json.load(file)
             assert audit["files"][0]["packets"] == capture.packets

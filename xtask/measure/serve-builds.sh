@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares the throughput of two builds of `winstorm serve wins`, which run at the same time on one processor.
+# Compares the throughput of two builds of `winstorm-wins serve`, which run at the same time on one processor.
 #
 #     LOAD=PATH-OF-BENCHES-SERVE xtask/measure/serve-builds.sh OLD NEW [ROUNDS]
 #
@@ -12,7 +12,7 @@ trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -r "$work"' EXIT
 for round in $(seq "${3:-5}"); do
     for n in 1 2; do
         options=(--listen "127.0.137.$n" --name-port 22137 --replication-port 22042 --store "$work/$round-$n" --quiet)
-        taskset -c 0 "${!n}" serve wins "${options[@]}" &
+        taskset -c 0 "${!n}" serve "${options[@]}" &
         servers[n]=$!
     done
     sleep 0.5

@@ -234,13 +234,18 @@ fn dhcp_clients(sh: &Shell) -> Result<Vec<Cmd<'_>>> {
     Ok(vec![script(sh, "dhcp/clients.sh")])
 }
 
-/// Points `WINSTORM` to a copy of the release build, because `cargo test --release` replaces the
-/// original while scripts are still using it.
+/// Points `WINSTORM` and `WINSTORM_WINS` to copies of the release build, because `cargo test --release`
+/// replaces the originals while scripts are still using them.
 fn pin_program(sh: &Shell) -> Result<()> {
     if sh.var_os("WINSTORM").is_none() {
         let copy = sh.create_dir(target_dir(sh).join("ci"))?.join("winstorm");
         sh.copy_file(crate::winstorm(sh, "release")?, &copy)?;
         sh.set_var("WINSTORM", copy);
+    }
+    if sh.var_os("WINSTORM_WINS").is_none() {
+        let copy = sh.create_dir(target_dir(sh).join("ci"))?.join("winstorm-wins");
+        sh.copy_file(crate::winstorm_wins(sh, "release")?, &copy)?;
+        sh.set_var("WINSTORM_WINS", copy);
     }
     Ok(())
 }

@@ -7,18 +7,43 @@ use xshell::{Shell, cmd};
 
 const PROTOCOLS: [&str; 6] = ["netbios", "dhcp", "dns", "browser", "cluster", "connections"];
 const PROTOCOL_INDEPENDENT: [&str; 5] = ["sim", "scenario", "explore", "report", "view"];
-const SIMULATOR: [&str; 2] = ["sim", "scenario"];
+const SIMULATOR: [&str; 2] = ["winstorm-sim", "winstorm-scenario"];
+/// The real server, and the libraries that only it needs.
+const SERVER: [&str; 4] = ["winstorm-serve", "winstorm-wins", "sd-notify", "tracing-subscriber"];
+/// What a user of the library leaves out with the feature `cli`.
+const COMMAND_LINE: [&str; 8] = [
+    "clap",
+    "hyper",
+    "mio",
+    "tokio",
+    "winstorm-console",
+    "winstorm-import",
+    "winstorm-view",
+    "winstorm-wins-common",
+];
+
+// The options of `cargo tree` that select the dependencies to check.
+const ALL_FEATURES: &[&str] = &["--all-features", "--edges=no-dev"];
+const NO_FEATURES: &[&str] = &["--no-default-features", "--edges=no-dev"];
+const WITH_TESTS: &[&str] = &["--all-features"];
 
 /// Checks that no crate depends on a forbidden one, directly or indirectly.
 pub(crate) fn check(sh: &Shell) -> Result<()> {
+    let protocols = PROTOCOLS.map(|name| format!("winstorm-{name}"));
+    let protocols = protocols.each_ref().map(String::as_str);
     for name in PROTOCOL_INDEPENDENT {
-        forbid(sh, name, "--all-features", &PROTOCOLS)?;
+        forbid(sh, &format!("winstorm-{name}"), ALL_FEATURES, &protocols)?;
     }
-    for name in PROTOCOLS {
-        forbid(sh, name, "--no-default-features", &SIMULATOR)?;
+    for package in protocols {
+        forbid(sh, package, NO_FEATURES, &SIMULATOR)?;
     }
-    forbid(sh, "language", "--all-features", &SIMULATOR)?;
-    forbid(sh, "serve", "--all-features", &SIMULATOR)
+    forbid(sh, "winstorm-language", ALL_FEATURES, &SIMULATOR)?;
+    // This covers every crate of the program, including winstorm-serve.
+    forbid(sh, "winstorm-wins", ALL_FEATURES, &SIMULATOR)?;
+    forbid(sh, "winstorm-wins", ALL_FEATURES, &["winstorm-browser"])?;
+    forbid(sh, "winstorm", WITH_TESTS, &SERVER)?;
+    forbid(sh, "winstorm", NO_FEATURES, &COMMAND_LINE)?;
+    forbid(sh, "winstorm-scenario-test", WITH_TESTS, &COMMAND_LINE)
 }
 
 /// Compiles the state machines of each protocol without the simulator.
@@ -29,11 +54,11 @@ pub(crate) fn check_without_simulator(sh: &Shell) -> Result<()> {
     Ok(())
 }
 
-fn forbid(sh: &Shell, name: &str, features: &str, forbidden: &[&str]) -> Result<()> {
-    let tree = cmd!(sh, "cargo tree --package winstorm-{name} {features} --edges no-dev").read()?;
+fn forbid(sh: &Shell, package: &str, options: &[&str], forbidden: &[&str]) -> Result<()> {
+    let tree = cmd!(sh, "cargo tree --package {package} {options...}").read()?;
     for other in forbidden {
-        let depends = tree.contains(&format!(" winstorm-{other} v"));
-        ensure!(!depends, "winstorm-{name} ({features}) must not depend on winstorm-{other}");
+        let depends = tree.contains(&format!(" {other} v"));
+        ensure!(!depends, "{package} ({}) must not depend on {other}", options.join(" "));
     }
     Ok(())
 }
@@ -45,8 +70,8 @@ mod tests {
     #[test]
     fn a_forbidden_dependency_is_found() -> Result<()> {
         let sh = Shell::new()?;
-        forbid(&sh, "dhcp", "--no-default-features", &SIMULATOR)?;
-        let error = forbid(&sh, "dhcp", "--all-features", &SIMULATOR).unwrap_err();
+        forbid(&sh, "winstorm-dhcp", NO_FEATURES, &SIMULATOR)?;
+        let error = forbid(&sh, "winstorm-dhcp", ALL_FEATURES, &SIMULATOR).unwrap_err();
         assert!(error.to_string().ends_with("must not depend on winstorm-sim"), "{error}");
         Ok(())
     }

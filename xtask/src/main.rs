@@ -103,11 +103,20 @@ fn target_dir(sh: &Shell) -> PathBuf {
 
 /// Returns the program named by `WINSTORM`, or else builds the program with `profile`.
 fn winstorm(sh: &Shell, profile: &str) -> Result<PathBuf> {
-    if let Some(program) = sh.var_os("WINSTORM") {
+    program(sh, "winstorm", "WINSTORM", profile)
+}
+
+/// Returns the program named by `WINSTORM_WINS`, or else builds the program with `profile`.
+fn winstorm_wins(sh: &Shell, profile: &str) -> Result<PathBuf> {
+    program(sh, "winstorm-wins", "WINSTORM_WINS", profile)
+}
+
+fn program(sh: &Shell, name: &str, variable: &str, profile: &str) -> Result<PathBuf> {
+    if let Some(program) = sh.var_os(variable) {
         return Ok(sh.current_dir().join(program));
     }
-    cmd!(sh, "cargo build --profile {profile} --bin winstorm").run()?;
-    Ok(target_dir(sh).join(profile_dir(profile)).join("winstorm"))
+    cmd!(sh, "cargo build --profile {profile} --bin {name}").run()?;
+    Ok(target_dir(sh).join(profile_dir(profile)).join(name))
 }
 
 /// Returns the name of the directory into which Cargo builds `profile`.

@@ -11,10 +11,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::{fs, io};
 use winstorm_base::SimDuration;
+use winstorm_console::folder_of;
 use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
 use winstorm_report::{command_line, path_argument};
 use winstorm_scenario::{Plugins, parse_interval};
-use winstorm_serve::folder_of;
 
 /// The limit on the number that distinguishes a copied file from other files of the same name.
 const NUMBERED_COPIES_MAX: u32 = 1000;

@@ -1,6 +1,7 @@
 //! `winstorm help`: explains a command, or finds scenario keys and metrics by a word.
 
 use super::metrics::{self, INDENT, WIDTH, describe_metric, matching_metrics};
+use crate::cli::elsewhere;
 use crate::cli::exit::{Exit, print, print_json};
 use crate::cli::output::SummaryFormat;
 use crate::cli::renamed;
@@ -13,7 +14,7 @@ use winstorm_scenario::{KeyHelp, Plugins, key_index, nearest};
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Simulate", &["new", "check", "run", "sweep", "search", "compare", "view"]),
     ("Diagnose", &["why", "show", "shrink"]),
-    ("Real networks", &["import", "retire", "net", "serve", "admin"]),
+    ("Real networks", &["import", "retire", "audit"]),
     ("Reference", &["help"]),
 ];
 
@@ -98,6 +99,9 @@ pub(crate) fn main(
         if query.is_empty() {
             print(&format!("{}\n{TOPICS}\n", program.render_help()))?;
             return Ok(Exit::Success);
+        }
+        if let Some(tip) = elsewhere::tip(&arguments.words) {
+            noteln!("note: {tip}");
         }
         program.build();
         if let Some(command) =

@@ -1,6 +1,5 @@
 //! The commands that describe winstorm itself.
 
-pub(crate) mod generate;
 pub(crate) mod help;
 pub(crate) mod metrics;
 pub(crate) mod schema;

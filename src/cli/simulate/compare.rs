@@ -16,7 +16,7 @@ use super::suite::{ListedRun, runs_in};
 use super::sweep::write_and_show;
 use crate::cli::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, report_fatal, style,
-    sweep_exit_code,
+    sweep_exit_code, verdict_exit_code,
 };
 use crate::cli::files::{PathArgument, ensure_distinct};
 use crate::cli::output::{ReportFormat, ReportOptions, SummaryFormat};
@@ -195,7 +195,7 @@ fn compare_with_baseline(
     } else {
         print_styled(&comparison.text(&extras, style()))?;
     }
-    Ok(comparison.verdict().into())
+    Ok(verdict_exit_code(comparison.verdict()))
 }
 
 /// Adds the scenarios of `new` that did not run, and are therefore not among its results.

@@ -6,10 +6,10 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use std::fs;
 use std::path::{Path, PathBuf, absolute};
 use std::time::Duration;
+use winstorm_console::folder_of;
 use winstorm_report::{Style, SuiteCase, SummaryExtras};
 use winstorm_scenario::metrics::studies::sweep::distinct;
 use winstorm_scenario::metrics::{ExpectationResult, Verdict};
-use winstorm_serve::folder_of;
 
 /// Fails if `file` is something other than earlier XML, or lies in the output folder `out`.
 pub(crate) fn check_destination(file: &Path, output_folders: &[PathBuf]) -> Result<(), Exit> {

@@ -20,7 +20,7 @@ use super::stored::keep_modes;
 use super::sweep::abandon_runs;
 use crate::cli::exit::{
     Exit, output_failure, print_json, print_styled, print_warnings, progress_bar, report_fatal,
-    report_invalid_input, style,
+    report_invalid_input, style, verdict_exit_code,
 };
 use crate::cli::files::{ensure_output_apart_from, path_below};
 use crate::cli::output::SummaryFormat;
@@ -33,6 +33,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use winstorm_base::figures::{duration, grouped, pluralize};
 use winstorm_base::{SimDuration, SortedMap};
+use winstorm_console::folder_of;
 use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner};
 use winstorm_report::{
     EarlyFailure, Folder, MergeGuard, OutputError, SavedSearch, SearchExtras, SearchReport,
@@ -40,7 +41,6 @@ use winstorm_report::{
 };
 use winstorm_scenario::metrics::studies::search::{Reproduction, SearchOutline};
 use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
-use winstorm_serve::folder_of;
 
 /// The name of the scenario file that shows a failure without an added fault.
 const BASELINE_FILE: &str = "findings/no-added-fault.toml";
@@ -548,7 +548,7 @@ fn show(
 }
 
 fn exit_code(report: &SearchReport) -> Exit {
-    if report.has_internal_error() { Exit::Fault } else { report.verdict().into() }
+    if report.has_internal_error() { Exit::Fault } else { verdict_exit_code(report.verdict()) }
 }
 
 /// Reports a failure without an added fault. `text` is the failing scenario, which may check more

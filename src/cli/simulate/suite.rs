@@ -9,7 +9,7 @@ use super::junit;
 use super::run::{Job, RunArguments, execute};
 use super::run_selection::RunSelection;
 use super::stored::StoredInputs;
-use crate::cli::exit::{Exit, cannot_write, print_json, print_styled, style};
+use crate::cli::exit::{Exit, cannot_write, print_json, print_styled, style, verdict_exit_code};
 use crate::cli::files::entries_below;
 use crate::cli::output::ReportFormat;
 use crate::cli::signals::Signals;
@@ -99,7 +99,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         let started = std::time::Instant::now();
         let outcome = runner.run(entry, output_folder(entry).as_deref());
         exits.push(match &outcome {
-            Ok(result) => result.verdict().into(),
+            Ok(result) => verdict_exit_code(result.verdict()),
             Err(error) => error.exit,
         });
         cases.push(SuiteCase {

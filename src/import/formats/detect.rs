@@ -70,7 +70,7 @@ impl FormatError {
             FormatError::Empty => "the file is empty or contains only comments",
             FormatError::Database => {
                 "the file is a Jet database, such as wins.mdb, whose format is undocumented; start \
-                 the WINS service and let winstorm net pull from it, or run `winsdmp ADDRESS > \
+                 the WINS service and let winstorm-wins pull from it, or run `winsdmp ADDRESS > \
                  records.txt`; for dhcp.mdb, run `netsh dhcp server dump > dhcp.txt`"
             }
             FormatError::OtherTdb => {

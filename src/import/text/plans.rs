@@ -223,7 +223,7 @@ impl ImportedNetwork {
             exchanges.push(step(at, format_args!("stop_wins = {server}")));
             exchanges.push(step(at + REPLACEMENT_TIME, format_args!("start_wins = {server}")));
         }
-        let about = "Replace the servers with `winstorm serve wins`, keeping their addresses and \
+        let about = "Replace the servers with `winstorm-wins serve`, keeping their addresses and \
              databases. Clients see only a restart.";
         plan(page, "replacement", about, &[&exchanges]);
     }

@@ -83,7 +83,7 @@ impl TrafficDigest {
             return;
         }
         // A capture on all interfaces includes the queries that a server sends to itself. Other
-        // loopback addresses than 127.0.0.1 occur in recordings of `winstorm serve`.
+        // loopback addresses than 127.0.0.1 occur in recordings of `winstorm-wins serve`.
         let is_local = |address: &Ipv4Addr| {
             *address == Ipv4Addr::LOCALHOST || address.is_loopback() && packet.has_port(DNS_PORT)
         };

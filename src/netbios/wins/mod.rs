@@ -73,9 +73,8 @@ pub use security::policy::{AccessList, ChangeSource, PeerAccess, Policy, Refusal
 pub use server::{LoadedStore, WinsConfig, WinsServer};
 pub use statics::mappings_from_lmhosts;
 pub use store::{
-    Backup, CommitSummary, Overlay, SalvageReport, StoreCheckpoint, StoreError, StoreIdentity,
-    StoreOptions, VERSION_JUMP, WinsStore, identify, is_database, last_commit, restore, salvage,
-    salvage_ids, verify_backup,
+    Backup, CommitSummary, Overlay, RestoreSummary, StoreCheckpoint, StoreError, StoreIdentity,
+    StoreOptions, VERSION_JUMP, WinsStore, find_id, identify, last_commit, restore, verify_backup,
 };
 pub use versions::VERSION_RESERVE;
 

@@ -1,9 +1,8 @@
 //! The commands that change records or start replication. Each function returns the result for the
 //! client, or the reason why the request was refused; a refused request changes nothing.
 
-use super::change::{Change, Key};
 use super::export::parse_scope;
-use super::request::{MappingType, NewName, SLICE, completed};
+use super::request::{NewName, SLICE, completed};
 use super::target::Target;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -12,6 +11,7 @@ use winstorm_netbios::wins::{
     MEMBERS_MAX, NameKind, NameRecord, Owner, RecordState, StaticMapping, VersionId, WinsServer,
     is_host_address,
 };
+use winstorm_wins_common::change::{Change, Key, MappingType};
 use winstorm_wire::{NetbiosName, ParsedName, ScopeId, Suffix};
 
 /// The way in which records are removed.

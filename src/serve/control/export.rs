@@ -155,7 +155,7 @@ impl Export {
         let header: serde_json::Value =
             serde_json::from_slice(&read_line(file)?).unwrap_or_default();
         let version = header["winstorm-export"]["version"].as_u64();
-        let version = version.ok_or("the file was not written by `winstorm admin export`")?;
+        let version = version.ok_or("the file was not written by `winstorm-wins admin export`")?;
         if version != u64::from(FORMAT_VERSION) {
             return Err(format!(
                 "the export has format version {version}, but this program reads version \

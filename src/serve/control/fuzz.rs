@@ -1,16 +1,16 @@
 //! A server in memory, on which tests and fuzzers run control requests.
 
-use super::change::Change;
 use super::session::Session;
 use super::target::{BackupProgress, Target};
-use crate::input::{HostInput, feed, served_host};
-use crate::settings::Settings;
 use clap::{Arg, Args, Command, FromArgMatches};
 use std::net::SocketAddrV4;
 use std::ops::Range;
 use winstorm_base::{Now, SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::{Effects, NameHost, Scratch};
 use winstorm_netbios::wins::{LoadedStore, Observation, StaticError, WinsServer};
+use winstorm_wins_common::change::Change;
+use winstorm_wins_common::input::{HostInput, feed, served_host};
+use winstorm_wins_common::settings::Settings;
 
 /// Performs the control requests in `bytes`, one per line, on a small server in memory.
 ///
@@ -39,7 +39,7 @@ struct MemoryEffects {
 
 impl MemoryServer {
     pub(super) fn new() -> MemoryServer {
-        // The settings refer to --backup, which is one of the other options of `serve wins`.
+        // The settings refer to --backup, which is one of the other options of `serve`.
         let command = Settings::augment_args(Command::new("wins").arg(Arg::new("backup")));
         let line = "wins --listen 10.0.0.5 --partner 10.0.0.6 --name WINS --seed 1";
         let matches = command.get_matches_from(line.split(' '));

@@ -10,12 +10,12 @@
 //!    server owns are renumbered. Until then, pulls do not skip anything, so an interrupted restore
 //!    is harmless and can be repeated.
 
-use super::change::Change;
 use super::export::{OwnerLine, RecordLine};
 use super::request::{SLICE, completed};
 use super::target::Target;
 use serde_json::{Value, json};
 use winstorm_netbios::wins::{Core, NameKind, NameRecord, VERSION_JUMP, VersionId};
+use winstorm_wins_common::change::Change;
 use winstorm_wire::CodePage;
 
 /// The highest exported version counter that is accepted. A higher one could exhaust the IDs.

@@ -1,11 +1,11 @@
-//! The requests of the control protocol, which are also the commands of `winstorm admin`.
+//! The requests of the control protocol, which are also the commands of `winstorm-wins admin`.
 
 use super::export::{OwnerLine, RecordLine, State};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
-use winstorm_netbios::wins::StaticType;
+use winstorm_wins_common::change::MappingType;
 use winstorm_wire::CodePage;
 
 /// The maximum number of records or owners that one step of a command handles. A step takes a few
@@ -141,23 +141,6 @@ pub struct NewName {
     pub(super) dynamic: bool,
 }
 
-/// The external form of a [`StaticType`].
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default, ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum MappingType {
-    /// A computer with one address (suffixes 00, 03 and 20).
-    #[default]
-    Unique,
-    /// A computer with several addresses (suffixes 00, 03 and 20).
-    Multihomed,
-    /// A normal group (suffix 1E).
-    Group,
-    /// The controllers of a domain (suffix 1C).
-    Domain,
-    /// A group with a list of members (suffixes 00, 03 and 20).
-    InternetGroup,
-}
-
 /// The last line of a response.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -170,22 +153,9 @@ pub enum Outcome {
     Failed(String),
 }
 
-impl From<MappingType> for StaticType {
-    fn from(kind: MappingType) -> StaticType {
-        match kind {
-            MappingType::Unique => StaticType::Unique,
-            MappingType::Multihomed => StaticType::Multihomed,
-            MappingType::Group => StaticType::Group,
-            MappingType::Domain => StaticType::DomainName,
-            MappingType::InternetGroup => StaticType::InternetGroup,
-        }
-    }
-}
-
 /// Logs a completed action, and returns the result object for it. `notes` describe consequences
 /// that the administrator may not expect.
 pub(super) fn completed(message: &str, notes: &[String]) -> Value {
-    #[cfg(unix)]
     tracing::info!(target: crate::log::BULK, "admin: {message}");
     json!({ "message": message, "notes": notes })
 }

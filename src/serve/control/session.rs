@@ -8,7 +8,6 @@
 //! request that changes records waits for the disk twice: in `Queued`, so that it changes nothing
 //! if the disk has already failed, and in `Commit`, so that only a durable change is acknowledged.
 
-use super::change::Change;
 use super::edits::{self, Removal};
 use super::export::push_line;
 use super::listing::Listing;
@@ -19,6 +18,7 @@ use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::wins::VersionId;
+use winstorm_wins_common::change::Change;
 
 /// The maximum length of a request in bytes.
 pub(super) const REQUEST_MAX: usize = 256 << 10;

@@ -210,7 +210,7 @@ pub(super) fn with_address(
     if let Ok(address) = SockAddr::unix(path) {
         return operation(&address);
     }
-    let directory = File::open(crate::database::store_file::folder_of(path))?;
+    let directory = File::open(winstorm_console::folder_of(path))?;
     let alias = PathBuf::from(format!("/proc/self/fd/{}", directory.as_raw_fd()));
     let address = SockAddr::unix(alias.join(path.file_name().unwrap_or_default()));
     operation(&address.map_err(|_| io::Error::other("the file name is too long for a socket"))?)

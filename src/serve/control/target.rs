@@ -1,10 +1,10 @@
 //! The interface between a control session and the server that it operates.
 
-use super::change::Change;
-use crate::settings::Settings;
 use std::ops::Range;
 use winstorm_base::Now;
 use winstorm_netbios::wins::{StaticError, WinsServer};
+use winstorm_wins_common::change::Change;
+use winstorm_wins_common::settings::Settings;
 
 /// A server that control sessions can operate. No method may block.
 pub(crate) trait Target {

@@ -1,15 +1,13 @@
 //! The generations of `--backup`, and the checks that keep a backup from being replaced by a copy
 //! of the wrong database.
 
-use super::restore::sync_parent_dir;
+use super::restore::{sync_parent_dir, unused_path};
 use super::store_file::{StoreFile, append_to_path, backup_temp_path, has_content, journal_path};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_base::{SimDuration, WallTime};
-use winstorm_netbios::wins::{
-    Backup, StoreError, StoreIdentity, identify, last_commit, salvage_ids, verify_backup,
-};
+use winstorm_netbios::wins::{Backup, StoreError, find_id, identify, last_commit, verify_backup};
 
 /// Returns the paths of all generations of `backup`, newest first.
 pub fn backup_generations(backup: &Path) -> [PathBuf; 3] {
@@ -75,25 +73,44 @@ pub(crate) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Res
     }
 }
 
-fn identity(path: &Path) -> Option<StoreIdentity> {
-    identify(&StoreFile::read_only(path).ok()?).ok()?
+/// What a file reveals about the database that it holds.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum DatabaseId {
+    Known(u64),
+    /// The file is intact, but no server has given it an ID.
+    Unassigned,
+    /// The file is empty, is no database, or is damaged where its ID was.
+    Unknown,
+}
+
+fn database_id(path: &Path) -> Result<DatabaseId, StoreError> {
+    let file = StoreFile::read_only(path)?;
+    if let Some(id) = find_id(&file)? {
+        return Ok(DatabaseId::Known(id));
+    }
+    Ok(match identify(&file) {
+        Ok(Some(found)) => found.id.map_or(DatabaseId::Unassigned, DatabaseId::Known),
+        _ => DatabaseId::Unknown,
+    })
 }
 
 /// Returns an error if one of `backups` was made from a database other than `store`.
 ///
-/// A backup is accepted if it is too damaged to identify. An intact backup without an ID is
-/// refused, because it may be the only copy of another database.
+/// An intact backup without an ID is refused, because it may be the only copy of another database. A
+/// backup that is unreadable or too damaged to identify is accepted, because it must not keep the server
+/// from using an older one. [`rotate`] never overwrites such a file.
 pub(crate) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(), String> {
     if backups.is_empty() {
         return Ok(());
     }
-    let salvaged =
-        || salvage_ids(&StoreFile::read_only(store).ok()?).ok().filter(|ids| !ids.is_empty());
-    let own = identity(store).map(|own| Vec::from_iter(own.id)).or_else(salvaged);
-    let Some(own) = own else { return Ok(()) };
+    let own = database_id(store).unwrap_or(DatabaseId::Unknown);
+    if own == DatabaseId::Unknown {
+        return Ok(());
+    }
     for path in backups {
-        let Some(backup) = identity(path) else { continue };
-        if backup.id.is_none_or(|id| !own.contains(&id)) {
+        let copied = database_id(path).unwrap_or(DatabaseId::Unknown);
+        let is_own = copied == own && own != DatabaseId::Unassigned;
+        if !is_own && copied != DatabaseId::Unknown {
             return Err(format!(
                 "{} is a backup of a different database and will not be overwritten",
                 path.display()
@@ -147,14 +164,30 @@ fn read_back(path: &Path, records: usize) -> Result<(), StoreError> {
 /// Makes the file `new` the newest backup by renaming it to `path`.
 ///
 /// To make room, each existing backup is first renamed to the next older generation, up to the
-/// first gap in the sequence. If there is no gap, the oldest backup is overwritten. An interruption
-/// can leave a gap, but loses no other backup.
+/// first gap in the sequence. If there is no gap, the oldest backup is overwritten, or set aside if it
+/// is not an intact backup. An interruption can leave a gap, but loses no other backup.
 fn rotate(new: &Path, path: &Path) -> io::Result<()> {
     let paths = backup_generations(path);
     let gap = paths.iter().position(|path| !path.exists()).unwrap_or(paths.len() - 1);
+    let oldest = &paths[gap];
+    if has_content(oldest) && !is_intact_backup(oldest) {
+        // The file may be all that is left of another database.
+        let kept = unused_path(oldest, ".damaged");
+        fs::rename(oldest, &kept)?;
+        tracing::warn!(
+            "{} is not an intact backup; it is kept as {}",
+            oldest.display(),
+            kept.display()
+        );
+    }
     for at in (0..gap).rev() {
         fs::rename(&paths[at], &paths[at + 1])?;
     }
     fs::rename(new, path)?;
     sync_parent_dir(path)
+}
+
+fn is_intact_backup(path: &Path) -> bool {
+    let identity = StoreFile::read_only(path).ok().and_then(|file| identify(&file).ok()?);
+    identity.is_some_and(|identity| identity.is_backup)
 }

@@ -2,9 +2,7 @@
 
 use super::restore::sync_parent_dir;
 use super::store_file::{StoreFile, append_to_path};
-use crate::client::ClientError;
 use crate::clock::time_of_day;
-use crate::partner::{PullOptions, pull};
 use redb::StorageBackend;
 use std::fmt::Display;
 use std::fs;
@@ -15,6 +13,8 @@ use winstorm_netbios::wins::{
     NameRecord, Owner, StoreOp, VERSION_JUMP, VersionId, WinsProfile, WinsStore,
 };
 use winstorm_netbios::wire::replication::{OwnerRecord, ReplicaRecord};
+use winstorm_wins_common::client::ClientError;
+use winstorm_wins_common::partner::{PullOptions, pull};
 
 /// Number of changes between two commits of the store.
 const COMMIT_EVERY: usize = 20_000;

@@ -22,7 +22,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The error for a database that has been deleted or replaced.
 pub(crate) const DELETED: &str = "the database or its journal was deleted or replaced; save the \
-                                  records with `winstorm admin export` before you stop the server";
+                                  records with `winstorm-wins admin export` before you stop the server";
 
 /// The state of the disk that holds a database and its journal, shared by all threads.
 #[derive(Debug, Default)]

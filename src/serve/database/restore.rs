@@ -1,17 +1,24 @@
 //! Replaces a damaged database with its backup (Q167806).
 
-use super::store_file::{StoreFile, append_to_path, folder_of, has_content, journal_path};
+use super::store_file::{StoreFile, append_to_path, has_content, journal_path};
 use crate::platform::sync_folder;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
-use winstorm_netbios::wins::{self, StoreError, StoreOptions};
+use winstorm_console::folder_of;
+use winstorm_netbios::wins::{self, RestoreSummary, StoreError, StoreOptions};
 
-/// Replaces the damaged database `store` with one built from `backup` and from all newer intact
-/// data in the damaged file and its journal, so that changes acknowledged since the backup are
-/// kept.
-///
-/// Returns the number of records and the path at which the damaged file is kept. The damaged file's
-/// journal is kept next to it. Empty files are not kept.
+/// The result of [`restore`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Restored {
+    /// What the new database holds.
+    pub summary: RestoreSummary,
+    /// The path at which the damaged file is kept. Its journal is kept next to it. Empty files are not
+    /// kept.
+    pub kept: PathBuf,
+}
+
+/// Replaces the damaged database `store` with one built from `backup` and from the later commits that
+/// are still in its journal.
 ///
 /// The caller must hold the lock on the damaged file. Even if the process is interrupted, `store`
 /// afterwards names either the damaged file with its journal or the complete new database.
@@ -24,18 +31,18 @@ pub fn restore(
     store: &Path,
     backup: &Path,
     options: &StoreOptions,
-) -> Result<(u64, PathBuf), StoreError> {
+) -> Result<Restored, StoreError> {
     let io = |error: io::Error| StoreError::Io(error.to_string());
     let journal = journal_path(store);
     let part = append_to_path(store, ".restoring");
-    let records = wins::restore(
+    let summary = wins::restore(
         &StoreFile::read_only(store).map_err(io)?,
         &StoreFile::read_or_empty(&journal).map_err(io)?,
         StoreFile::read_only(backup).map_err(io)?,
         StoreFile::replace(&part).map_err(io)?,
         options,
     );
-    let records = records.inspect_err(|_| drop(fs::remove_file(&part)))?;
+    let summary = summary.inspect_err(|_| drop(fs::remove_file(&part)))?;
     let kept = unused_path(store, ".damaged");
     let moved = || {
         // Link the damaged file under a second name first, so that a database exists at every
@@ -52,12 +59,12 @@ pub fn restore(
         sync_parent_dir(store)
     };
     moved().map_err(io)?;
-    Ok((records, kept))
+    Ok(Restored { summary, kept })
 }
 
 /// Returns `store` with `end` appended, and also a number if that path is in use, so that files
 /// that were set aside earlier are not replaced.
-pub(crate) fn unused_path(store: &Path, end: &str) -> PathBuf {
+pub fn unused_path(store: &Path, end: &str) -> PathBuf {
     let mut names = (1u32..).map(|number| match number {
         1 => append_to_path(store, end),
         _ => append_to_path(store, &format!("{end}-{number}")),

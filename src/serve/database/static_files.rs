@@ -1,9 +1,9 @@
 //! Compares the database with the `--static` files, a few records at a time.
 //!
 //! Mappings that are missing from the database are entered. Static records that are in no file are
-//! only logged, because an administrator may have added them with `winstorm admin`.
+//! only logged, because an administrator may have added them with `winstorm-wins admin`.
 
-use crate::options::LiveOptions;
+use crate::options::{LiveOptions, shell_word};
 use std::net::Ipv4Addr;
 use std::vec::IntoIter;
 use winstorm_base::WallTime;
@@ -67,7 +67,7 @@ impl StaticFiles {
         }
         if let Some(more @ 1..) = self.unlisted.checked_sub(UNLISTED_SHOWN) {
             tracing::warn!(
-                "{more} more static mappings are not in any --static file; `winstorm admin list \
+                "{more} more static mappings are not in any --static file; `winstorm-wins admin list \
                  --static` shows all static mappings"
             );
         }
@@ -110,15 +110,14 @@ pub(crate) fn is_stored(mapping: &StaticMapping, server: &WinsServer) -> bool {
 
 /// Returns the shell command that removes the record `name` from this server and its partners.
 fn tombstone_command(name: &str, options: &LiveOptions) -> String {
-    let quoted = |word: &str| format!("'{}'", word.replace('\'', r"'\''"));
     let (option, path) = match options.values.get("control").and_then(|values| values.first()) {
         Some(socket) => ("--control", socket.as_ref()),
         None => ("--store", options.store.as_path()),
     };
     let path = std::path::absolute(path).unwrap_or_else(|_| path.into());
     format!(
-        "winstorm admin tombstone {} {option} {}",
-        quoted(name),
-        quoted(&path.to_string_lossy())
+        "winstorm-wins admin tombstone {} {option} {}",
+        shell_word(name),
+        shell_word(&path.to_string_lossy())
     )
 }

@@ -8,11 +8,7 @@ use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_base::Digest;
 use winstorm_netbios::wins::StoreError;
-
-/// Chunk size for reading a whole file.
-const CHUNK_BYTES: usize = 1 << 16;
 
 /// An open database or journal file. Clones share the file handle.
 #[derive(Clone, Debug)]
@@ -40,11 +36,6 @@ pub(crate) fn has_content(path: &Path) -> bool {
     path.metadata().is_ok_and(|metadata| metadata.len() > 0)
 }
 
-/// Returns the directory that contains `file`.
-pub fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
-}
-
 impl StoreFile {
     /// Opens and locks a file, creating it if it does not exist.
     ///
@@ -67,18 +58,6 @@ impl StoreFile {
     #[cfg(unix)]
     pub(crate) fn is_deleted(&self) -> bool {
         self.file.metadata().is_ok_and(|metadata| crate::platform::link_count(&metadata) == 0)
-    }
-
-    /// Opens and locks an existing file.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the file does not exist, and under the same conditions as [`StoreFile::open`].
-    pub fn open_existing(path: &Path) -> Result<StoreFile, StoreError> {
-        if !path.is_file() {
-            return Err(StoreError::Io("no such file".into()));
-        }
-        StoreFile::open(path)
     }
 
     /// Opens a file for reading, treating a missing file as empty.
@@ -123,48 +102,6 @@ impl StoreFile {
     pub fn create_new(path: &Path) -> io::Result<StoreFile> {
         Ok(StoreFile { file: Arc::new(File::create_new(path)?) })
     }
-
-    /// Returns the length and the digest of the file's contents.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the file cannot be read.
-    pub fn digest(&self) -> io::Result<(u64, u64)> {
-        let mut digest = Digest::default();
-        let mut length = 0;
-        self.read_all(|bytes| {
-            length += bytes.len() as u64;
-            digest.fold_bytes(bytes);
-            Ok(())
-        })?;
-        Ok((length, digest.value()))
-    }
-
-    /// Passes the whole file to `take` in chunks.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the file cannot be read or `take` fails.
-    pub(crate) fn read_all(&self, mut take: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
-        let mut chunk = vec![0; CHUNK_BYTES];
-        let length = self.len()?;
-        for at in (0..length).step_by(CHUNK_BYTES) {
-            // Always read full chunks, because the digest depends on the chunk boundaries.
-            let piece = &mut chunk[..(length - at).min(CHUNK_BYTES as u64) as usize];
-            self.read(at, piece)?;
-            take(piece)?;
-        }
-        Ok(())
-    }
-}
-
-/// Returns the digest that a file containing `bytes` would have.
-pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
-    let mut digest = Digest::default();
-    for chunk in bytes.chunks(CHUNK_BYTES) {
-        digest.fold_bytes(chunk);
-    }
-    digest.value()
 }
 
 impl StorageBackend for StoreFile {

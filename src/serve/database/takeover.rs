@@ -7,24 +7,24 @@
 use super::backups::existing_backups;
 use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
 use super::store_file::{StoreFile, has_content, journal_path};
-use crate::client::{ClientError, duration};
 use crate::clock::time_of_day;
 use crate::monitoring::scrape;
 use crate::network::sockets;
 use crate::options::{LiveOptions, ServeError};
-use crate::partner::{PullOptions, RECORDS_MAX, pull};
 use crate::privileges::as_root;
-use crate::settings::Settings;
 use std::cell::Cell;
 use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_netbios::wins::replication::{from_wire, restamp_as_owned};
 use winstorm_netbios::wins::{
     NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify,
 };
+use winstorm_wins_common::client::{ClientError, duration};
+use winstorm_wins_common::partner::{PullOptions, RECORDS_MAX, pull};
+use winstorm_wins_common::settings::Settings;
 
 /// The interval at which a takeover checks whether the old server's address has become available to
 /// this host.
@@ -207,10 +207,7 @@ fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreErro
     let mut highest = copied;
     for late in known_to_partners(&options.settings, copied, profile) {
         highest = highest.max(late.version);
-        // Another owner's record already lost to this one, both at the old server and at the
-        // partner.
-        let held = records.get(&key(&late));
-        if held.is_none_or(|held| held.owner != own || held.version < late.version) {
+        if supersedes(&late, records.get(&key(&late))) {
             records.insert(key(&late), late);
         }
     }
@@ -222,8 +219,39 @@ fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreErro
     store.close()
 }
 
-/// Fetches from the replication partners any records that the old server created after its database
-/// was copied. `copied` is the highest version ID in the copy.
+/// Adds to a restored database the server's own records above the version `complete_upto` that its
+/// partners hold. Replication would not fetch them, because the database is not empty.
+pub(crate) fn recover_own_records(
+    options: &LiveOptions,
+    complete_upto: VersionId,
+    profile: &WinsProfile,
+) -> Result<(), StoreError> {
+    let mut late = known_to_partners(&options.settings, complete_upto, profile);
+    if late.is_empty() {
+        return Ok(());
+    }
+    let mut store = WinsStore::open(StoreFile::open(&options.store)?)?;
+    let key = |record: &NameRecord| (record.name, record.scope.clone());
+    let held = store.load()?.records;
+    let held = SortedMap::from_iter(held.into_iter().map(|record| (key(&record), record)));
+    late.retain(|record| supersedes(record, held.get(&key(record))));
+    // If the partners hold different versions of a record, the highest is stored last.
+    sort_by_key(&mut late, |record| record.version);
+    let wall = time_of_day();
+    for record in late {
+        put(&mut store, &restamp_as_owned(record, profile, wall));
+    }
+    store.close()
+}
+
+/// Returns `true` if `late`, a partner's copy of one of this server's records, replaces the record that
+/// is `held` for its name. Another owner's record already lost to it, both here and at the partner.
+fn supersedes(late: &NameRecord, held: Option<&NameRecord>) -> bool {
+    held.is_none_or(|held| held.owner != late.owner || held.version < late.version)
+}
+
+/// Fetches from the replication partners any records that the server at this address created after its
+/// database was copied. `copied` is the highest version ID in the copy.
 fn known_to_partners(
     settings: &Settings,
     copied: VersionId,

@@ -1,21 +1,21 @@
 //! Connects the control socket to the event loop.
 
 use super::LiveServer;
-use crate::control::change::Change;
 use crate::control::socket::ControlPort;
 use crate::control::target::{BackupProgress, Target};
-use crate::input::HostInput;
 use crate::options::{LiveOptions, ServeError};
-use crate::settings::Settings;
 use mio::{Registry, Token};
 use std::ops::Range;
 use winstorm_base::Now;
 use winstorm_netbios::wins::{StaticError, WinsServer};
+use winstorm_wins_common::change::Change;
+use winstorm_wins_common::input::HostInput;
+use winstorm_wins_common::settings::Settings;
 
 /// The token of the control socket and all its connections.
 pub(super) const CONTROL: Token = Token(5);
 
-/// The event loop's state for `winstorm admin`.
+/// The event loop's state for `winstorm-wins admin`.
 #[derive(Debug)]
 pub(super) struct Control {
     /// `None` if the default socket could not be created, and while the port is being served.
@@ -36,7 +36,7 @@ impl Control {
             }
             Err(error) => {
                 tracing::warn!(
-                    "cannot create the control socket {}: {error}. `winstorm admin` is \
+                    "cannot create the control socket {}: {error}. `winstorm-wins admin` is \
                      unavailable; use --control to choose another path",
                     path.display()
                 );

@@ -3,9 +3,9 @@
 //! The work per iteration is limited, so that no peer on TCP port 42 can hold up name queries.
 
 use super::LiveServer;
-use crate::input::HostInput;
 use crate::network::streams::SharedLimits;
 use winstorm_base::SimDuration;
+use winstorm_wins_common::input::HostInput;
 
 /// The connections that all non-partners share. The remaining associations of the WINS server are
 /// reserved for its partners.

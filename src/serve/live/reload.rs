@@ -5,12 +5,10 @@
 
 use super::LiveServer;
 use crate::database::static_files::{StaticFiles, is_stored};
-use crate::input::{HostInput, encode_mapping};
 use crate::monitoring::systemd::Notifier;
 use crate::network::flood::{DEFAULT_RATE, RateLimiter};
 use crate::options::{LiveOptions, OptionLoader};
 use crate::platform::reload_flag;
-use crate::settings::SettingError;
 use crate::startup::read_statics;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,6 +17,8 @@ use std::thread::{Builder, JoinHandle};
 use std::{fmt, io};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::wins::VERSION_RESERVE;
+use winstorm_wins_common::input::{HostInput, encode_mapping};
+use winstorm_wins_common::settings::SettingError;
 
 /// The options that a reload can change. A change of any other option is refused.
 const RELOADABLE: &[&str] = &[

@@ -7,7 +7,6 @@
 use super::LiveServer;
 use crate::database::backups::newest_backup_time;
 use crate::database::disk::Disk;
-use crate::input::HostInput;
 use crate::monitoring::metrics::Health;
 use crate::options::{LiveOptions, ServeError};
 use std::io;
@@ -16,6 +15,7 @@ use std::time::Duration;
 use winstorm_base::{SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::LAZY_COMMIT_INTERVAL;
 use winstorm_netbios::wins::{EventSubject, VERSION_RESERVE, WinsEvent};
+use winstorm_wins_common::input::HostInput;
 
 /// The time without a completed file operation after which the disk is considered to hang.
 const HANG: SimDuration = SimDuration::from_secs(3);

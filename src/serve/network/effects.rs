@@ -4,12 +4,10 @@
 use super::listeners::NameSockets;
 use super::streams::StreamTable;
 use crate::database::commit::Committer;
-use crate::input::{HostInput, feed};
 use crate::log::{BULK, EventLog};
 use crate::monitoring::counters::LiveCounters;
 use crate::monitoring::hook::{Hook, HookCall};
 use crate::monitoring::security_log::SecurityLog;
-use crate::record::Recorder;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
 use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
@@ -17,6 +15,8 @@ use winstorm_netbios::wins::{
     BackupReason, NameRecord, Observation, StaticError, StoreOp, StreamId, WinsEvent, WinsOutput,
 };
 use winstorm_netbios::wire::replication::{Message, ReplicationBody};
+use winstorm_wins_common::input::{HostInput, feed};
+use winstorm_wins_common::record::Recorder;
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT};
 use winstorm_wire::{CodePage, NetbiosName};
 

@@ -134,7 +134,7 @@ fn explain(what: &str, at: SocketAddrV4, hint: &str, option: &str, error: io::Er
         // Ports below 1024 require privileges.
         ErrorKind::PermissionDenied => format!(
             "permission denied for {what} {at}. Use one of the following:\n  sudo setcap \
-             cap_net_bind_service=+ep PROGRAM   (once for this program)\n  sudo winstorm serve \
+             cap_net_bind_service=+ep PROGRAM   (once for this program)\n  sudo winstorm-wins serve \
              ...\n  {option} PORT   (a port above 1023, which standard clients do not use)"
         ),
         ErrorKind::AddrNotAvailable => {

@@ -15,13 +15,13 @@
 //! so look the stream up again after each. Events for the host are queued in `pending_events`.
 
 use super::sockets;
-use crate::input::HostInput;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_netbios::wins::StreamId;
+use winstorm_wins_common::input::HostInput;
 
 /// Maximum number of open streams. The WINS server itself keeps fewer associations.
 pub(crate) const STREAMS_MAX: usize = 320;
@@ -367,12 +367,7 @@ impl StreamTable {
 
     /// Reads once from a stream. Returns the stream's ID and the number of bytes read, or `None` if
     /// no data is available.
-    pub(crate) fn read(
-        &mut self,
-        slot: usize,
-        buffer: &mut [u8],
-        now: SimTime,
-    ) -> Option<(StreamId, usize)> {
+    fn read(&mut self, slot: usize, buffer: &mut [u8], now: SimTime) -> Option<(StreamId, usize)> {
         loop {
             let stream =
                 self.slots[slot].as_mut().filter(|stream| stream.state == StreamState::Open)?;

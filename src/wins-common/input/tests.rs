@@ -2,9 +2,8 @@
 //! replay of recordings.
 
 use super::*;
-use crate::database::store_file::{StoreFile, journal_path};
-use crate::record::{Recorder, Recording, RecordingError};
-use crate::replay::{ReplayVerdict, replay};
+use crate::record::{Recorder, Recording, RecordingError, file_digest};
+use crate::replay::{MemoryFile, ReplayVerdict, replay};
 use std::path::Path;
 use winstorm_base::{Outbox, SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::{RecordTransition, Scratch};
@@ -247,9 +246,7 @@ fn a_storm_beyond_the_queue_is_answered_early() {
 fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::PathBuf {
     let settings = settings(true);
     let path = folder.join("recording");
-    let store = folder.join("wins.db");
-    let file = StoreFile::open(&store).expect("a file");
-    let journal = StoreFile::open(&journal_path(&store)).expect("a file");
+    let (file, journal) = (MemoryFile::default(), MemoryFile::default());
     let config = settings.config().expect("good settings");
     let mut recorder =
         Recorder::create(&path, &settings, &config, &file, &journal).expect("a recording");
@@ -288,7 +285,7 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
         }
     }
     store.close().expect("closed");
-    let (length, digest) = file.digest().expect("readable");
+    let (length, digest) = file_digest(&file).expect("readable");
     recorder.finish(host.digest(), length, digest).expect("recorded");
     path
 }

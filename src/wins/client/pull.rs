@@ -1,23 +1,22 @@
-//! `winstorm net pull`: reads a WINS server's owner-version map and records by replication.
+//! `winstorm-wins pull`: reads a WINS server's owner-version map and records by replication.
 
-use super::request::{ReplyFormat, local_address, parse_from, report_request_error};
-use crate::cli::exit::{Exit, print, print_json};
-use crate::cli::files::ensure_new_database;
+use super::request::ReplyFormat;
+use super::transaction::node_letter;
+use crate::files::ensure_new_database;
 use clap::Args;
 use serde_json::{Value, json};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
-use winstorm_base::SimDuration;
 use winstorm_base::text::Column::{Left, Right};
 use winstorm_base::text::table_row;
+use winstorm_console::{Exit, print, print_json};
 use winstorm_netbios::wins::{WinsProfile, WinsVersion};
 use winstorm_netbios::wire::replication::{
-    self, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState,
+    OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState,
 };
-use winstorm_scenario::parse_interval;
-use winstorm_serve::client::node_letter;
-use winstorm_serve::partner::{PullOptions, RECORDS_MAX, pull};
 use winstorm_serve::{DatabaseCopy, copy_database};
+use winstorm_wins_common::client::report_request_error;
+use winstorm_wins_common::partner::{PartnerArguments, PullOptions, pull};
 use winstorm_wire::CodePage;
 
 #[derive(Args, Debug)]
@@ -32,7 +31,7 @@ pub(crate) struct PullArguments {
     #[arg(long, value_name = "IP")]
     owner: Option<Ipv4Addr>,
     /// Save the owner-version map and the records to a new database instead of printing them.
-    /// `winstorm serve wins` can use the database.
+    /// `winstorm-wins serve` can use the database.
     #[arg(long, value_name = "FILE")]
     store: Option<PathBuf>,
     #[command(flatten)]
@@ -43,32 +42,6 @@ pub(crate) struct PullArguments {
     /// The output format.
     #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
     format: ReplyFormat,
-}
-
-/// The options for reading a server by replication.
-#[derive(Args, Debug)]
-pub(crate) struct PartnerArguments {
-    /// The server's TCP port for replication.
-    #[arg(long, value_name = "PORT", default_value_t = replication::PORT)]
-    port: u16,
-    /// The local address to connect from. Use the address that the server lists as its partner.
-    #[arg(long, value_name = "ADDR", value_parser = parse_from)]
-    from: Option<SocketAddrV4>,
-    /// How long to wait for the connection and for each message.
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
-    timeout: SimDuration,
-    /// The maximum number of records to read.
-    #[arg(long, value_name = "N", default_value_t = RECORDS_MAX)]
-    limit: u64,
-}
-
-impl PartnerArguments {
-    pub(crate) fn pull_options(&self, server: Ipv4Addr, owner: Option<Ipv4Addr>) -> PullOptions {
-        let server = SocketAddrV4::new(server, self.port);
-        let from = local_address(self.from);
-        let PartnerArguments { timeout, limit: records_max, .. } = *self;
-        PullOptions { server, from, timeout, owner, records_max, has_options: true }
-    }
 }
 
 pub(crate) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {

@@ -1,14 +1,14 @@
-//! `winstorm net query`: asks a WINS server for the addresses of a name.
+//! `winstorm-wins query`: asks a WINS server for the addresses of a name.
 
 use super::request::{
     NAME_HELP, RequestArguments, describe_rcode, describe_wacks, name_parser, reply_json,
     reported_node_type,
 };
-use crate::cli::exit::Exit;
+use super::transaction::Request;
 use clap::Args;
 use std::fmt::Write;
 use std::net::Ipv4Addr;
-use winstorm_serve::client::Request;
+use winstorm_console::Exit;
 use winstorm_wire::name_service::Rcode;
 
 #[derive(Args, Debug)]

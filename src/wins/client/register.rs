@@ -1,15 +1,15 @@
-//! `winstorm net register`: registers or refreshes a name at a WINS server.
+//! `winstorm-wins register`: registers or refreshes a name at a WINS server.
 
 use super::request::{
     NAME_HELP, RequestArguments, describe_rcode, describe_wacks, is_unlisted, name_parser,
     reply_json,
 };
-use crate::cli::exit::Exit;
+use super::transaction::{RegisterKind, Reply, Request};
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use std::fmt::Write;
 use std::net::Ipv4Addr;
-use winstorm_serve::client::{RegisterKind, Reply, Request};
+use winstorm_console::Exit;
 use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{NetbiosName, Suffix};
 

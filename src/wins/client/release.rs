@@ -1,14 +1,14 @@
-//! `winstorm net release`: releases a name at a WINS server.
+//! `winstorm-wins release`: releases a name at a WINS server.
 
 use super::request::{
     NAME_HELP, RequestArguments, addresses, describe_rcode, describe_wacks, is_unlisted,
     name_parser, reply_json,
 };
-use crate::cli::exit::Exit;
+use super::transaction::{Reply, Request, rcode_text};
 use clap::Args;
 use serde_json::json;
 use std::net::Ipv4Addr;
-use winstorm_serve::client::{Reply, Request, rcode_text};
+use winstorm_console::Exit;
 use winstorm_wire::name_service::{NbFlags, NodeType, Rcode};
 
 #[derive(Args, Debug)]

@@ -1,15 +1,15 @@
 //! Options and output shared by the commands that send requests to a real server: destination,
 //! source address, timeout and format.
 
-use crate::cli::exit::{Exit, print, print_json, report_fatal};
+use super::transaction::{ClientOptions, Reply, Request, node_letter, rcode_text, send_request};
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::SimDuration;
-use winstorm_scenario::parse_interval;
-use winstorm_serve::client::{
-    ClientError, ClientOptions, Reply, Request, node_letter, rcode_text, send_request,
+use winstorm_console::{Exit, print, print_json};
+use winstorm_wins_common::client::{
+    local_address, parse_from, parse_interval, report_request_error,
 };
 use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
@@ -76,19 +76,6 @@ impl ReplyFormat {
     }
 }
 
-/// Prints why a request got no answer and returns the exit code.
-pub(crate) fn report_request_error(error: ClientError) -> Exit {
-    match error {
-        // A local address that does not belong to this host is a usage error.
-        ClientError::Local(why) => usage_error!("{why}"),
-        ClientError::NotFound(what) => {
-            noteln!("{what}");
-            Exit::Failed
-        }
-        ClientError::Failed(why) => report_fatal(why),
-    }
-}
-
 /// Returns a parser for names that also accepts code page bytes, which a terminal may send instead
 /// of UTF-8.
 pub(crate) fn name_parser() -> impl TypedValueParser<Value = String> {
@@ -107,20 +94,9 @@ fn escape_invalid_utf8(typed: &[u8]) -> String {
     text
 }
 
-/// Parses an IPv4 address with an optional port.
-pub(crate) fn parse_from(text: &str) -> Result<SocketAddrV4, &'static str> {
-    let address = text.parse().map(|address| SocketAddrV4::new(address, 0)).or(text.parse());
-    address.map_err(|_| "expected an IPv4 address, such as 10.0.0.5 or 10.0.0.5:137")
-}
-
 /// Parses the `--scope` option. Without the option, the scope is empty.
-pub(crate) fn parse_scope(text: Option<&str>, page: CodePage) -> Result<ScopeId, NameError> {
+fn parse_scope(text: Option<&str>, page: CodePage) -> Result<ScopeId, NameError> {
     text.map_or(Ok(ScopeId::none()), |text| ScopeId::parse_in(text, page))
-}
-
-/// Returns the local socket address: `from` if given, otherwise any address and port.
-pub(crate) fn local_address(from: Option<SocketAddrV4>) -> SocketAddrV4 {
-    from.unwrap_or(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
 }
 
 impl RequestArguments {

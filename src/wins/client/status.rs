@@ -1,12 +1,12 @@
-//! `winstorm net status`: prints the name table of a host, like `nbtstat -A` (RFC 1002 4.2.18).
+//! `winstorm-wins status`: prints the name table of a host, like `nbtstat -A` (RFC 1002 4.2.18).
 
 use super::request::{RequestArguments, describe_rcode, name_parser, reply_json};
-use crate::cli::exit::Exit;
+use super::transaction::{Reply, Request, Status, node_letter};
 use clap::Args;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 use winstorm_base::text::{Column::Left, table_row};
-use winstorm_serve::client::{Reply, Request, Status, node_letter};
+use winstorm_console::Exit;
 use winstorm_wire::CodePage;
 use winstorm_wire::name_service::NameFlags;
 

@@ -15,9 +15,9 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::{Duration, Instant};
-use thiserror::Error;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::pluralize;
+use winstorm_wins_common::client::{ClientError, duration, time_remaining};
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{
     DecodeError, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Opcode,
@@ -37,7 +37,7 @@ pub(crate) const DATAGRAMS_MAX: usize = 10_000;
 
 /// The addresses, timeout and retry count for a request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct ClientOptions {
+pub(crate) struct ClientOptions {
     /// The address of the name server or node.
     pub server: SocketAddrV4,
     /// The local address and port. With an unspecified address or port 0, the operating system
@@ -51,7 +51,7 @@ pub struct ClientOptions {
 
 /// A name service request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Request {
+pub(crate) enum Request {
     /// Looks up the addresses that hold the name.
     Query,
     /// Registers the name for an address.
@@ -78,7 +78,7 @@ pub enum Request {
 
 /// The kind of registration request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum RegisterKind {
+pub(crate) enum RegisterKind {
     /// An ordinary registration (opcode 5).
     Plain,
     /// A refresh of an earlier registration (opcode 8).
@@ -89,7 +89,7 @@ pub enum RegisterKind {
 
 /// The response to a [`Request`], with details of the exchange.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Reply {
+pub(crate) struct Reply {
     /// The response code; [`Rcode::Ok`] for a positive response.
     pub rcode: Rcode,
     /// The time to live in the response, in seconds.
@@ -110,25 +110,11 @@ pub struct Reply {
 
 /// A node's name table.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Status {
+pub(crate) struct Status {
     /// The node's names, in the order in which the node listed them.
     pub names: Vec<NodeStatusName>,
     /// The hardware address and counters, or `None` if the response was truncated before them.
     pub statistics: Option<NodeStatistics>,
-}
-
-/// An error from a request to a server. The message tells the user how to proceed.
-#[derive(Debug, Error)]
-pub enum ClientError {
-    /// The local address or port cannot be used.
-    #[error("{0}")]
-    Local(String),
-    /// The data that was to be pulled from the server does not exist.
-    #[error("{0}")]
-    NotFound(String),
-    /// No response arrived, or the response was invalid or could not be stored.
-    #[error("{0}")]
-    Failed(String),
 }
 
 fn advice_on_binding(from: SocketAddrV4, kind: ErrorKind) -> &'static str {
@@ -153,7 +139,7 @@ fn advice_on_binding(from: SocketAddrV4, kind: ErrorKind) -> &'static str {
 /// Returns [`ClientError::Local`] if the local address cannot be bound, and
 /// [`ClientError::Failed`] if sending fails or no valid response arrives. A negative response is a
 /// [`Reply`], not an error.
-pub fn send_request(
+pub(crate) fn send_request(
     options: &ClientOptions,
     request: &Request,
     name: &NetbiosName,
@@ -358,7 +344,7 @@ impl Transaction<'_> {
 }
 
 /// Returns the RFC 1002 name of a response code and its meaning (4.2.6, 4.2.11, 4.2.14).
-pub fn rcode_text(rcode: Rcode) -> (&'static str, &'static str) {
+pub(crate) fn rcode_text(rcode: Rcode) -> (&'static str, &'static str) {
     match rcode {
         Rcode::Ok => ("OK", "the request succeeded"),
         Rcode::FormatError => ("FMT_ERR", "the server reports that the request is malformed"),
@@ -375,20 +361,11 @@ pub fn rcode_text(rcode: Rcode) -> (&'static str, &'static str) {
 }
 
 /// Returns the letter that denotes a node type.
-pub fn node_letter(node_type: NodeType) -> char {
+pub(crate) fn node_letter(node_type: NodeType) -> char {
     match node_type {
         NodeType::B => 'B',
         NodeType::P => 'P',
         NodeType::M => 'M',
         NodeType::H => 'H',
     }
-}
-
-pub(super) fn duration(length: SimDuration) -> Duration {
-    Duration::from_nanos(length.nanos())
-}
-
-/// Returns the time remaining until `end`, or `None` if it has passed.
-pub(super) fn time_remaining(end: Instant) -> Option<Duration> {
-    end.checked_duration_since(Instant::now()).filter(|left| !left.is_zero())
 }

@@ -1,7 +1,6 @@
-//! `winstorm admin`: operates a running WINS server through its control socket.
+//! `winstorm-wins admin`: operates a running WINS server through its control socket.
 
-use crate::cli::exit::{Exit, cannot_write, print, print_json, print_json_text, report_fatal};
-use crate::cli::net::request::ReplyFormat;
+use crate::client::request::ReplyFormat;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use std::fs::{self, File};
@@ -12,11 +11,12 @@ use std::time::Duration;
 use winstorm_base::text::Column::{Left, Right};
 use winstorm_base::text::table_row;
 use winstorm_base::{SimDuration, WallTime};
-use winstorm_scenario::parse_interval;
+use winstorm_console::{Exit, cannot_write, print, print_json, print_json_text, report_fatal};
 use winstorm_serve::control::{
     ControlClient, ControlError, Export, ExportLine, RecordLine, Request, default_socket_path,
 };
 use winstorm_serve::time_of_day;
+use winstorm_wins_common::client::parse_interval;
 
 /// The number of records that are formatted for each write to standard output.
 const RECORDS_PER_WRITE: usize = 1024;
@@ -52,7 +52,7 @@ pub(crate) struct AdminArguments {
 enum AdminCommand {
     #[command(flatten)]
     Request(Request),
-    /// Replay a recording from `serve wins --record`, and verify the responses and the database.
+    /// Replay a recording from `serve --record`, and verify the responses and the database.
     Replay(super::replay::ReplayArguments),
     /// Write all records as lines of JSON, which `restore` can read.
     Export {
@@ -123,7 +123,7 @@ fn socket_path(arguments: &AdminArguments) -> Result<PathBuf, Exit> {
 
 /// Returns the control socket of the server that the configuration file describes.
 fn configured_socket(config: &Path) -> Result<PathBuf, Exit> {
-    super::serve_config::control_socket(config).map_err(crate::cli::exit::report_invalid_input)
+    super::serve_config::control_socket(config).map_err(winstorm_console::report_invalid_input)
 }
 
 fn report(error: ControlError) -> Exit {

@@ -1,6 +1,6 @@
-//! `winstorm admin` on Windows, where only `replay` works, because the server requires Linux.
+//! `winstorm-wins admin` on Windows, where only `replay` works, because the server requires Linux.
 
-use crate::cli::exit::Exit;
+use winstorm_console::Exit;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct AdminArguments {
@@ -12,7 +12,7 @@ pub(crate) struct AdminArguments {
 
 #[derive(clap::Subcommand, Debug)]
 enum AdminCommand {
-    /// Replay a recording from `serve wins --record`, and verify the responses and the database.
+    /// Replay a recording from `serve --record`, and verify the responses and the database.
     Replay(super::replay::ReplayArguments),
 }
 
@@ -21,7 +21,7 @@ pub(crate) fn main(arguments: &AdminArguments) -> Result<Exit, Exit> {
         return super::replay::main(replay);
     }
     Err(usage_error!(
-        "`winstorm admin` is available on Linux only; run it on the computer that runs \
-         `winstorm serve wins`."
+        "`winstorm-wins admin` is available on Linux only; run it on the computer that runs \
+         `winstorm-wins serve`."
     ))
 }

@@ -1,17 +1,19 @@
-//! `winstorm admin replay`: replays a recording made by `winstorm serve`.
+//! `winstorm-wins admin replay`: replays a recording made by `winstorm-wins serve`.
 
-use crate::cli::exit::{Exit, print, report_fatal};
-use crate::cli::files::{PathArgument, ensure_distinct, ensure_new_database};
+use crate::files::ensure_new_database;
 use clap::Args;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use winstorm_scenario::metrics::studies::sweep::VERSION;
-use winstorm_serve::{Recording, ReplayReport, ReplayVerdict, replay};
+use winstorm_console::{Exit, PathArgument, ensure_distinct, print, report_fatal};
+use winstorm_wins_common::record::Recording;
+use winstorm_wins_common::replay::{ReplayReport, ReplayVerdict, replay};
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 #[derive(Args, Debug)]
 pub(crate) struct ReplayArguments {
-    /// A recording from `winstorm serve wins --record`.
+    /// A recording from `winstorm-wins serve --record`.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Save the final state of the database to this new file.

@@ -1,9 +1,9 @@
-//! The configuration file of `winstorm serve wins`.
+//! The configuration file of `winstorm-wins serve`.
 //!
 //! Every key is the long name of an option. The file's entries are converted to command-line
 //! arguments and parsed together with the real ones, so a new option needs no code here.
 //!
-//! [`WinsArguments::load`] reports as many errors as it can, each at its place in the file:
+//! [`ServeArguments::load`] reports as many errors as it can, each at its place in the file:
 //!
 //! 1. [`read_entry`] checks each entry alone, and drops the invalid ones.
 //! 2. Options on the command line replace entries, as decided by [`overrides`].
@@ -20,19 +20,20 @@ use std::ffi::{OsStr, OsString};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use winstorm_base::read_bytes;
-use winstorm_language::document::{self, Entry, Item, Table, Toml};
-use winstorm_scenario::{Diagnostic, Diagnostics, Span, nearest};
+use winstorm_language::diagnose::{Diagnostic, Diagnostics, nearest};
+use winstorm_language::document::{self, Entry, Item, Span, Table, Toml};
+use winstorm_serve::LiveOptions;
 use winstorm_serve::control::default_socket_path;
-use winstorm_serve::{LiveOptions, SettingError};
+use winstorm_wins_common::settings::SettingError;
 
 /// The maximum size of a configuration file, in bytes. A reload reads it in the event loop.
 const FILE_BYTES_MAX: u64 = 64 << 10;
 /// Options for a single run, which would be harmful at every start of a service.
-const COMMAND_LINE_ONLY: [&str; 2] = ["restored", "salvage"];
+const COMMAND_LINE_ONLY: [&str; 1] = ["restored"];
 
-/// The command line of `winstorm serve wins`, before it is merged with the configuration file.
+/// The command line of `winstorm-wins serve`, before it is merged with the configuration file.
 #[derive(Clone, Debug)]
-pub(crate) struct WinsArguments {
+pub(crate) struct ServeArguments {
     config: Option<PathBuf>,
     pub(crate) check_config: bool,
     flags: Vec<GivenOption>,
@@ -48,7 +49,7 @@ struct GivenOption {
     span: Option<Span>,
 }
 
-impl WinsArguments {
+impl ServeArguments {
     /// Reads the configuration file, if there is one, and overrides it with the command line.
     ///
     /// # Errors
@@ -117,7 +118,7 @@ fn read_file(path: &Path) -> Result<(Table, Diagnostics), String> {
     Ok((document::parse(&text, &mut errors), errors))
 }
 
-impl Args for WinsArguments {
+impl Args for ServeArguments {
     fn augment_args(command: Command) -> Command {
         let config = Arg::new("config").long("config").value_name("FILE").display_order(0).help(
             "Read options from this TOML file, which SIGHUP reloads. Its keys are the names of the \
@@ -136,15 +137,15 @@ impl Args for WinsArguments {
     }
 
     fn augment_args_for_update(command: Command) -> Command {
-        WinsArguments::augment_args(command)
+        ServeArguments::augment_args(command)
     }
 }
 
-impl FromArgMatches for WinsArguments {
+impl FromArgMatches for ServeArguments {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let command = options_command();
         let flags = command.get_arguments().filter_map(|arg| given_on_command_line(arg, matches));
-        Ok(WinsArguments {
+        Ok(ServeArguments {
             check_config: matches.get_flag("check_config"),
             flags: flags.collect(),
             config: matches.get_one("config").cloned(),
@@ -152,7 +153,7 @@ impl FromArgMatches for WinsArguments {
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        *self = WinsArguments::from_arg_matches(matches)?;
+        *self = ServeArguments::from_arg_matches(matches)?;
         Ok(())
     }
 }
@@ -179,7 +180,7 @@ fn add_options(command: Command) -> Command {
 }
 
 fn options_command() -> Command {
-    add_options(Command::new("wins").no_binary_name(true))
+    add_options(Command::new("serve").no_binary_name(true))
 }
 
 /// Parses the merged options and checks their values. Fails if `errors` is not empty afterward.
@@ -265,9 +266,8 @@ fn overrides(flag: &GivenOption, entry: &GivenOption, command: &Command) -> bool
         return false;
     };
     let excludes = |a: &Arg, b: &Arg| command.get_arg_conflicts_with(a).contains(&b);
-    let is_mode = is_switch(flag_arg) || COMMAND_LINE_ONLY.contains(&flag.long.as_str());
     flag_arg == entry_arg
-        || (is_mode && (excludes(flag_arg, entry_arg) || excludes(entry_arg, flag_arg)))
+        || (is_switch(flag_arg) && (excludes(flag_arg, entry_arg) || excludes(entry_arg, flag_arg)))
 }
 
 /// Converts an entry of the file to arguments. Adds every error in the entry to `errors`.
@@ -287,7 +287,7 @@ fn read_entry(
         let known = command.get_arguments().filter_map(Arg::get_long);
         let unknown = Diagnostic::new(*key_span, format!("unknown key `{key}`"))
             .suggest(nearest(&key.replace('_', "-"), known))
-            .note("the keys are the long options of `winstorm serve wins`, without any tables");
+            .note("the keys are the long options of `winstorm-wins serve`, without any tables");
         errors.add(unknown);
         return None;
     };
@@ -348,7 +348,7 @@ fn read_value(
 fn parse_alone(arg: &Arg, text: &str) -> Result<(), clap::Error> {
     let alone = Arg::new("value").long("value").value_parser(arg.get_value_parser().clone());
     let alone = alone.value_delimiter(arg.get_value_delimiter()).action(ArgAction::Append);
-    let command = Command::new("wins").no_binary_name(true).arg(alone);
+    let command = Command::new("serve").no_binary_name(true).arg(alone);
     command.try_get_matches_from([word("value", text.as_ref())]).map(drop)
 }
 

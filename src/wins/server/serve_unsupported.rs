@@ -1,6 +1,6 @@
-//! `winstorm serve` on Windows, where it only explains that serving requires Linux.
+//! `winstorm-wins serve` on Windows, where it only explains that serving requires Linux.
 
-use crate::cli::exit::Exit;
+use winstorm_console::Exit;
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = "This command is available on Linux only.")]
@@ -12,7 +12,7 @@ pub(crate) struct ServeArguments {
 
 pub(crate) fn main(_: &ServeArguments) -> Result<Exit, Exit> {
     Err(usage_error!(
-        "`winstorm serve` is available on Linux only; run it on a Linux computer or virtual \
-         machine. All other commands work on Windows."
+        "`winstorm-wins serve` is available on Linux only; run it on a Linux computer or virtual \
+         machine. The client commands work on Windows."
     ))
 }

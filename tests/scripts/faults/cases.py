@@ -447,7 +447,7 @@ def disk_full():
 
 @case
 def database_damaged():
-    """The backup lacks the newest names, so the server must recover them from the damaged files."""
+    """The backup lacks the newest names, so the server must recover them from the journal."""
     server = populated("--backup", "backup", names=3000)
     server.stop()
     server.start().register(300)

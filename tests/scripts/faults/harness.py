@@ -14,7 +14,7 @@ import subprocess
 import time
 from pathlib import Path
 
-WINSTORM = os.path.abspath(os.environ["WINSTORM"])
+WINSTORM_WINS = os.path.abspath(os.environ["WINSTORM_WINS"])
 # Seconds to wait for something that must happen. The limit detects hangs; it does not measure speed.
 PATIENCE = float(os.environ.get("PATIENCE", 60))
 METRICS_PORT = 9137
@@ -127,7 +127,7 @@ class Clock:
 
 
 class Server:
-    """A `winstorm serve wins` process, and the registrations that it has acknowledged across restarts."""
+    """A `winstorm-wins serve` process, and the registrations that it has acknowledged across restarts."""
 
     def __init__(self, *options, address="127.0.0.2", store="wins.redb", clock=None):
         self.address, self.store, self.clock = address, Path(store), clock
@@ -143,7 +143,7 @@ class Server:
         environment = {**os.environ, **(self.clock.environment if self.clock else {})}
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
-                [WINSTORM, "serve", "wins", *self.options, *options],
+                [WINSTORM_WINS, "serve", *self.options, *options],
                 stdin=subprocess.DEVNULL, stdout=output or log, stderr=output or log, env=environment,
             )
 
@@ -236,7 +236,7 @@ class Server:
 
     def check_pull(self, partner):
         """Checks that `partner` can pull the most recently acknowledged name."""
-        command = [WINSTORM, "net", "pull", "--server", self.address, "--from", partner]
+        command = [WINSTORM_WINS, "pull", "--server", self.address, "--from", partner]
         pull = subprocess.run(command, capture_output=True, text=True)
         assert pull.returncode == 0, f"the partner cannot pull: {pull.stderr}"
         assert next(reversed(self.acknowledged)) in pull.stdout, "the pull lacks the newest name"

@@ -1,4 +1,4 @@
-"""Scores winstorm against a live site. live.sh starts this script with WINSTORM FOLDER SEED...
+"""Scores winstorm against a live site. live.sh starts this script with WINSTORM WINSTORM_WINS FOLDER SEED...
 
 For each seed, the script:
 
@@ -45,13 +45,13 @@ def look_up_all(site):
         return dict(pair for pairs in pool.map(of, CLIENTS) for pair in pairs)
 
 
-def wait_for_wins(site, winstorm):
-    query = f"{winstorm} net query --server {WINS} --timeout 200ms --tries 1"
+def wait_for_wins(site, winstorm_wins):
+    query = f"{winstorm_wins} query --server {WINS} --timeout 200ms --tries 1"
     for name in SERVERS + ["scanner"]:
         wait_until(f"{name} in WINS", lambda: site[name].address in site["dns"].run(f"{query} '{name}#20'", check=False))
 
 
-def start(site, winstorm, sources):
+def start(site, winstorm_wins, sources):
     """Starts the services and the captures, and returns the capturing processes."""
     captures = []
     for name in ["wins", "dns", "gateway"]:
@@ -64,8 +64,8 @@ def start(site, winstorm, sources):
             computer.renew_lease()
         for unit in computer.units:
             computer.run(f"systemctl start {unit}")
-    site["scanner"].run(f"{winstorm} net register 'SCANNER#20' --server {WINS} {site['scanner'].address}")
-    wait_for_wins(site, winstorm)
+    site["scanner"].run(f"{winstorm_wins} register 'SCANNER#20' --server {WINS} {site['scanner'].address}")
+    wait_for_wins(site, winstorm_wins)
     return captures
 
 
@@ -131,13 +131,13 @@ def score(answer, before, after, fixed, undone):
     return lists
 
 
-def rehearse(winstorm, folder, seed):
+def rehearse(winstorm, winstorm_wins, folder, seed):
     """Prints the row of one site, and returns whether the site passed."""
     site, sources = laboratory.generate(seed), folder / "result" / "sources"
     sources.mkdir(parents=True)
     try:
         laboratory.build(site, folder / "computers")
-        captures = start(site, winstorm, sources)
+        captures = start(site, winstorm_wins, sources)
         look_up_all(site)
         before = look_up_all(site)
         # nmbd writes wins.dat when it stops.
@@ -148,15 +148,15 @@ def rehearse(winstorm, folder, seed):
         collect(site, sources)
         after = look_up_all(site)
         site["wins"].run("systemctl start nmbd")
-        wait_for_wins(site, winstorm)
+        wait_for_wins(site, winstorm_wins)
         answer, hosts = predict(winstorm, sources.parent)
         steps = answer["fix"]["steps"]
         execute(site, hosts, steps, "commands")
-        if site["dns"].run(f"{winstorm} net query 'FILES#20' --server {WINS} --tries 1 && echo up", check=False).endswith("up\n"):
+        if site["dns"].run(f"{winstorm_wins} query 'FILES#20' --server {WINS} --tries 1 && echo up", check=False).endswith("up\n"):
             print("  the checklist keeps the WINS server", file=sys.stderr)
         fixed = look_up_all(site)
         execute(site, hosts, reversed(steps), "undo")
-        wait_for_wins(site, winstorm)
+        wait_for_wins(site, winstorm_wins)
         undone = look_up_all(site)
     finally:
         laboratory.destroy(site)
@@ -172,9 +172,9 @@ def rehearse(winstorm, folder, seed):
     return not any(lists[column] for column in MUST_BE_ZERO)
 
 
-def main(winstorm, folder, *seeds):
+def main(winstorm, winstorm_wins, folder, *seeds):
     print("|", " | ".join(COLUMNS), "|\n|" + " --- |" * len(COLUMNS), flush=True)
-    passed = [rehearse(winstorm, Path(folder) / seed, int(seed)) for seed in seeds]
+    passed = [rehearse(winstorm, winstorm_wins, Path(folder) / seed, int(seed)) for seed in seeds]
     return 0 if all(passed) else 1
 
 

@@ -4,7 +4,8 @@
 #     tests/scripts/rehearsal/live.sh [SEED..]
 #
 # Each seed (default: 1) generates another site; live.py describes the procedure. The script needs root, and runs in
-# private namespaces. WINSTORM names the program to test. If LOGS names a folder, each site's files are kept there.
+# private namespaces. WINSTORM and WINSTORM_WINS name the programs to test.
+# If LOGS names a folder, each site's files are kept there.
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
@@ -19,4 +20,5 @@ compgen -G '/usr/lib/*/libnss_wins.so.2' >/dev/null || skip "libnss-winbind is n
 enter_private_network "$0" "$@"
 begin
 find_winstorm
-PYTHONDONTWRITEBYTECODE=1 python3 "$here/live.py" "$winstorm" "$work" "${@:-1}"
+find_winstorm_wins
+PYTHONDONTWRITEBYTECODE=1 python3 "$here/live.py" "$winstorm" "$winstorm_wins" "$work" "${@:-1}"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Third-party programs query `winstorm serve wins`, and nmbd runs beside it on the same machine.
+# Third-party programs query `winstorm-wins serve`, and nmbd runs beside it on the same machine.
 #
 #     tests/scripts/samba/clients.sh
 #
@@ -8,7 +8,7 @@
 #
 # Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and ends
 # with 0 where root or namespaces are missing, and reports and skips any program that is not installed;
-# WINSTORM_MUST_RUN=yes makes either a failure. WINSTORM is the program, IMPACKET the folder that
+# WINSTORM_MUST_RUN=yes makes either a failure. WINSTORM_WINS is the program, IMPACKET the folder that
 # `pip install --target` put impacket into.
 
 set -u
@@ -19,7 +19,7 @@ root=$(cd "$here/../../.." && pwd)
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }
 enter_private_network "$0" "$@"
 begin
-find_winstorm
+find_winstorm_wins
 failed=0
 
 server=10.97.0.1
@@ -65,7 +65,7 @@ start_nmbd() {
     die "nmbd does not listen: $(tail -n 3 "$work/nmbd.log")"
 }
 start_server() {
-    "$winstorm" serve wins --listen $server --name OURSRV --workgroup OFFICE --store "$work/wins.redb" \
+    "$winstorm_wins" serve --listen $server --name OURSRV --workgroup OFFICE --store "$work/wins.redb" \
         >> "$work/server.log" 2>&1 &
     serving=$!
     started+=("$serving")
@@ -73,7 +73,7 @@ start_server() {
 }
 resolves() { # name address
     for _ in $(seq 60); do
-        "$winstorm" net query "$1" --server $server --timeout 1s 2>/dev/null | grep -qF "$2" && { echo "$2"; return; }
+        "$winstorm_wins" query "$1" --server $server --timeout 1s 2>/dev/null | grep -qF "$2" && { echo "$2"; return; }
         sleep 0.5
     done
 }
@@ -85,7 +85,7 @@ if have nmbd command -v nmbd; then
     start_nmbd
     wanted=$files check "nmbd, started again beside the server, is resolved" resolves FILES#20 $files
     wanted="in use" check "nmbd's own address is not served twice" \
-        timeout 20 "$winstorm" serve wins --listen $files --store "$work/other.redb"
+        timeout 20 "$winstorm_wins" serve --listen $files --store "$work/other.redb"
 else
     start_server
 fi
@@ -94,7 +94,7 @@ fi
 
 list=
 for n in $(seq 25); do
-    "$winstorm" net register CORP#1C 10.9.0.$n --group --server $server > "$work/said" 2>&1 || die "$(cat "$work/said")"
+    "$winstorm_wins" register CORP#1C 10.9.0.$n --group --server $server > "$work/said" 2>&1 || die "$(cat "$work/said")"
     list="$list 10.9.0.$n"
 done
 

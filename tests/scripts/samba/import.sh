@@ -6,10 +6,10 @@
 # Three routed subnets in namespaces: two domain controllers that replicate a thousand records, and five nmbd machines
 # that look names up with Samba's own resolver. The simulated servers must hold what the live ones hold, names must
 # resolve for the same clients, and the audit must name those who really lose a name when both servers are cut off.
-# At last `winstorm serve wins` takes the address of one controller, and the other goes on replicating with it.
+# At last `winstorm-wins serve` takes the address of one controller, and the other goes on replicating with it.
 #
-# CAPTURE_SECONDS is the length of the capture: 600, mostly asleep. Output, status, WINSTORM, WINSTORM_MUST_RUN and
-# LOGS are as in replication.sh.
+# CAPTURE_SECONDS is the length of the capture: 600, mostly asleep. Output, status, WINSTORM, WINSTORM_WINS,
+# WINSTORM_MUST_RUN and LOGS are as in replication.sh.
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
@@ -23,6 +23,7 @@ done
 enter_private_network "$0" "$@"
 begin
 find_winstorm
+find_winstorm_wins
 [ -z "${LOGS:-}" ] || mkdir -p "$LOGS" || die "cannot make $LOGS"
 failed=0
 PATIENCE=180
@@ -89,9 +90,9 @@ start_client() {
     started+=($!)
 }
 
-has() { "$winstorm" net query "$2" --server "$1" 2>/dev/null | grep -qwF "$3"; }
-register() { "$winstorm" net register "$2" "$3" --server "$1" > "$work/last" 2>&1 || die "$2: $(cat "$work/last")"; }
-pull() { at admin "$winstorm" net pull --server "${!1}" --format json > "$work/${2:-$1}.json"; }
+has() { "$winstorm_wins" query "$2" --server "$1" 2>/dev/null | grep -qwF "$3"; }
+register() { "$winstorm_wins" register "$2" "$3" --server "$1" > "$work/last" 2>&1 || die "$2: $(cat "$work/last")"; }
+pull() { at admin "$winstorm_wins" pull --server "${!1}" --format json > "$work/${2:-$1}.json"; }
 once() { PATIENCE=0 soon "$@"; }
 verify() { python3 "$here/import.py" "$work" "$@"; }
 
@@ -133,7 +134,7 @@ last=$((SECONDS + ${CAPTURE_SECONDS:-600}))
 for machine in $machines; do start_client $machine; done
 soon "nmbd registers at the one" has $dcb FILES#20 $files
 soon "and at the other" has $dca PRESS#20 $press
-soon "the machine without WINS has its name" eval '"$winstorm" net status $lonely 2>/dev/null | grep -q LONELY'
+soon "the machine without WINS has its name" eval '"$winstorm_wins" status $lonely 2>/dev/null | grep -q LONELY'
 while look_up >> "$work/with-wins.txt"; [ $SECONDS -lt $last ]; do sleep 20; done
 sleep 2
 end $capture
@@ -152,15 +153,15 @@ once "names resolve for the same clients" simulated lookups
 for server in $dca $dcb; do ip route add blackhole $server; done
 for _ in 1 2; do look_up; done > "$work/without-wins.txt"
 for server in $dca $dcb; do ip route del blackhole $server; done
-"$winstorm" net audit "$work/live.pcapng" --format json > "$work/audit.json"
+"$winstorm" audit "$work/live.pcapng" --format json > "$work/audit.json"
 once "the audit names those who lose a name without WINS" verify dependents
 
 # --- the administrator's machine takes the first controller's place ---------------------------------------------
 
 register $dca LEFT 10.97.0.1
-"$winstorm" net release LEFT --server $dca --from 10.97.0.1 > /dev/null
+"$winstorm_wins" release LEFT --server $dca --from 10.97.0.1 > /dev/null
 soon "there is a tombstone to inherit" eval 'pull dca before && grep -q tombstone "$work/before.json"'
-become admin "$winstorm" serve wins --take-over $dca --listen $dca --partner $dcb --pull-interval 30s \
+become admin "$winstorm_wins" serve --take-over $dca --listen $dca --partner $dcb --pull-interval 30s \
     --name HEIR --store "$work/wins.redb" > "$work/server.log" 2>&1 &
 started+=($!)
 soon "our server has a copy, and waits" grep -qs "waiting for $dca" "$work/server.log"
@@ -173,7 +174,7 @@ ip -n dcb neigh flush all
 ip neigh flush all
 ip -n admin addr add $dca/24 dev wire
 soon "ours answers at the old address, also for what came after the copy" has $dca LATE 10.97.6.1
-at dcb "$winstorm" net pull --server $dca --format json > "$work/after.json"
+at dcb "$winstorm_wins" pull --server $dca --format json > "$work/after.json"
 once "records have the owners and versions that they had" verify inherited
 register $dca AFTER 10.97.6.2
 register $dcb OTHER 10.97.6.3

@@ -60,10 +60,17 @@ find_winstorm() {
     [ -x "$winstorm" ] || die "no program at $winstorm: cargo build --release, or set WINSTORM"
 }
 
+# The server and its clients: $WINSTORM_WINS, or the release build of this tree.
+find_winstorm_wins() {
+    local target=${CARGO_TARGET_DIR:-$root/target}
+    winstorm_wins=$(realpath -m "${WINSTORM_WINS:-$target/release/winstorm-wins}")
+    [ -x "$winstorm_wins" ] || die "no program at $winstorm_wins: cargo build --release, or set WINSTORM_WINS"
+}
+
 # Waits until the server at $1 answers a query; $2 is its process, $3 its log.
 wait_until_up() {
     for _ in $(seq 300); do
-        "$winstorm" net query "NOBODY" --server "$1" --timeout 200ms --tries 1 >/dev/null 2>&1
+        "$winstorm_wins" query "NOBODY" --server "$1" --timeout 200ms --tries 1 >/dev/null 2>&1
         [ $? -le 1 ] && return
         kill -0 "$2" 2>/dev/null || { tail -n 20 "$3" >&2; die "the server at $1 ended"; }
         sleep 0.1

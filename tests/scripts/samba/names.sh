@@ -3,12 +3,12 @@
 #
 #     tests/scripts/samba/names.sh
 #
-# Four machines on a wire, in namespaces: `winstorm serve wins`, nmbd as a WINS server, an nmbd called MÜLLER that
+# Four machines on a wire, in namespaces: `winstorm-wins serve`, nmbd as a WINS server, an nmbd called MÜLLER that
 # registers with ours, and a client from which both servers are asked, by `winstorm` and by nmblookup.
 #
 # Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and
 # ends with 0 where nmbd, nmblookup (Debian: samba, samba-common-bin), root or namespaces are missing;
-# WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program.
+# WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM_WINS is the program.
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
@@ -21,7 +21,7 @@ for tool in nmbd nmblookup; do
 done
 enter_private_network "$0" "$@"
 begin
-find_winstorm
+find_winstorm_wins
 
 ours=10.99.0.1
 theirs=10.99.0.2
@@ -44,7 +44,7 @@ start_nmbd() {
     started+=("$!")
 }
 
-become ours "$winstorm" serve wins --listen $ours --name OURSRV --store "$work/wins.redb" > "$work/server.log" 2>&1 &
+become ours "$winstorm_wins" serve --listen $ours --name OURSRV --store "$work/wins.redb" > "$work/server.log" 2>&1 &
 started+=("$!")
 mkdir -p "$work/theirs" "$work/mueller"
 start_nmbd theirs THEIRSRV "wins support = yes"
@@ -56,12 +56,12 @@ start_nmbd mueller MÜLLER "wins server = $ours"
 wants() {
     local status=$1 says=$2 said got
     shift 2
-    said=$(at client "$winstorm" "$@" 2>&1)
+    said=$(at client "$winstorm_wins" "$@" 2>&1)
     got=$?
     if [ $got = "$status" ] && [[ $said == *"$says"* ]]; then
-        say "ok    winstorm $*"
+        say "ok    winstorm-wins $*"
     else
-        say "FAIL  winstorm $*: status $got, not $status, or not \`$says\`: $said"
+        say "FAIL  winstorm-wins $*: status $got, not $status, or not \`$says\`: $said"
         failed=1
     fi
 }
@@ -69,7 +69,7 @@ wants() {
 # The client asks $1 for $2 until it is known, half a minute at most.
 known() {
     for _ in $(seq 60); do
-        at client "$winstorm" net query "$2" --server "$1" --timeout 400ms --tries 1 >/dev/null 2>&1 && return
+        at client "$winstorm_wins" query "$2" --server "$1" --timeout 400ms --tries 1 >/dev/null 2>&1 && return
         sleep 0.5
     done
     say "FAIL  $1 does not know $2"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `winstorm serve wins` and a live Samba domain controller as each other's push and pull partners.
+# `winstorm-wins serve` and a live Samba domain controller as each other's push and pull partners.
 #
 #     tests/scripts/samba/replication.sh
 #
@@ -11,7 +11,7 @@
 #
 # Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and
 # ends with 0 where Samba's domain controller (Debian: samba, samba-ad-provision, winbind, ldb-tools), root or
-# namespaces are missing; WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program, LOGS a folder that
+# namespaces are missing; WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM_WINS is the program, LOGS a folder that
 # keeps the logs. A provisioned domain is kept in the target folder: the first run takes a minute more.
 
 set -u
@@ -25,7 +25,7 @@ for tool in samba samba-tool ldbadd nmbd nmblookup; do
 done
 enter_private_network "$0" "$@"
 begin
-find_winstorm
+find_winstorm_wins
 [ -z "${LOGS:-}" ] || mkdir -p "$LOGS" || die "cannot make $LOGS"
 
 ours=10.99.0.1
@@ -97,7 +97,7 @@ start_samba
 # --- our server -------------------------------------------------------------------------------------------------
 
 serve() { # more options
-    become ours "$winstorm" serve wins --listen $ours --name OURSRV --workgroup STORM --profile w2k3 \
+    become ours "$winstorm_wins" serve --listen $ours --name OURSRV --workgroup STORM --profile w2k3 \
         --partner $theirs --pull-interval 3s --store "$work/wins.redb" --verbose "$@" >> "$work/server.log" 2>&1 &
     serving=$!
     started+=("$serving")
@@ -110,7 +110,7 @@ serve
 ask() {
     local machine=ours
     [ "$1" = $theirs ] && machine=theirs
-    at $machine "$winstorm" net query "$2" --server "$1" --format json --timeout 1s --tries 2 2>/dev/null |
+    at $machine "$winstorm_wins" query "$2" --server "$1" --format json --timeout 1s --tries 2 2>/dev/null |
         grep -oE '"address":"[0-9.]+"' | cut -d'"' -f4 | sort -u | tr '\n' ' '
 }
 
@@ -119,14 +119,14 @@ has_all() { local server=$1 name=$2; shift 2; for address; do has "$server" "$na
 lacks() { ! has "$@"; }
 
 register() { # machine server name address [option]
-    at "$1" "$winstorm" net register "$3" "$4" --server "$2" ${5:-} > "$work/last" 2>&1 || {
+    at "$1" "$winstorm_wins" register "$3" "$4" --server "$2" ${5:-} > "$work/last" 2>&1 || {
         say "FAIL $3 registers at $2: $(tail -n 1 "$work/last")"
         failed=$((failed + 1))
     }
 }
 # A release counts only if it comes from the address that it gives up.
 release() { # machine server name address
-    at "$1" "$winstorm" net release "$3" --server "$2" --from "$4" > "$work/last" 2>&1 || {
+    at "$1" "$winstorm_wins" release "$3" --server "$2" --from "$4" > "$work/last" 2>&1 || {
         say "FAIL $3 is released at $2: $(tail -n 1 "$work/last")"
         failed=$((failed + 1))
     }
@@ -166,7 +166,7 @@ soon "and the other's there" has $theirs NORTH 10.1.0.21
 
 # Names that the test registered, with their addresses, as each server's database holds them.
 held() { # machine server
-    at "$1" "$winstorm" net pull --server "$2" --format json > "$work/held.$1" 2> "$work/held.error" || return 1
+    at "$1" "$winstorm_wins" pull --server "$2" --format json > "$work/held.$1" 2> "$work/held.error" || return 1
     local name
     for name in ALPHA BRAVO CHARLIE SHARED#1C NORTH SOUTH; do
         printf '%s %s\n' "$name" "$(ask "$2" "$name")"

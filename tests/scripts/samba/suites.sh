@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Samba's own NetBIOS suites against `winstorm serve wins`.
+# Samba's own NetBIOS suites against `winstorm-wins serve`.
 #
 #     tests/scripts/samba/suites.sh [SUITE..]        nbt.register nbt.wins nbt.winsreplication unless given
 #
 # Prints a line for every test of the suites: PASS, FAIL, or LIMIT for the one test whose last check the suite
 # itself cannot meet. Status 0: the goals are reached. 1: something fell short. 2: setup error.
 # Says SKIPPED and ends with 0 where smbtorture (Debian: samba-testsuite), root or namespaces are missing;
-# WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program, LOGS a folder that keeps the logs.
+# WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM_WINS is the program, LOGS a folder that keeps the logs.
 #
 # The suites were written against a Windows 2003 server, so they test the profile w2k3. They need a server that
 # listens on its own address only, defends its own name, has 127.0.0.11 as a partner and runs a program for
@@ -21,7 +21,7 @@ root=$(cd "$here/../../.." && pwd)
 command -v smbtorture >/dev/null || skip "smbtorture is not installed (Debian: samba-testsuite)"
 enter_private_network "$0" "$@"
 begin
-find_winstorm
+find_winstorm_wins
 if [ -n "${LOGS:-}" ]; then
     mkdir -p "$LOGS" || die "cannot make $LOGS"
     LOGS=$(cd "$LOGS" && pwd)
@@ -40,7 +40,7 @@ printf %s "\$2" > "$work/wins_hook_writes_here"
 CONF
 chmod +x "$work/changed"
 
-"$winstorm" serve wins --listen $server --name $server_name --workgroup $domain --profile w2k3 \
+"$winstorm_wins" serve --listen $server --name $server_name --workgroup $domain --profile w2k3 \
     --partner 127.0.0.11 --store "$work/wins.redb" --on-change "$work/changed" > "$work/server.log" 2>&1 &
 serving=$!
 started+=("$serving")

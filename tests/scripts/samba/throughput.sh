@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Throughput on loopback: `winstorm serve wins`, strict and lazy, beside nmbd and Samba's AD server.
+# Throughput on loopback: `winstorm-wins serve`, strict and lazy, beside nmbd and Samba's AD server.
 #
 #     tests/scripts/samba/throughput.sh [FOLDER]       under 4 minutes; keeps raw.txt and table.md in FOLDER
 #
@@ -11,10 +11,10 @@
 # at least 1.3 times nmbd, which syncs nothing. Status 0: reached; 1: not; 2: it could not be measured. Says
 # SKIPPED without root, namespaces, smbtorture, nmbd or samba (Debian: samba, samba-testsuite).
 #
-# BASELINE is another build of winstorm. It runs in strict mode as a fifth server, and strict must reach 0.95 of its
+# BASELINE is another build of winstorm-wins. It runs in strict mode as a fifth server, and strict must reach 0.95 of its
 # rates. MEASUREMENTS selects rows of the table, for example "queries.64 registrations.64".
 #
-# WINSTORM and LOAD are the program and the built benches/serve; both are built if not given. The servers write to
+# WINSTORM_WINS and LOAD are the program and the built benches/serve; both are built if not given. The servers write to
 # memory (/dev/shm), so that what is compared is their work and not the disk: there a sync costs nothing, which
 # suits the server that syncs each change alone. TMPDIR puts them on a disk instead.
 
@@ -34,10 +34,10 @@ if [ "${WINSTORM_PRIVATE_NETWORK:-}" != yes ]; then
             sed -n 's/.*"executable":"\([^"]*\/serve-[^"]*\)".*/\1/p')
         [ -x "$LOAD" ] || die "benches/serve was not built"
     fi
-    if [ -z "${WINSTORM:-}" ]; then
-        (cd "$root" && cargo build --quiet --profile dist) || die "the program was not built"
-        WINSTORM=${CARGO_TARGET_DIR:-$root/target}/dist/winstorm
-        export WINSTORM
+    if [ -z "${WINSTORM_WINS:-}" ]; then
+        (cd "$root" && cargo build --quiet --profile dist -p winstorm-wins) || die "the program was not built"
+        WINSTORM_WINS=${CARGO_TARGET_DIR:-$root/target}/dist/winstorm-wins
+        export WINSTORM_WINS
     fi
     LOAD=$(realpath "$LOAD")
     export LOAD
@@ -45,7 +45,7 @@ fi
 [ -z "${BASELINE:-}" ] || BASELINE=$(realpath -e "$BASELINE") || die "BASELINE does not exist"
 enter_private_network "$0" "$@"
 begin
-find_winstorm
+find_winstorm_wins
 
 rounds=${ROUNDS:-3}
 seconds=${SECONDS_EACH:-1}
@@ -80,12 +80,12 @@ beside() {
 start_winstorm() {
     # A run registers millions of names. Older builds have no limit and no such option.
     local unlimited=
-    "$2" serve wins --help | grep -q -- --max-records && unlimited=--max-records=0
-    start $1 "$2" serve wins --listen $server --name $name --workgroup $domain --commit $3 \
+    "$2" serve --help | grep -q -- --max-records && unlimited=--max-records=0
+    start $1 "$2" serve --listen $server --name $name --workgroup $domain --commit $3 \
         --store "$work/$1.redb" --quiet $unlimited
 }
 
-for mode in strict lazy; do start_winstorm $mode "$winstorm" $mode; done
+for mode in strict lazy; do start_winstorm $mode "$winstorm_wins" $mode; done
 [ -z "${BASELINE:-}" ] || start_winstorm baseline "$BASELINE" strict
 
 mkdir -p "$work/nmbd"
@@ -114,7 +114,7 @@ start ad samba --configfile="$work/ad/etc/smb.conf" --foreground --no-process-gr
 # lib.sh's wait, in the server's network.
 wait_beside() {
     for _ in $(seq 300); do
-        beside "$1" "$winstorm" net query NOBODY --server $server --timeout 200ms --tries 1 >/dev/null 2>&1
+        beside "$1" "$winstorm_wins" query NOBODY --server $server --timeout 200ms --tries 1 >/dev/null 2>&1
         [ $? -le 1 ] && return
         kill -0 "${process[$1]}" 2>/dev/null || { tail "$work/$1.log" >&2; die "$1 ended"; }
         sleep 0.1

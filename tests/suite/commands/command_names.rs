@@ -1,18 +1,33 @@
-//! The sixteen commands, `help WORD`, and the old names of commands, options and keys.
+//! The fourteen commands, `help WORD`, and the old names of commands, options and keys.
 
 use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
 
 #[test]
-fn the_help_groups_sixteen_commands() {
+fn the_help_groups_fourteen_commands() {
     insta::assert_snapshot!(Workspace::with(&[]).run(0, "help").stdout);
+}
+
+#[test]
+fn the_commands_of_the_real_server_name_its_program() {
+    let folder = Workspace::with(&[]);
+    insta::assert_snapshot!(folder.run(2, "serve wins --store wins.redb").stderr);
+    for command in ["admin", "query", "register", "release", "status", "pull"] {
+        for line in [format!("{command} --help"), format!("net {command} FILES")] {
+            let expected = ["unrecognized subcommand", &format!("`winstorm-wins {command}`")];
+            assert_contains(&folder.run(2, &line).stderr, &expected);
+        }
+    }
+    assert_contains(&folder.run(2, "net audit a.pcap").stderr, &["`winstorm audit`"]);
+    assert_contains(&folder.run(2, "net browse").stderr, &["unrecognized subcommand 'net'"]);
+    assert_contains(&folder.run(0, "help serve").stderr, &["`winstorm-wins serve`"]);
 }
 
 #[test]
 fn help_finds_commands_keys_faults_steps_and_metrics() {
     let folder = Workspace::with(&[]);
     for (words, found) in [
-        ("net query", "--server"),
+        ("audit", "--persons"),
         ("pull interval", "host.NAME.wins.pull_interval"),
         ("power_cut", "fault.power_cut.on"),
         ("steps", "step.set_registry"),
@@ -38,9 +53,7 @@ fn old_commands_and_options_work_with_a_warning() {
         ("metrics lookup", "help metrics lookup"),
         ("when --help", "why --help"),
         ("chart --help", "compare --help"),
-        ("audit --json --all --help", "net audit --help"),
-        ("replay --help", "admin replay --help"),
-        ("pull --help", "net pull --help"),
+        ("audit --json --all --help", "audit --help"),
     ] {
         let [old, new] =
             [old, new].map(|line| folder.run(0, &line.replace("FILE", "own-offline-edit.toml")));

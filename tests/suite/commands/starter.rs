@@ -170,8 +170,7 @@ fn every_command_has_a_manual_page() {
     let list =
         help.lines().skip_while(|line| *line != "Commands:").take_while(|line| !line.is_empty());
     let commands = list.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-    for command in commands.filter(|command| !["", "help"].contains(command)).chain(["serve-wins"])
-    {
+    for command in commands.filter(|command| !["", "help"].contains(command)).chain(["audit"]) {
         let page = read_file(folder.path().join(format!("man1/winstorm-{command}.1")));
         assert_contains(&page, &[".SH SYNOPSIS"]);
     }

@@ -48,7 +48,7 @@ fn wildcards_skip_hidden_and_unrelated_files() {
 #[test]
 fn a_missing_input_is_a_usage_error() {
     let (folder, _) = temp_file("a.toml", SCENARIO);
-    for command in ["audit", "chart", "check", "import", "replay", "run"] {
+    for command in ["audit", "chart", "check", "import", "run"] {
         let output = output_in(&folder, 2, &[command, "*.pcap"]);
         assert_contains(&output, &["no file matches `*.pcap`"]);
         assert_contains(&output_in(&folder, 2, &[command, "a.toml/b"]), &["a.toml"]);

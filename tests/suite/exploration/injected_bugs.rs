@@ -130,8 +130,15 @@ fn why_names_three_quarters_in_its_three_lines() {
 
 #[test]
 fn checkers_diagnosis_and_server_do_not_refer_to_them() {
-    let blind =
-        ["src/explore/", "src/serve/", "formatter", "oracle", "/invariants", "model/metrics"];
+    let blind = [
+        "src/explore/",
+        "src/serve/",
+        "src/wins",
+        "formatter",
+        "oracle",
+        "/invariants",
+        "model/metrics",
+    ];
     let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
     // The ways to access the switches and the catalog. `shrink` may know that scenarios have such a
     // key.

@@ -1,14 +1,14 @@
-//! Tests the command `winstorm net audit`: its formats, bad files and recordings.
+//! Tests the command `winstorm audit`: its formats and bad files.
 
 use crate::support::assert_contains;
-use crate::support::loopback::{Client, Folder, Server, address};
+use crate::support::files::temp_dir;
 use crate::support::program::output_of;
 use winstorm_import_fixtures::audit::office;
 use winstorm_import_fixtures::capture_files::pcapng;
 use winstorm_import_fixtures::synthetic::SyntheticCapture;
 
 fn command(code: i32, file: &[u8], options: &[&str]) -> String {
-    let folder = Folder::new();
+    let folder = temp_dir();
     let path = folder.path().join("capture").display().to_string();
     std::fs::write(&path, file).expect("written");
     output_of(code, &[&["audit", &path], options].concat())
@@ -41,10 +41,7 @@ fn bad_files_are_reported() {
     assert_contains(&command(2, b"", &[]), &["the file is empty"]);
     assert_contains(&command(2, b"\x1f\x8b\x08\0", &[]), &["compressed; extract it"]);
     assert_contains(&command(2, b"TRSNIFF data", &[]), &["editcap -T ether IN OUT"]);
-    assert_contains(
-        &output_of(2, &["net", "audit", "nowhere.pcap"]),
-        &["cannot read nowhere.pcap"],
-    );
+    assert_contains(&output_of(2, &["audit", "nowhere.pcap"]), &["cannot read nowhere.pcap"]);
     assert_contains(
         &command(1, &SyntheticCapture::default().dns(10, "erp.example", &[5]).pcap(), &[]),
         &["too little data to show which clients depend on WINS"],
@@ -64,21 +61,4 @@ fn bad_files_are_reported() {
         &command(1, &net.pcap(), &["--format=json"]),
         &[&format!("{} packets skipped: truncated", net.frames.len())],
     );
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "`serve` needs Linux")]
-fn a_recording_of_serve_is_audited_with_its_answers() {
-    let folder = Folder::new();
-    let recording = folder.path().join("recording").display().to_string();
-    let server = Server::start(address(231), &folder, &["--record", &recording, "--any-partner"]);
-    Client::new(address(232), &server).register("ERP", 0x20);
-    assert!(Client::new(address(233), &server).query("ERP", 0x20).is_some());
-    let (at, port) = (server.address.to_string(), server.replication().port().to_string());
-    output_of(0, &["net", "pull", "--server", &at, "--port", &port]);
-    assert_eq!(server.stop("TERM"), Some(0));
-    let output = output_of(0, &["net", "audit", &recording]);
-    assert_contains(&output, &[&format!("only WINS resolved it (WINS {}", address(232))]);
-    assert_contains(&output, &[&format!("pulls from {}", address(231))]);
-    assert!(!output.contains("(0 records)") && !output.contains("TCP port 42"), "{output}");
 }

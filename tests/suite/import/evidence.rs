@@ -1,13 +1,13 @@
 //! Imports the captures that simulated runs write.
 
-use crate::support::loopback::Folder;
+use crate::support::files::temp_dir;
 use crate::support::program::output_of;
 use winstorm_import_fixtures::scenarios::{captured, cut_off, scenario};
 
 #[test]
 fn importing_the_capture_of_a_scenario_reproduces_its_impact() {
     for (name, at_once, with_dns) in [("switch-off", 11, 3), ("global-names", 3, 0)] {
-        let folder = Folder::new();
+        let folder = temp_dir();
         let (file, out) =
             (format!("scenarios/retire/{name}.toml"), folder.path().display().to_string());
         let pcap = format!("{out}/packets.pcapng");

@@ -1,4 +1,4 @@
-//! Tests of `winstorm import` and `winstorm net audit` that need the program. The importers
+//! Tests of `winstorm import` and `winstorm audit` that need the program. The importers
 //! themselves are tested in `src/import/tests/integration`.
 
 mod anonymous;

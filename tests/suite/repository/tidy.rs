@@ -99,7 +99,7 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
     let (mut problems, mut guarded) = (Vec::new(), 0);
     // These modules are not part of the Windows build.
     const UNIX_ONLY: [&str; 4] = [
-        "cli/server/admin.rs",
+        "wins/server/admin.rs",
         "serve/database/backups.rs",
         "serve/control/socket.rs",
         "serve/monitoring/hook.rs",
@@ -111,7 +111,8 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
         let has_alternative = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");
         // Only `serve` uses these files, and it works without the paths that they try. The import
         // crate opens no files; its paths are those of the imported computers.
-        let may_try = ["serve/network/sockets.rs", "serve/settings.rs"].contains(&file.as_str())
+        let may_try = ["serve/network/sockets.rs", "wins-common/settings.rs"]
+            .contains(&file.as_str())
             || file.starts_with("import/");
         let mut is_guarded = false;
         for line in text.lines() {

@@ -11,6 +11,7 @@ mod growth;
 mod host_changes;
 mod isolation;
 mod network_names;
+mod own_names;
 mod packet_costs;
 mod random_scenarios;
 mod registries;

@@ -1,6 +1,5 @@
 //! The helpers that need the `winstorm` program or its reports. The others are in `tests/support`.
 
-pub(crate) mod loopback;
 pub(crate) mod program;
 pub(crate) mod workspace;
 

@@ -112,13 +112,14 @@ fn hundred_thousand(million: &str, client_keys: &str) -> Result<String> {
 /// and sweeps the scenario.
 pub(super) fn import(sh: &Shell, records: u32) -> Result<()> {
     let winstorm = winstorm(sh, "release")?;
+    let winstorm_wins = crate::winstorm_wins(sh, "release")?;
     table_head(COLUMNS);
     for (records, then) in [(records, "check"), (1000, "sweep --seeds 1..20 --out sweep")] {
         let dir = sh.create_temp_dir()?;
         let _dir = sh.push_dir(dir.path());
         let options = "--listen 127.0.0.2 --name-port 23137 --replication-port 23042 --name WINS \
                        --any-partner --commit lazy --quiet --store db";
-        let serve = cmd!(sh, "{winstorm} serve wins").args(options.split(' '));
+        let serve = cmd!(sh, "{winstorm_wins} serve").args(options.split(' '));
         let mut server = Command::from(serve).spawn()?;
         std::thread::sleep(Duration::from_secs(2));
         let import = cmd!(sh, "{winstorm} import --server 127.0.0.2 --port 23042 --out ours.toml");

@@ -1,6 +1,7 @@
 //! The measurements recorded in `results/`. Each topic prints its figures, mostly as Markdown.
 //!
-//! `WINSTORM` names a program to measure instead of a fresh build. Topics that drive outside
+//! `WINSTORM` and `WINSTORM_WINS` name programs to measure instead of a fresh build.
+//! Topics that drive outside
 //! programs are scripts in `xtask/measure`.
 
 mod build;
@@ -16,8 +17,8 @@ use crate::{target_dir, winstorm};
 
 const TOPICS: &str = "\
 topics (see results/README.md):
-  admin [RECORDS]              how long `winstorm admin` commands delay queries
-  audit [MEGABYTES [ROUNDS]]   `winstorm net audit` beside tshark
+  admin [RECORDS]              how long `winstorm-wins admin` commands delay queries
+  audit [MEGABYTES [ROUNDS]]   `winstorm audit` beside tshark
   browsers                     time and memory of the large browser scenarios
   build COMMIT                 build and test times of HEAD against COMMIT
   cluster [SEEDS]              what the cluster swarms find, and what they cover
@@ -37,7 +38,7 @@ topics (see results/README.md):
   rehearsal [SEED..]           predictions and checklists against live Samba, BIND and dnsmasq
   scale                        100,000 and 1,000,000 clients
   search                       the runs that a search needs for each injected bug, and its speed
-  serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba
+  serve [FOLDER]               the throughput of `winstorm-wins serve` beside Samba
   view [OLD]                   how soon `winstorm view` responds to a click, beside an older program";
 
 /// Measures the topic that `args` name, or lists the topics.
@@ -45,7 +46,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
     match *args {
         [] => println!("{TOPICS}"),
         ["admin", ref args @ ..] => {
-            sh.set_var("WINSTORM", winstorm(sh, "dist")?);
+            sh.set_var("WINSTORM_WINS", crate::winstorm_wins(sh, "dist")?);
             cmd!(sh, "unshare --net python3 xtask/measure/admin.py {args...}").run()?;
         }
         [
@@ -81,6 +82,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         ["real-traffic", folder] => real_traffic(sh, std::fs::canonicalize(folder)?)?,
         ["rehearsal", ref seeds @ ..] => {
             sh.set_var("WINSTORM", winstorm(sh, "release")?);
+            sh.set_var("WINSTORM_WINS", crate::winstorm_wins(sh, "release")?);
             cmd!(sh, "bash tests/scripts/rehearsal/live.sh {seeds...}").run()?;
         }
         ["scale"] => cost::scale(sh)?,

@@ -1,4 +1,4 @@
-//! `cargo xtask release`: builds the files of a release, and tests the Windows program under Wine.
+//! `cargo xtask release`: builds the files of a release, and tests the Windows programs under Wine.
 //!
 //! The files go to `target/release-files`. The report goes to standard output, and the progress of
 //! the builds to standard error.
@@ -10,9 +10,12 @@ mod wine;
 use anyhow::{Context, Result, bail, ensure};
 use xshell::{Shell, cmd};
 
-use crate::target_dir;
+use crate::{profile_dir, target_dir};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The programs of a release. Each has a Cargo package and a Debian package of the same name.
+const PROGRAMS: [&str; 2] = ["winstorm", "winstorm-wins"];
 
 /// The required programs, each with the Debian packages that provide it.
 const TOOLS: [(&str, &str); 7] = [
@@ -36,17 +39,24 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
         }
     }
     ensure_tools(sh)?;
-    let (linux, windows) = (crate::winstorm(sh, profile)?, windows::build(sh, profile)?);
 
     let [files, work] = ["release-files", "release-work"].map(|name| target_dir(sh).join(name));
     for folder in [&files, &work] {
         sh.remove_path(folder)?;
         sh.create_dir(folder)?;
     }
-    let (program, exe) = (files.join("winstorm"), files.join("winstorm.exe"));
-    cmd!(sh, "strip -o {program} {linux}").run()?;
-    cmd!(sh, "x86_64-w64-mingw32-strip -o {exe} {windows}").run()?;
-    let package = debian::build(sh, &program, &files)?;
+    let mut names = Vec::new();
+    for name in PROGRAMS {
+        // Built together, the programs would share features, and the server would link the simulator.
+        cmd!(sh, "cargo build --locked --profile {profile} --package {name}").run()?;
+        let linux = target_dir(sh).join(profile_dir(profile)).join(name);
+        let windows = windows::build(sh, name, profile)?;
+        let (program, exe) = (files.join(name), format!("{name}.exe"));
+        cmd!(sh, "strip -o {program} {linux}").run()?;
+        cmd!(sh, "x86_64-w64-mingw32-strip -o {files}/{exe} {windows}").run()?;
+        names.extend([name.to_string(), exe, debian::build(sh, name, &program, &files)?]);
+    }
+    names.push("playground.html".into());
     crate::web::build_playground(sh, &files.join("playground.html"))?;
 
     let commit = cmd!(sh, "git describe --always --dirty --exclude=*").read().unwrap_or_default();
@@ -54,15 +64,14 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
     println!("{}\n", cmd!(sh, "wine --version").ignore_stderr().read()?);
     {
         let _files = sh.push_dir(&files);
-        let names = ["winstorm", "winstorm.exe", &package, "playground.html"];
-        for name in names {
+        for name in &names {
             println!("{:5.1} MB  {name}", files.join(name).metadata()?.len() as f64 / 1e6);
         }
         let sums = cmd!(sh, "sha256sum {names...}").read()? + "\n";
         sh.write_file("SHA256SUMS", &sums)?;
         println!("\n{sums}");
     }
-    wine::test(sh, &exe, &work, events_max)?;
+    wine::test(sh, &files, &work, events_max)?;
     eprintln!("The release is in {}.", files.display());
     Ok(())
 }

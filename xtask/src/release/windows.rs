@@ -12,8 +12,8 @@ use crate::{profile_dir, target_dir};
 const GNU: &str = "x86_64-pc-windows-gnu";
 const MSVC: &str = "x86_64-pc-windows-msvc";
 
-/// Builds `winstorm.exe` and returns its path.
-pub(super) fn build(sh: &Shell, profile: &str) -> Result<PathBuf> {
+/// Builds the program `name` and returns its path.
+pub(super) fn build(sh: &Shell, name: &str, profile: &str) -> Result<PathBuf> {
     let out = target_dir(sh).join("windows");
     let cargo = if has_target(sh, GNU) {
         cmd!(sh, "cargo build")
@@ -26,12 +26,12 @@ pub(super) fn build(sh: &Shell, profile: &str) -> Result<PathBuf> {
             .args(["build", "-Zbuild-std=std,panic_unwind"])
             .env("RUSTC_BOOTSTRAP", "1")
     };
-    let options = ["--locked", "--bin", "winstorm", "--profile", profile, "--target", GNU];
+    let options = ["--locked", "--package", name, "--profile", profile, "--target", GNU];
     cargo.args(options).arg("--target-dir").arg(&out).run()?;
-    Ok(out.join(GNU).join(profile_dir(profile)).join("winstorm.exe"))
+    Ok(out.join(GNU).join(profile_dir(profile)).join(format!("{name}.exe")))
 }
 
-/// Type-checks the program for Windows, which needs a standard library but no linker.
+/// Type-checks the programs for Windows, which needs a standard library but no linker.
 pub(crate) fn check(sh: &Shell) -> Result<()> {
     let target = if has_target(sh, GNU) { GNU } else { MSVC };
     let mut flags = "-Dwarnings".to_string();
@@ -40,7 +40,8 @@ pub(crate) fn check(sh: &Shell) -> Result<()> {
             .with_context(|| format!("alternatively, run `rustup target add {GNU}`"))?;
         flags += &format!("\x1f--sysroot={}", sysroot.display());
     }
-    let check = cmd!(sh, "nice cargo check --locked --bin winstorm --target {target}");
+    let check = cmd!(sh, "nice cargo check --locked --target {target}");
+    let check = check.args(["--bin", "winstorm", "--bin", "winstorm-wins"]);
     Ok(check.env("CARGO_ENCODED_RUSTFLAGS", flags).run()?)
 }
 

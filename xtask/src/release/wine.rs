@@ -23,7 +23,7 @@ host.client = { on = "office", nbt = { servers = ["prn"] } }
 "#;
 
 /// Arguments that mark a command as one that needs a real network.
-const NEEDS_NETWORK: [&str; 4] = ["serve", "browse", "status", "--server"];
+const NEEDS_NETWORK: [&str; 1] = ["--server"];
 
 type Test = fn(&Shell) -> Result<()>;
 
@@ -35,15 +35,16 @@ const TESTS: [(&str, Test); 7] = [
     ("hosts named like devices are exported, and Thumbs.db is ignored", file_names),
     ("redirected output is ASCII and has Windows path separators", redirected_output),
     ("`serve` says that it needs Linux", |sh| {
-        expect(sh, "winstorm serve wins --store s", 2, "Linux")
+        expect(sh, "winstorm-wins serve --store s", 2, "Linux")
     }),
 ];
 
-/// Runs all tests in a new folder within `work`, and prints a line for each. Scenarios with more
+/// Tests the programs in `files`, in a new folder within `work`, and prints a line for each test.
+/// Scenarios with more
 /// than `events_max` events are left out of the comparison of digests.
-pub(super) fn test(sh: &Shell, exe: &Path, work: &Path, events_max: u64) -> Result<()> {
+pub(super) fn test(sh: &Shell, files: &Path, work: &Path, events_max: u64) -> Result<()> {
     let (readme, digests) = (sh.read_file("README.md")?, sh.read_file("tests/digests.txt")?);
-    let sh = &prepare(sh, exe, work)?;
+    let sh = &prepare(sh, files, work)?;
     let mut failures = 0;
     let mut report = |name: &str, result: Result<()>| match result {
         Ok(()) => println!("ok       {name}"),
@@ -84,10 +85,10 @@ pub(super) fn test(sh: &Shell, exe: &Path, work: &Path, events_max: u64) -> Resu
     Ok(())
 }
 
-/// Starts a private Wine installation, and returns a shell in the folder with the program.
-fn prepare(sh: &Shell, exe: &Path, work: &Path) -> Result<Shell> {
+/// Starts a private Wine installation, and returns a shell in the folder with the programs.
+fn prepare(sh: &Shell, files: &Path, work: &Path) -> Result<Shell> {
     let dir = sh.create_dir(work.join("test"))?;
-    cmd!(sh, "cp -r scenarios docs {exe} {dir}").run()?;
+    cmd!(sh, "cp -r scenarios docs {files}/winstorm.exe {files}/winstorm-wins.exe {dir}").run()?;
     let gcc = || cmd!(sh, "x86_64-w64-mingw32-gcc -o");
     gcc().arg(dir.join("disturb.exe")).arg("xtask/wine/disturb.c").run()?;
     let library = ["-shared", "xtask/wine/bcryptprimitives.c", "-ladvapi32"];
@@ -155,7 +156,7 @@ fn digest_of(sh: &Shell, line: &str) -> Result<String> {
 fn wildcards(sh: &Shell) -> Result<()> {
     expect(sh, r"winstorm check scenarios\basics\*.TOML", 0, r"basics\two-hosts.toml")?;
     expect(sh, "winstorm import docs/retire/*.txt --out imported.toml", 0, "imported.toml")?;
-    expect(sh, "winstorm net audit *.pcap", 2, "no file matches")
+    expect(sh, "winstorm audit *.pcap", 2, "no file matches")
 }
 
 fn quoting(sh: &Shell) -> Result<()> {

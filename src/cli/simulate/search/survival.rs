@@ -11,12 +11,12 @@ use crate::cli::simulate::stored::keep_modes;
 use crate::cli::trials::{JobsOption, with_runner};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use winstorm_console::folder_of;
 use winstorm_explore::{Search, SearchError, SearchOptions, SurvivalStudy, TrialRunner};
 use winstorm_report::{
     Folder, OutputError, SavedSearch, SearchReport, SummaryExtras, SurvivalReport,
 };
 use winstorm_scenario::SweepPlan;
-use winstorm_serve::folder_of;
 
 /// Makes the table of `loaded`, writes it to the output folder and prints it. `elapsed` returns the wall
 /// time since the command started.

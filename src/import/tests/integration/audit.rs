@@ -1,4 +1,4 @@
-//! Tests the verdicts of `winstorm net audit` on synthetic captures.
+//! Tests the verdicts of `winstorm audit` on synthetic captures.
 
 use serde_json::{Value, json};
 use winstorm_import::audit::WinsAudit;

@@ -15,7 +15,7 @@ pub enum SimulatedStore {
     /// A lightweight model of the database: the name table in memory, with a log for undoing
     /// changes that a crash loses.
     Table(Box<TableStore>),
-    /// A real `redb` database file, in the format that `winstorm serve` uses, or `None` while the
+    /// A real `redb` database file, in the format that `winstorm-wins serve` uses, or `None` while the
     /// file is closed. This representation is needed when another host reads the file or a fault
     /// corrupts it.
     File(Option<Box<WinsStore>>),

@@ -4,7 +4,6 @@
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_redb};
 use super::options::SERVED_CACHE_BYTES;
-use super::overlay::Overlay;
 use super::tables::{self, Meta, OWNERS, RECORDS, RecordSink};
 use crate::wins::record::{Owner, VersionId};
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
@@ -55,8 +54,7 @@ impl Backup {
 ///
 /// Returns an error if the file cannot be read, fails a checksum or is incomplete.
 pub fn verify_backup(file: impl StorageBackend, records: usize) -> Result<(), StoreError> {
-    let database = super::open_database(Overlay::new(file)?, SERVED_CACHE_BYTES)?;
-    tables::read_meta(&database)?.ok_or_else(|| damaged("its tables are missing"))?;
+    let (database, _) = super::inspect(file)?;
     let snapshot = database.begin_read().map_err(from_redb)?;
     tables::read_owners(&snapshot, &[]).map_err(from_redb)?;
     let mut found = 0;

@@ -137,32 +137,17 @@ impl JournalContents {
         Ok((changes, last))
     }
 
-    /// Returns every readable commit after `base`, oldest first, and the number of missing commits.
-    pub(super) fn salvage(&self, base: u64) -> (Vec<(u64, Changes)>, u64) {
-        let mut commits = Vec::new();
-        let mut last = base;
-        let mut missing = 0;
-        for (&sequence, frame) in self.frames.range(base.saturating_add(1)..) {
-            missing += sequence - last - 1;
-            last = sequence;
+    /// Combines the changes of the frames after `base`, and skips those that are missing or cannot be
+    /// decoded.
+    pub(super) fn readable_after(&self, base: u64) -> Changes {
+        let mut all = Changes::default();
+        for (_, frame) in self.frames.range(base.saturating_add(1)..) {
             let mut changes = Changes::default();
-            match self.decode(frame, &mut changes) {
-                Ok(()) => commits.push((sequence, changes)),
-                Err(_) => missing += 1,
+            if self.decode(frame, &mut changes).is_ok() {
+                all.append(&mut changes);
             }
         }
-        (commits, missing)
-    }
-
-    /// Returns the commits with sequence numbers up to `base` that are still in the journal, oldest
-    /// first. The database file should already contain these commits, but they help to recover
-    /// records if that file is damaged.
-    pub(super) fn commits_up_to(&self, base: u64) -> impl Iterator<Item = (u64, Changes)> + '_ {
-        self.frames.range(..=base).filter_map(|(&sequence, frame)| {
-            let mut changes = Changes::default();
-            self.decode(frame, &mut changes).ok()?;
-            Some((sequence, changes))
-        })
+        all
     }
 
     fn decode(&self, frame: &JournalFrame, changes: &mut Changes) -> Result<(), StoreError> {

@@ -27,27 +27,26 @@
 //! itself.
 //!
 //! A file that is damaged, foreign or in another format is left unchanged, because it is first read
-//! completely through an in-memory overlay ([`overlay`]). [`salvage`] recovers the intact records
-//! of a damaged file, and [`Backup`] copies a database while it is in use.
+//! completely through an in-memory overlay ([`overlay`]). [`Backup`] copies a database while it is
+//! in use, and [`restore()`] replaces a damaged database with that copy.
 //!
 //! Not implemented: compaction. The space of deleted records is reused, and a backup is compact.
 
 mod backup;
 mod changes;
 mod error;
+mod identity;
 mod journal;
 mod options;
 mod overlay;
-mod pages;
-mod salvage;
+mod restore;
 mod tables;
 
 pub use self::backup::{Backup, verify_backup};
 pub use self::error::StoreError;
+pub use self::identity::{StoreIdentity, find_id, identify, last_commit};
 pub use self::overlay::Overlay;
-pub use self::salvage::{
-    SalvageReport, StoreIdentity, identify, last_commit, restore, salvage, salvage_ids,
-};
+pub use self::restore::{RestoreSummary, restore};
 
 use self::changes::{ChangeBuffer, Changes};
 use self::error::{damaged, from_redb};
@@ -56,9 +55,9 @@ use self::tables::Meta;
 use super::io::{StoreOp, WinsOutput};
 use super::record::VersionId;
 use super::server::LoadedStore;
-use options::CACHE_BYTES;
+use options::{CACHE_BYTES, SERVED_CACHE_BYTES};
 pub use options::{CommitSummary, StoreOptions, VERSION_JUMP};
-use redb::{Builder, Database, StorageBackend, TableHandle};
+use redb::{Builder, Database, StorageBackend};
 use std::io;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -71,6 +70,9 @@ const JOURNAL_LIMIT: u64 = 4;
 /// The length in bytes of the magic number at the start of a `redb` file. If these bytes are all
 /// zero, the creation of the file was interrupted.
 const MAGIC_BYTES: usize = 9;
+
+/// An upper limit for the length in bytes of the header that `redb` writes when it creates a file.
+const HEADER_BYTES: usize = 4096;
 
 /// An open WINS database.
 #[derive(Debug)]
@@ -390,6 +392,17 @@ fn open_tables(
     Ok((database, meta))
 }
 
+/// Opens an existing database for reading, and returns it with its metadata. The file is checked
+/// completely, and is not modified.
+fn inspect(file: impl StorageBackend) -> Result<(Database, Meta), StoreError> {
+    if has_zero_magic(&file)? {
+        return Err(StoreError::Foreign);
+    }
+    let database = open_database(Overlay::new(file)?, SERVED_CACHE_BYTES)?;
+    let meta = tables::read_meta(&database)?.ok_or_else(|| damaged("its tables are missing"))?;
+    Ok((database, meta))
+}
+
 /// Validates the database and its journal by reading both completely, without modifying them.
 fn check_whole(
     file: impl StorageBackend + Clone,
@@ -397,7 +410,7 @@ fn check_whole(
     options: &StoreOptions,
 ) -> Result<(), StoreError> {
     let database = match open_database(Overlay::new(file.clone())?, options.cache_bytes) {
-        Err(StoreError::Foreign) if pages::holds_records(&file)? => {
+        Err(StoreError::Foreign) if found.last().is_some() || find_id(&file)?.is_some() => {
             return Err(damaged("its header is damaged"));
         }
         database => database?,
@@ -422,22 +435,24 @@ fn is_new(file: &impl StorageBackend, found: &JournalContents) -> Result<bool, S
     if len > 0 && !has_zero_magic(file)? {
         return Ok(false);
     }
-    if found.last().is_some() || (len > 0 && pages::holds_records(file)?) {
+    if found.last().is_some() || has_data_after_header(file)? {
         return Err(damaged("its header is missing"));
     }
     Ok(true)
 }
 
-/// Returns `true` if `file` is a winstorm WINS database, even a damaged one. Writes nothing.
-///
-/// # Errors
-///
-/// Returns an error if the file cannot be read.
-pub fn is_database(file: &impl StorageBackend) -> Result<bool, StoreError> {
-    let slots = pages::Pages::new(file)?.tables();
-    let ours = [tables::META.name(), tables::RECORDS.name()];
-    let has_tables = slots.iter().any(|tables| ours.iter().all(|&name| tables.contains_key(name)));
-    Ok(has_tables || pages::holds_records(file)?)
+/// Returns `true` if anything but zeros follows the header. An interrupted creation leaves only zeros.
+fn has_data_after_header(file: &impl StorageBackend) -> io::Result<bool> {
+    let file_len = file.len()?;
+    let mut buffer = [0; HEADER_BYTES];
+    for at in (HEADER_BYTES as u64..file_len).step_by(HEADER_BYTES) {
+        let piece = &mut buffer[..(file_len - at).min(HEADER_BYTES as u64) as usize];
+        file.read(at, piece)?;
+        if piece.iter().any(|&byte| byte != 0) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn has_zero_magic(backend: &impl StorageBackend) -> io::Result<bool> {

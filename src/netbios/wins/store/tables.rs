@@ -35,11 +35,16 @@ const JOURNAL_KEY: &str = "journal";
 /// The `meta` table key for the random number that identifies a real server's database and its
 /// backups. The entry is optional and is not covered by the checksum, so that programs that do not
 /// know the entry can still read the file.
-pub(super) const ID_KEY: &str = "database-id";
+const ID_KEY: &str = "database-id";
+/// The start of a key that spells out the ID; see [`id_label`]. The key's value is not used.
+const ID_LABEL_PREFIX: &str = "winstorm-database-id:";
+/// The length in bytes of the result of [`id_label`].
+pub(super) const ID_LABEL_LEN: usize = ID_LABEL_PREFIX.len() + ID_DIGITS + 8;
+const ID_DIGITS: usize = 16;
 /// The keys of a real server's [`Schedule`]. Like the ID, they are optional and have no checksum.
 const SCHEDULE_KEYS: [&str; 3] = ["in-service-since", "last-scavenging", "last-backup"];
 /// The key of the CRC-32 of all other entries.
-pub(super) const CHECK_KEY: &str = "check";
+const CHECK_KEY: &str = "check";
 
 /// The metadata of a database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -69,7 +74,7 @@ impl Meta {
 
     /// Parses the entries of a `meta` table. Returns `None` if they are incomplete, fail the
     /// checksum or are in another format.
-    pub(super) fn from_numbers(numbers: &SortedMap<String, u64>) -> Option<Meta> {
+    fn from_numbers(numbers: &SortedMap<String, u64>) -> Option<Meta> {
         let number = |key: &str| numbers.get(key).copied();
         let address = number(ADDRESS_KEY).map(|bits| Ipv4Addr::from_bits(bits as u32));
         let meta = Meta {
@@ -111,10 +116,24 @@ impl Meta {
         }
         if let Some(id) = self.id {
             table.insert(ID_KEY, id)?;
+            table.insert(id_label(id).as_str(), 0)?;
         }
         table.insert(CHECK_KEY, checksum(&numbers))?;
         Ok(())
     }
+}
+
+/// Returns the text by which the ID can be found in a damaged file: a prefix, then the ID and its
+/// CRC-32 in hexadecimal.
+fn id_label(id: u64) -> String {
+    format!("{ID_LABEL_PREFIX}{id:016x}{:08x}", crc32fast::hash(&id.to_be_bytes()))
+}
+
+/// Returns the ID if `bytes` is an intact result of [`id_label`].
+pub(super) fn parse_id_label(bytes: &[u8]) -> Option<u64> {
+    let digits = bytes.strip_prefix(ID_LABEL_PREFIX.as_bytes())?.get(..ID_DIGITS)?;
+    let id = u64::from_str_radix(str::from_utf8(digits).ok()?, 16).ok()?;
+    (bytes == id_label(id).as_bytes()).then_some(id)
 }
 
 fn checksum(numbers: &[(&str, u64)]) -> u64 {
@@ -131,9 +150,8 @@ fn checksum(numbers: &[(&str, u64)]) -> u64 {
 /// The form is a 4-byte CRC-32 of the key and of everything that follows, then the sequence number
 /// of the commit (7 bits per byte, with the top bit clear in the last byte), then `body`.
 ///
-/// Each record can thus be recognized and validated on its own anywhere in a damaged file, and
-/// older copies can be identified. The overhead is 7 bytes per record for the first two million
-/// commits.
+/// `redb` verifies its own checksums only when it opens a file, so this one keeps later damage out of
+/// backups. The overhead is 7 bytes per record for the first two million commits.
 pub(super) fn seal(key: &[u8], sequence: u64, body: &[u8], buf: &mut Vec<u8>) {
     buf.clear();
     buf.extend_from_slice(&[0; 4]);
@@ -150,7 +168,7 @@ pub(super) fn seal(key: &[u8], sequence: u64, body: &[u8], buf: &mut Vec<u8>) {
 
 /// Validates a record value that `seal` wrote, and returns its commit sequence number and its body.
 /// Returns `None` if the checksum does not match or the value is malformed.
-pub(super) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
+fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
     let (crc, rest) = sealed.split_first_chunk::<4>()?;
     if u32::from_be_bytes(*crc) != seal_checksum(key, rest) {
         return None;
@@ -327,7 +345,7 @@ pub(super) fn each_record(
     Ok(())
 }
 
-pub(super) fn bad_record() -> StoreError {
+fn bad_record() -> StoreError {
     damaged("a record does not match its checksum")
 }
 

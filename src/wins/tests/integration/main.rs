@@ -1,3 +1,16 @@
-//! Integration tests of the servers on real files.
+//! Tests of the `winstorm-wins` program, and of the server's files.
+//!
+//! The tests run concurrently in one process, so each has its own ports, loopback addresses and
+//! directories.
 
+#![cfg_attr(not(target_os = "linux"), allow(dead_code))]
+
+mod command_line;
+mod daemon;
+#[cfg(target_os = "linux")]
+mod file_safety;
+mod serve;
 mod store_files;
+mod support;
+#[cfg(target_os = "linux")]
+mod with_winstorm;

@@ -1,4 +1,4 @@
-//! Tests the database files on a real disk: locks, journals, backups, restores and salvage.
+//! Tests the database files on a real disk: locks, journals, backups and restores.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 use winstorm_base::{Outbox, WallTime};
 use winstorm_netbios::wins::{
-    Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, SalvageReport, StoreError,
-    StoreOp, StoreOptions, VERSION_JUMP, VersionId, WinsOutput, WinsStore, salvage,
+    Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, StoreError, StoreOp,
+    StoreOptions, VERSION_JUMP, VersionId, WinsOutput, WinsStore,
 };
-use winstorm_serve::{StoreFile, journal_path, restore};
+use winstorm_serve::{Restored, StoreFile, journal_path, restore};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -56,12 +56,6 @@ fn open(path: &Path) -> Result<WinsStore, StoreError> {
     open_with(path, &options())
 }
 
-fn rescue(path: &Path, target: &Path) -> SalvageReport {
-    let file = StoreFile::open_existing(path).unwrap();
-    let journal = StoreFile::read_or_empty(&journal_path(path)).unwrap();
-    salvage(&file, &journal, StoreFile::create_new(target).unwrap(), Some(ADDRESS)).unwrap()
-}
-
 fn count(store: &WinsStore) -> usize {
     store.load().unwrap().records.len()
 }
@@ -98,7 +92,6 @@ fn a_second_server_on_one_store_refuses() {
     let mut first = open(&path).unwrap();
     fill(&mut first, 0..3);
     assert!(matches!(open(&path), Err(StoreError::InUse)));
-    assert!(StoreFile::open_existing(&path).is_err(), "nor is it salvaged meanwhile");
     first.close().unwrap();
     assert_eq!(count(&open(&path).unwrap()), 3);
 }
@@ -121,28 +114,16 @@ fn after_an_orderly_stop_the_file_is_complete_and_after_a_kill_the_journal_is_re
 }
 
 #[test]
-fn a_damaged_store_is_refused_untouched_and_salvaged_beside_it() {
-    let (folder, path, _) = create_store_and_backup();
-    let bytes = damage(&path);
-    assert!(matches!(open(&path), Err(StoreError::Damaged(_))));
-    let beside = folder.path().join("salvaged.db");
-    let salvaged = rescue(&path, &beside);
-    assert_eq!(fs::read(&path).unwrap(), bytes, "the original is kept");
-    assert!(salvaged.damaged_pages == 1 && salvaged.recovered > 300, "{salvaged:?}");
-    assert_eq!(salvaged.recovered + salvaged.lost.unwrap(), 500, "{salvaged:?}");
-    assert_eq!(count(&open(&beside).unwrap()) as u64, salvaged.recovered);
-}
-
-#[test]
 fn a_damaged_store_is_replaced_by_its_backup_and_the_counter_jumps() {
     let (folder, path, backup) = create_store_and_backup();
     let bytes = damage(&path);
-    let (records, kept) = restore(&path, &backup, &options()).unwrap();
+    assert!(matches!(open(&path), Err(StoreError::Damaged(_))));
+    let Restored { summary, kept } = restore(&path, &backup, &options()).unwrap();
+    let records = summary.records;
     let store = open(&path).unwrap();
     assert_eq!(count(&store) as u64, records);
-    // Expect the backup's 300 records, plus those of the rest that are in intact pages.
     let names: Vec<_> = store.load().unwrap().records.iter().map(|record| record.name).collect();
-    assert!((0..300).all(|n| names.contains(&record(n).name)) && records > 300, "{records}");
+    assert!((0..300).all(|n| names.contains(&record(n).name)) && records == 300, "{records}");
     assert_eq!(kept, folder.path().join("wins.db.damaged"));
     assert!(store.load().unwrap().reserve >= VersionId(VERSION_JUMP));
     assert_eq!(fs::read(folder.path().join("wins.db.damaged")).unwrap(), bytes);
@@ -159,7 +140,7 @@ fn a_backup_takes_nothing_from_a_whole_journal() {
     drop(store);
     damage(&path);
     let journal = fs::read(journal_path(&path)).unwrap();
-    let (_, kept) = restore(&path, &backup, &options()).unwrap();
+    let kept = restore(&path, &backup, &options()).unwrap().kept;
     assert_eq!(fs::read(journal_path(&kept)).unwrap(), journal);
     let store = open(&path).unwrap();
     let names: Vec<_> = store.load().unwrap().records.iter().map(|record| record.name).collect();
@@ -167,7 +148,7 @@ fn a_backup_takes_nothing_from_a_whole_journal() {
     store.close().unwrap();
     // A second restore does not overwrite the damaged file kept by the first.
     damage(&path);
-    let (_, second) = restore(&path, &backup, &options()).unwrap();
+    let second = restore(&path, &backup, &options()).unwrap().kept;
     assert!(second != kept && kept.exists() && second.exists());
     // An invalid backup leaves everything unchanged.
     let bytes = damage(&path);
@@ -175,20 +156,6 @@ fn a_backup_takes_nothing_from_a_whole_journal() {
     fs::write(&backup, text.repeat(99)).unwrap();
     assert!(matches!(restore(&path, &backup, &options()), Err(StoreError::Foreign)));
     assert_eq!(fs::read(&path).unwrap(), bytes);
-}
-
-#[test]
-fn losses_are_reported_only_where_they_are_known() {
-    let (folder, path, _) = create_store_and_backup();
-    drop(open(&path).unwrap());
-    fs::remove_file(journal_path(&path)).unwrap();
-    let salvaged = rescue(&path, &folder.path().join("without-journal.db"));
-    assert_eq!((salvaged.recovered, salvaged.lost, salvaged.lost_commits), (500, Some(0), None));
-    let mut bytes = fs::read(&path).unwrap();
-    bytes[..4096].fill(0x20);
-    fs::write(&path, &bytes).unwrap();
-    let salvaged = rescue(&path, &folder.path().join("without-header.db"));
-    assert_eq!((salvaged.recovered, salvaged.lost, salvaged.lost_commits), (500, None, None));
 }
 
 #[test]

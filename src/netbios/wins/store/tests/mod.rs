@@ -1,7 +1,7 @@
 //! Tests of the store: the contents of a reopened database, and the files that it refuses to open.
 
+mod damage;
 mod journal;
-mod salvage;
 
 use super::tables::{FORMAT_KEY, META};
 use super::*;

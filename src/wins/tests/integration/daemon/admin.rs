@@ -1,4 +1,4 @@
-//! Tests of `winstorm admin` and the control socket.
+//! Tests of `winstorm-wins admin` and the control socket.
 
 use super::address;
 use crate::support::files::arg;
@@ -238,7 +238,7 @@ fn pull_on_the_servers_own_computer_recommends_admin() {
     let server = Server::start(address(113), &folder, &[]);
     let (own, port) = (server.address.to_string(), server.replication().port().to_string());
     let text = output_of(4, &["pull", "--server", &own, "--from", &own, "--port", &port]);
-    assert!(text.contains("winstorm admin list") && !text.contains("add --partner"), "{text}");
+    assert!(text.contains("winstorm-wins admin list") && !text.contains("add --partner"), "{text}");
 }
 
 #[test]

@@ -3,7 +3,9 @@
 use super::address;
 use crate::support::files::arg;
 use crate::support::loopback::{Client, Folder, Server};
-use crate::support::program::{CommandExt, PROGRAM, output_of, send_signal, wait_for, winstorm};
+use crate::support::program::{
+    CommandExt, PROGRAM, output_of, send_signal, wait_for, winstorm_wins,
+};
 use std::fs;
 use std::net::{Ipv4Addr, TcpStream};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -22,7 +24,7 @@ fn check(code: i32, text: &str, flags: &[&str]) -> String {
     let folder = Folder::new();
     let file = write(&folder, "wins.toml", text);
     let output =
-        output_of(code, &[&["serve", "wins", "--check-config", "--config", &file], flags].concat());
+        output_of(code, &[&["serve", "--check-config", "--config", &file], flags].concat());
     assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 1, "no file is created");
     output
 }
@@ -71,7 +73,7 @@ fn flags_override_the_file() {
 
 #[test]
 fn the_shipped_file_is_valid_with_and_without_its_examples() {
-    let text = include_str!("../../../packaging/wins.toml");
+    let text = include_str!("../../../../../packaging/wins.toml");
     check(0, text, &[]);
     let lines = text.lines().filter(|line| !line.starts_with("# ") && !line.starts_with("#static"));
     check(0, &Vec::from_iter(lines.map(|line| line.trim_start_matches('#'))).join("\n"), &[]);
@@ -123,7 +125,7 @@ fn a_reload_applies_everything_or_nothing_and_can_be_replayed() {
     wait_for("the new partner's record", || client.query("REMOTE", 0x20).is_some());
     let ttl = 3600u32.to_be_bytes();
     assert!(client.first_answer("MINE", 0x20).windows(4).any(|bytes| bytes == ttl));
-    server.wait_for_log("winstorm admin tombstone 'OLDBOX<20>' --store");
+    server.wait_for_log("winstorm-wins admin tombstone 'OLDBOX<20>' --store");
     assert!(!server.log().iter().any(|line| line.contains("mapping KEPT")));
     assert_eq!(server.stop("TERM"), Some(0));
     output_of(0, &["admin", "replay", arg(&folder.path().join("recording"))]);
@@ -163,9 +165,8 @@ fn systemd_is_notified_and_a_new_listen_address_is_refused() {
             String::from_utf8_lossy(&buffer[..length]).contains(words)
         });
     };
-    let child = winstorm(&["serve", "wins", "--config", &configure(130)])
-        .env("NOTIFY_SOCKET", &path)
-        .start();
+    let child =
+        winstorm_wins(&["serve", "--config", &configure(130)]).env("NOTIFY_SOCKET", &path).start();
     ["READY=1", "WATCHDOG=1", "STATUS=serving"].into_iter().for_each(expect);
     configure(131);
     send_signal(&child, "HUP");
@@ -211,16 +212,8 @@ fn user_drops_root_or_is_refused_without_root() {
     }
     fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o777)).expect("changed");
     let (listen, store) = (address(133).to_string(), folder.store());
-    let command = winstorm(&[
-        "serve",
-        "wins",
-        "--store",
-        arg(&store),
-        "--listen",
-        &listen,
-        "--user",
-        "daemon",
-    ]);
+    let command =
+        winstorm_wins(&["serve", "--store", arg(&store), "--listen", &listen, "--user", "daemon"]);
     let mut server = Server::from_command(address(133), command);
     server.wait_for_log("UDP port 137");
     let owner = store.metadata().expect("a database").uid();

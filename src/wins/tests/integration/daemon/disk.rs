@@ -270,7 +270,7 @@ fn records_are_counted_by_state_and_the_alert_rules_name_exposed_metrics() {
     assert_eq!(server.metric("last_backup_timestamp_seconds"), None);
 
     let (page, rules) =
-        (server.get("/metrics"), include_str!("../../../packaging/prometheus-alerts.yml"));
+        (server.get("/metrics"), include_str!("../../../../../packaging/prometheus-alerts.yml"));
     let words = rules.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
     let names: Vec<_> = words.filter(|word| word.starts_with("winstorm_wins_")).collect();
     assert!(!names.is_empty());

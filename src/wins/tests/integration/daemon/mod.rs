@@ -1,4 +1,4 @@
-//! Tests that operate `winstorm serve wins` as an administrator or an attacker would.
+//! Tests that operate `winstorm-wins serve` as an administrator or an attacker would.
 //!
 //! They run concurrently in one process, so each module uses its own range of loopback addresses.
 

@@ -4,7 +4,7 @@ use super::address;
 use crate::support::bytes_from;
 use crate::support::files::arg;
 use crate::support::loopback::{Client, Folder, Server};
-use crate::support::program::{CommandExt, output_of, send_signal, wait_for, winstorm};
+use crate::support::program::{CommandExt, output_of, send_signal, wait_for, winstorm_wins};
 use socket2::{Domain, Socket, Type};
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -195,7 +195,7 @@ fn a_hanging_hook_is_killed_with_its_children() {
     let pids = folder.path().join("pids");
     let script = folder.script(&format!("sleep 600 &\necho $! >> {}\nwait", arg(&pids)));
     let arguments = Server::arguments(address(170), &folder.store(), &["--on-change", &script]);
-    let mut child = winstorm(&arguments).start();
+    let mut child = winstorm_wins(&arguments).start();
     let log = BufReader::new(child.stderr.take().expect("a pipe"));
     let mut lines = log.lines().map_while(Result::ok);
     assert!(lines.any(|line| line.contains("timed out and was terminated")));

@@ -4,7 +4,9 @@
 #![allow(clippy::disallowed_methods)] // the peer runs beside the program
 
 use crate::support::files::{arg, read_file, temp_dir};
-use crate::support::program::{CommandExt, Finished, expect_code, send_signal, wait_for, winstorm};
+use crate::support::program::{
+    CommandExt, Finished, expect_code, send_signal, wait_for, winstorm_wins,
+};
 use crate::support::{assert_contains, bytes_from};
 use serde_json::Value;
 use std::io::{Read, Write};
@@ -147,7 +149,7 @@ fn a_query_prints_every_address() {
     let peer = Peer::new(1, |packet, answers| {
         answers.push(positive(packet, &[entry("10.0.0.1", true), entry("10.0.0.2", true)]));
     });
-    let out = ask(0, &peer, &["net", "query", "corp#1C"]).stdout;
+    let out = ask(0, &peer, &["query", "corp#1C"]).stdout;
     assert_eq!(
         out,
         "CORP<1C>  10.0.0.1         group, H node\nCORP<1C>  10.0.0.2         group, H node\n"
@@ -176,7 +178,7 @@ fn unrelated_responses_are_ignored() {
         answers.extend([other_id, other_name, empty, request, registration]);
         answers.extend([good[..30].to_vec(), vec![], good]);
     });
-    let out = ask(0, &peer, &["net", "query", "FILES1"]).stdout;
+    let out = ask(0, &peer, &["query", "FILES1"]).stdout;
     assert_eq!(out, "FILES1<20>  10.0.0.1         unique, H node\n");
 }
 
@@ -196,11 +198,11 @@ fn every_response_code_is_described() {
         let peer = Peer::new(1, move |packet, answers| {
             answers.push(registered(packet, Rcode::from_code(code), 0));
         });
-        let out = ask(1, &peer, &["net", "register", "FILES1", "10.0.0.1"]).stdout;
+        let out = ask(1, &peer, &["register", "FILES1", "10.0.0.1"]).stdout;
         assert_eq!(out, format!("FILES1<20>  10.0.0.1         {words}\n"));
     }
     let peer = Peer::new(1, |packet, answers| answers.push(unknown(packet)));
-    let out = ask(1, &peer, &["net", "query", "ABSENT"]).stdout;
+    let out = ask(1, &peer, &["query", "ABSENT"]).stdout;
     assert_eq!(out, "ABSENT<20>  NAM_ERR (3): the name does not exist on the server\n");
 }
 
@@ -222,7 +224,7 @@ fn requests_are_retried_until_the_limit() {
 
     let silent = Peer::new(2, |_, _| ());
     let Finished { stdout: out, stderr: err, .. } =
-        ask(4, &silent, &["net", "query", "FILES1", "--timeout", "50ms", "--tries", "2"]);
+        ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]);
     assert_eq!(out, "");
     assert_contains(&err, &["no response from 127.0.0.1:", "2 requests", "--timeout"]);
     silent.seen();
@@ -251,24 +253,23 @@ fn a_wack_stretches_the_wait() {
     thread.join().expect("the peer ends");
 
     let silent = Peer::new(2, |packet, answers| answers.push(wack(packet, 0)));
-    let err =
-        ask(4, &silent, &["net", "query", "FILES1", "--timeout", "50ms", "--tries", "2"]).stderr;
+    let err = ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]).stderr;
     assert_contains(&err, &["(WACK) but no final response"]);
 }
 
 #[test]
 fn a_registration_has_the_requested_flags() {
     let cases: [(&[&str], u16, u16); 8] = [
-        (&["net", "register", "FILES1", "10.0.0.7"], 0x2900, 0x6000),
-        (&["net", "register", "FILES1", "10.0.0.7", "--multihomed", "--node", "p"], 0x7900, 0x2000),
-        (&["net", "register", "FILES1", "10.0.0.7", "--refresh"], 0x4100, 0x6000),
-        (&["net", "register", "CORP#00", "10.0.0.7", "--group"], 0x2900, 0xE000),
+        (&["register", "FILES1", "10.0.0.7"], 0x2900, 0x6000),
+        (&["register", "FILES1", "10.0.0.7", "--multihomed", "--node", "p"], 0x7900, 0x2000),
+        (&["register", "FILES1", "10.0.0.7", "--refresh"], 0x4100, 0x6000),
+        (&["register", "CORP#00", "10.0.0.7", "--group"], 0x2900, 0xE000),
         // The suffixes `<1C>` and `<1E>` imply a group.
-        (&["net", "register", "CORP#1C", "10.0.0.7"], 0x2900, 0xE000),
-        (&["net", "register", "CORP#1E", "10.0.0.7"], 0x2900, 0xE000),
-        (&["net", "release", "FILES1", "--address", "10.0.0.7"], 0x3000, 0x6000),
+        (&["register", "CORP#1C", "10.0.0.7"], 0x2900, 0xE000),
+        (&["register", "CORP#1E", "10.0.0.7"], 0x2900, 0xE000),
+        (&["release", "FILES1", "--address", "10.0.0.7"], 0x3000, 0x6000),
         // The server's response shows that the name is a group.
-        (&["net", "release", "CORP#00", "--address", "10.0.0.7"], 0x3000, 0xE000),
+        (&["release", "CORP#00", "--address", "10.0.0.7"], 0x3000, 0xE000),
     ];
     for (arguments, flags, nb_flags) in cases {
         // The program queries the name before and after a release, and after a registration.
@@ -301,7 +302,7 @@ fn several_addresses_are_claimed_one_by_one() {
         let rcode = if std::mem::take(&mut first) { Rcode::Ok } else { Rcode::Refused };
         answers.push(registered(packet, rcode, 300));
     });
-    let out = ask(1, &peer, &["net", "register", "FILES1", "10.0.0.1", "10.0.0.2"]).stdout;
+    let out = ask(1, &peer, &["register", "FILES1", "10.0.0.1", "10.0.0.2"]).stdout;
     assert_contains(&out, &["10.0.0.1         registered, TTL 300 s\n"]);
     assert_contains(&out, &["10.0.0.2         RFS_ERR (5)"]);
     for request in &peer.seen()[..2] {
@@ -316,19 +317,18 @@ fn an_address_that_the_server_dropped_is_not_registered() {
         Opcode::Query => answers.push(positive(packet, &[entry("10.0.0.2", false)])),
         _ => answers.push(registered(packet, Rcode::Ok, 300)),
     });
-    let out = ask(1, &peer, &["net", "register", "FILES1", "10.0.0.1", "10.0.0.2"]).stdout;
+    let out = ask(1, &peer, &["register", "FILES1", "10.0.0.1", "10.0.0.2"]).stdout;
     assert_contains(&out, &["10.0.0.1         not registered: the server sent a positive"]);
     assert_contains(&out, &["must respond to the server on UDP port 137"]);
     assert_contains(&out, &["10.0.0.2         registered, TTL 300 s\n"]);
     peer.seen();
 
     let peer = keeper(2, Vec::new(), false);
-    let object =
-        ask(1, &peer, &["net", "register", "CORP#1D", "10.0.0.1", "--format", "json"]).json();
+    let object = ask(1, &peer, &["register", "CORP#1D", "10.0.0.1", "--format", "json"]).json();
     assert_eq!(object["claims"][0]["registered"], false);
     peer.seen();
     let peer = keeper(2, Vec::new(), false);
-    let out = ask(1, &peer, &["net", "register", "CORP#1D", "10.0.0.1"]).stdout;
+    let out = ask(1, &peer, &["register", "CORP#1D", "10.0.0.1"]).stdout;
     assert_contains(&out, &["WINS acknowledges <1D> names but does not store them"]);
     peer.seen();
 }
@@ -342,9 +342,8 @@ fn a_byte_that_is_not_utf_8_is_read_in_the_code_page() {
         answers.push(positive(packet, &[entry("10.0.0.1", false)]));
     });
     let name = std::ffi::OsStr::from_bytes(b"m\x9aller");
-    let output = winstorm(&["net", "query", "--server", "127.0.0.1", "--port", &peer.port])
-        .arg(name)
-        .finish();
+    let output =
+        winstorm_wins(&["query", "--server", "127.0.0.1", "--port", &peer.port]).arg(name).finish();
     assert!(output.stdout.starts_with("MÜLLER<20>  10.0.0.1"), "{output:?}");
     peer.seen();
 }
@@ -353,27 +352,25 @@ fn a_byte_that_is_not_utf_8_is_read_in_the_code_page() {
 fn a_release_succeeds_only_if_the_name_is_gone() {
     let held = || vec![entry("10.0.0.7", false)];
     let peer = keeper(3, held(), false);
-    let out = ask(1, &peer, &["net", "release", "DESK7"]).stdout;
+    let out = ask(1, &peer, &["release", "DESK7"]).stdout;
     let description = "DESK7<20>  not released, still registered to 10.0.0.7: only the name owner can \
                        release the name, and this request came from 127.0.0.1";
     assert!(out.starts_with(description), "{out}");
     peer.seen();
     // Passing the holder's address does not help either.
     let peer = keeper(3, held(), false);
-    let json = ["net", "release", "DESK7", "--address", "10.0.0.7", "--format", "json"];
+    let json = ["release", "DESK7", "--address", "10.0.0.7", "--format", "json"];
     let object = ask(1, &peer, &json).json();
     assert_eq!((&object["released"], &object["left"][0]), (&false.into(), &"10.0.0.7".into()));
     peer.seen();
     // A server that keeps the sender's own record, as for a static mapping.
     let peer = keeper(3, vec![entry("127.0.0.1", false)], false);
     assert!(
-        ask(1, &peer, &["net", "release", "DESK7"])
-            .stdout
-            .contains("does not release static mappings")
+        ask(1, &peer, &["release", "DESK7"]).stdout.contains("does not release static mappings")
     );
     peer.seen();
     let peer = keeper(1, Vec::new(), true);
-    let out = ask(1, &peer, &["net", "release", "ABSENT"]).stdout;
+    let out = ask(1, &peer, &["release", "ABSENT"]).stdout;
     assert_eq!(
         out,
         "ABSENT<20>  nothing released: NAM_ERR (3): the name does not exist on the server\n"
@@ -381,7 +378,7 @@ fn a_release_succeeds_only_if_the_name_is_gone() {
     peer.seen();
     // A normal group still resolves after a release, whether or not the sender was a member.
     let group = keeper(3, vec![entry("255.255.255.255", true)], false);
-    let out = ask(1, &group, &["net", "release", "CORP#00"]).stdout;
+    let out = ask(1, &group, &["release", "CORP#00"]).stdout;
     assert_contains(&out, &["the release cannot be verified"]);
     group.seen();
 }
@@ -419,10 +416,10 @@ fn every_spelling_of_a_name_can_be_queried() {
 fn an_unreported_node_type_is_not_shown() {
     let silent = || vec![NbEntry { flags: NbFlags::default(), ..entry("10.0.0.1", false) }];
     let peer = keeper(1, silent(), true);
-    let out = ask(0, &peer, &["net", "query", "FILES1"]).stdout;
+    let out = ask(0, &peer, &["query", "FILES1"]).stdout;
     assert_eq!(out, "FILES1<20>  10.0.0.1         unique\n");
     let peer = keeper(1, silent(), true);
-    let out = ask(0, &peer, &["net", "query", "FILES1", "--format", "json"]).stdout;
+    let out = ask(0, &peer, &["query", "FILES1", "--format", "json"]).stdout;
     assert!(!out.contains("node_type"), "{out}");
 }
 
@@ -443,7 +440,7 @@ fn a_refusal_counts_with_and_without_its_record_and_only_for_its_name() {
             positive(packet, &[entry("10.0.0.1", false)]),
         ]);
     });
-    assert!(ask(0, &peer, &["net", "query", "FILES1"]).stdout.contains("10.0.0.1"));
+    assert!(ask(0, &peer, &["query", "FILES1"]).stdout.contains("10.0.0.1"));
     for end in [12, usize::MAX] {
         let peer = Peer::new(1, move |packet, answers| {
             let mut uncounted = unknown(packet);
@@ -451,7 +448,7 @@ fn a_refusal_counts_with_and_without_its_record_and_only_for_its_name() {
             uncounted.truncate(end);
             answers.push(uncounted);
         });
-        assert!(ask(1, &peer, &["net", "query", "FILES1"]).stdout.contains("NAM_ERR (3)"));
+        assert!(ask(1, &peer, &["query", "FILES1"]).stdout.contains("NAM_ERR (3)"));
     }
 }
 
@@ -459,8 +456,7 @@ fn a_refusal_counts_with_and_without_its_record_and_only_for_its_name() {
 #[cfg_attr(target_os = "macos", ignore = "needs a second loopback address")]
 fn a_release_gives_the_address_it_is_sent_from() {
     let peer = keeper(3, vec![entry("127.0.0.9", false)], true);
-    let out = ask(0, &peer, &["net", "release", "FILES1", "--from", "127.0.0.9", "--scope", "a.b"])
-        .stdout;
+    let out = ask(0, &peer, &["release", "FILES1", "--from", "127.0.0.9", "--scope", "a.b"]).stdout;
     assert_eq!(out, "FILES1<20>  released for 127.0.0.9\n");
     let seen = peer.seen();
     let request = NamePacket::decode(&seen[1]).expect("a request");
@@ -487,7 +483,7 @@ fn a_status_shows_names_flags_and_mac() {
         }));
     };
     let peer = Peer::new(1, script);
-    let out = expect_code(0, &["net", "status", "127.0.0.1", "--port", &peer.port]).stdout;
+    let out = expect_code(0, &["status", "127.0.0.1", "--port", &peer.port]).stdout;
     let expected = "names of 127.0.0.1\n  \
                     FILES1          <00>  unique  H node  registered, permanent\n  \
                     CORP            <00>  group   H node  registered\n  \
@@ -499,8 +495,7 @@ fn a_status_shows_names_flags_and_mac() {
 
     let peer = Peer::new(1, script);
     let object =
-        expect_code(0, &["net", "status", "127.0.0.1", "--port", &peer.port, "--format", "json"])
-            .json();
+        expect_code(0, &["status", "127.0.0.1", "--port", &peer.port, "--format", "json"]).json();
     assert_eq!(object["names"].as_array().expect("a list").len(), 3);
     assert_eq!(object["names"][2]["conflict"], true);
     assert_eq!(object["mac"], "00-A0-C9-12-34-56");
@@ -509,16 +504,13 @@ fn a_status_shows_names_flags_and_mac() {
 #[test]
 fn errors_explain_how_to_proceed() {
     let usage: [(&[&str], &str); 7] = [
-        (&["net", "query", "A23456789012345678", "--server", "127.0.0.1"], "at most 15"),
-        (&["net", "query", "FILES1#2", "--server", "127.0.0.1"], "two hexadecimal digits"),
-        (&["net", "query", "FILES1", "--server", "files1"], "invalid IPv4 address"),
-        (&["net", "query", "FILES1"], "--server"),
-        (&["net", "query", "A", "--server", "127.0.0.1", "--timeout", "0s"], "greater than zero"),
-        (&["net", "query", "A", "--server", "127.0.0.1", "--tries", "0"], "0 is not in 1..=100"),
-        (
-            &["net", "query", "A", "--server", "127.0.0.1", "--from", "192.0.2.1"],
-            "of this computer",
-        ),
+        (&["query", "A23456789012345678", "--server", "127.0.0.1"], "at most 15"),
+        (&["query", "FILES1#2", "--server", "127.0.0.1"], "two hexadecimal digits"),
+        (&["query", "FILES1", "--server", "files1"], "invalid IPv4 address"),
+        (&["query", "FILES1"], "--server"),
+        (&["query", "A", "--server", "127.0.0.1", "--timeout", "0s"], "greater than zero"),
+        (&["query", "A", "--server", "127.0.0.1", "--tries", "0"], "0 is not in 1..=100"),
+        (&["query", "A", "--server", "127.0.0.1", "--from", "192.0.2.1"], "of this computer"),
     ];
     for (arguments, description) in usage {
         let Finished { stdout: out, stderr: err, .. } = expect_code(2, arguments);
@@ -528,8 +520,7 @@ fn errors_explain_how_to_proceed() {
     // A port that was free a moment ago.
     let port = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port").local_addr();
     let port = port.expect("an address").port().to_string();
-    let err = expect_code(4, &["net", "query", "FILES1", "--server", "127.0.0.1", "--port", &port])
-        .stderr;
+    let err = expect_code(4, &["query", "FILES1", "--server", "127.0.0.1", "--port", &port]).stderr;
     assert_contains(&err, &["nothing is listening on UDP port"]);
 }
 
@@ -868,10 +859,10 @@ fn records_and_messages_are_limited() {
 #[cfg_attr(not(target_os = "linux"), ignore = "`serve` needs Linux")]
 fn the_session_in_the_book_prints_what_it_shows() {
     let text = read_file("docs/tools.md");
-    let (_, text) = text.split_once("```console\n$ winstorm ").expect("a session");
+    let (_, text) = text.split_once("```console\n$ winstorm-wins ").expect("a session");
     let (session, _) = text.split_once("```").expect("the end of the block");
     let server = Server::start();
-    for step in session.split("$ winstorm ") {
+    for step in session.split("$ winstorm-wins ") {
         let (command, shown) = step.split_once('\n').expect("a command and its output");
         let command = command.replace("10137", &server.port);
         assert_eq!(expect_code(0, &Vec::from_iter(command.split(' '))).stdout, shown);
@@ -899,10 +890,10 @@ fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
         (server, log)
     };
     let (server, log) = start(&wide(&good));
-    assert!(server.ask(0, &["net", "query", "müller"]).contains("10.0.1.1"));
-    assert!(server.ask(0, &["net", "query", "APP<14>"]).contains("10.0.1.2"));
+    assert!(server.ask(0, &["query", "müller"]).contains("10.0.1.1"));
+    assert!(server.ask(0, &["query", "APP<14>"]).contains("10.0.1.2"));
     // The two oldest members were evicted (Q140064).
-    let list = server.ask(0, &["net", "query", "CORP#1C"]);
+    let list = server.ask(0, &["query", "CORP#1C"]);
     assert_eq!(list.lines().count(), 25, "{list}");
     assert!(!list.contains("10.0.0.2 ") && list.contains("10.0.0.27 "), "{list}");
     server.stop();
@@ -913,7 +904,7 @@ fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
 
     // Restart with bad lines added: nothing is new, and the lines are reported.
     let (server, log) = start(&wide(&format!("{good}10.0.1.300 BAD\r\n10.0.1.3 ŁÓDŹ\r\n")));
-    assert!(server.ask(0, &["net", "query", "müller"]).contains("10.0.1.1"));
+    assert!(server.ask(0, &["query", "müller"]).contains("10.0.1.1"));
     server.stop();
     let output = read_file(&log);
     let path = file.display();
@@ -926,7 +917,7 @@ fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
     assert_eq!(output.lines().count(), 2, "{output}");
 }
 
-/// A `winstorm serve wins` process on private ports, which is stopped on drop.
+/// A `winstorm-wins serve` process on private ports, which is stopped on drop.
 struct Server {
     child: std::process::Child,
     port: String,
@@ -947,15 +938,8 @@ impl Server {
         let port = names.local_addr().expect("an address").port().to_string();
         let replication = streams.local_addr().expect("an address").port().to_string();
         drop((names, streams));
-        let mut command = winstorm(&[
-            "serve",
-            "wins",
-            "--listen",
-            "127.0.0.1",
-            "--name",
-            "ASKED",
-            "--any-partner",
-        ]);
+        let mut command =
+            winstorm_wins(&["serve", "--listen", "127.0.0.1", "--name", "ASKED", "--any-partner"]);
         command
             .args(["--name-port", &port, "--replication-port", &replication, "--quiet", "--store"])
             .arg(store.unwrap_or_else(|| folder.path().join("wins.redb")));
@@ -963,9 +947,9 @@ impl Server {
         let child = command.spawn().expect("the program starts");
         let server = Server { child, port, replication, _folder: folder };
         // The server is ready once its own names resolve.
-        let query = ["net", "query", "ASKED", "--server", "127.0.0.1", "--port", &server.port];
+        let query = ["query", "ASKED", "--server", "127.0.0.1", "--port", &server.port];
         wait_for("the server", || {
-            winstorm(&query).args(["--timeout", "100ms"]).finish().code == Some(0)
+            winstorm_wins(&query).args(["--timeout", "100ms"]).finish().code == Some(0)
         });
         server
     }
@@ -996,25 +980,25 @@ fn a_name_is_registered_refreshed_and_released_at_a_real_server() {
     let own = ["--from", "127.0.0.1"];
     let out = server.ask(0, &[&["register", "FILES1", "127.0.0.1"], &own[..]].concat());
     assert_eq!(out, "FILES1<20>  127.0.0.1        registered, TTL 518400 s\n");
-    assert!(server.ask(0, &["net", "query", "FILES1"]).contains("127.0.0.1        unique"));
+    assert!(server.ask(0, &["query", "FILES1"]).contains("127.0.0.1        unique"));
     // Only the holder can release the name.
-    let stranger = server.ask(1, &["net", "release", "FILES1", "--from", "127.0.0.9"]);
+    let stranger = server.ask(1, &["release", "FILES1", "--from", "127.0.0.9"]);
     assert_contains(&stranger, &["still registered to 127.0.0.1"]);
-    let refresh = ["net", "register", "FILES1", "127.0.0.1", "--refresh"];
+    let refresh = ["register", "FILES1", "127.0.0.1", "--refresh"];
     assert!(server.ask(0, &[&refresh[..], &own[..]].concat()).contains("refreshed"));
     assert!(server.ask(0, &[&["release", "FILES1"], &own[..]].concat()).contains("released for"));
-    assert!(server.ask(1, &["net", "query", "FILES1"]).contains("NAM_ERR (3)"));
+    assert!(server.ask(1, &["query", "FILES1"]).contains("NAM_ERR (3)"));
 
-    let group = ["net", "register", "CORP#1C", "10.0.0.1", "10.0.0.2"];
+    let group = ["register", "CORP#1C", "10.0.0.1", "10.0.0.2"];
     assert_eq!(server.ask(0, &group).lines().count(), 2);
-    let members = server.ask(0, &["net", "query", "CORP#1C"]);
+    let members = server.ask(0, &["query", "CORP#1C"]);
     assert!(
         members.contains("10.0.0.1         group") && members.contains("10.0.0.2         group")
     );
     // The server's own name is defended.
-    assert!(server.ask(1, &["net", "register", "ASKED", "10.0.0.9"]).contains("ACT_ERR (6)"));
+    assert!(server.ask(1, &["register", "ASKED", "10.0.0.9"]).contains("ACT_ERR (6)"));
 
-    let table = expect_code(0, &["net", "status", "127.0.0.1", "--port", &server.port]).stdout;
+    let table = expect_code(0, &["status", "127.0.0.1", "--port", &server.port]).stdout;
     assert_contains(&table, &["ASKED           <20>  unique"]);
 
     let object = pull(0, &server.replication, &["--format", "json"]).json();

@@ -5,17 +5,13 @@
 //! and tests do not collide, even across concurrent runs. Every wait ends on a condition; no test
 //! depends on how long it takes.
 
-use crate::lab::{ONE_SERVER, plan, run_plan};
 use crate::support::assert_contains;
 use crate::support::files::read_file;
 use crate::support::loopback::{Client, Folder, Server, address};
-use crate::support::program::{CommandExt, expect_code, output_of, wait_for, winstorm};
+use crate::support::program::{CommandExt, expect_code, output_of, wait_for, winstorm_wins};
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
-use std::sync::mpsc::{Sender, channel};
-use winstorm_explore::RunOptions;
-use winstorm_sim::net::{Capture, Frame};
 use winstorm_wire::name_service::{Opcode, Rcode, peek};
 
 /// The response to a registration of a name that is in use.
@@ -59,33 +55,6 @@ fn the_host_answers_for_its_own_names_and_defends_them() {
     for own in ["OURSRV<00>", "OURSRV<20>", "HOME<00>"] {
         assert!(names.iter().any(|name| name == own), "{own} is missing: {names:?}");
     }
-}
-
-#[test]
-fn a_simulated_host_refuses_its_own_name_at_once_as_a_served_one_does() {
-    struct Answers(Sender<Option<(Opcode, Rcode)>>);
-    impl Capture for Answers {
-        fn frame(&mut self, frame: &Frame<'_>) {
-            self.0.send(response_codes(frame.payload)).expect("the test listens");
-        }
-    }
-    let objections = |name: &str| {
-        let claim = format!("claim = {{ on = \"client\", server = \"wins\", name = \"{name}\" }}");
-        let plan = plan(&format!("{ONE_SERVER}[[step]]\nat = \"10min\"\n{claim}\n"));
-        let (sender, receiver) = channel();
-        let options = RunOptions { capture: Some(Box::new(Answers(sender))), ..Default::default() };
-        run_plan(&plan, options);
-        let answers = receiver.try_iter().flatten();
-        answers
-            .filter(|output| output.0 == Opcode::Wack || output.1 != Rcode::Ok)
-            .collect::<Vec<_>>()
-    };
-    assert_eq!(objections("wins"), [REFUSED]);
-    assert_eq!(
-        objections("ghost"),
-        [(Opcode::Wack, Rcode::Ok), REFUSED],
-        "other owners are challenged first"
-    );
 }
 
 // rule: challenge/source-port
@@ -244,7 +213,7 @@ fn non_partners_may_not_pull() {
     let folder = Folder::new();
     let mut server = Server::start(address(23), &folder, &[]);
     let (at, port) = (server.address.to_string(), server.replication().port().to_string());
-    let output = winstorm(&["net", "pull", "--server", &at, "--port", &port]).finish();
+    let output = winstorm_wins(&["pull", "--server", &at, "--port", &port]).finish();
     assert_ne!(output.code, Some(0), "a non-partner received records");
     server.wait_for_log("a pull request from a server that is not a partner was refused");
 }
@@ -372,7 +341,7 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
         let at = recording.len() / 20 * part;
         changed[at] ^= 0x10;
         fs::write(&path, changed).expect("written");
-        let output = winstorm(&["admin", "replay", &shown]).finish();
+        let output = winstorm_wins(&["admin", "replay", &shown]).finish();
         assert!(output.code != Some(0), "byte {at} of {} went unnoticed", recording.len());
     }
     // A recording from another program version is reported as such; another format is rejected.
@@ -383,62 +352,22 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
         [(version, "made this recording; this is"), (15, "the recording has format version 57")]
     {
         fs::write(&path, [&recording[..at], b"9", &recording[at + 1..]].concat()).expect("written");
-        let output = winstorm(&["admin", "replay", &shown]).finish();
+        let output = winstorm_wins(&["admin", "replay", &shown]).finish();
         assert!(output.stderr.contains(expected), "{output:?}");
     }
     // A truncated recording ends early, and this is reported.
     fs::write(&path, &recording[..recording.len() - 60]).expect("written");
-    let output = winstorm(&["admin", "replay", &shown]).finish();
+    let output = winstorm_wins(&["admin", "replay", &shown]).finish();
     assert!(output.stdout.contains("is truncated"));
 }
 
 /// Corrupts a byte within the record `HOST-7` in the store, and returns the damaged file.
-fn corrupt_a_record(folder: &Folder) -> Vec<u8> {
+pub(super) fn corrupt_a_record(folder: &Folder) -> Vec<u8> {
     let mut bytes = fs::read(folder.store()).expect("the store");
     let at = bytes.windows(6).position(|window| window == b"HOST-7").expect("a record") + 30;
     bytes[at] ^= 0xFF;
     fs::write(folder.store(), &bytes).expect("damaged");
     bytes
-}
-
-// rule: start/database
-#[test]
-fn a_damaged_store_is_left_alone_and_can_be_salvaged() {
-    let folder = Folder::new();
-    let server = Server::start(address(32), &folder, &[]);
-    let client = Client::new(address(33), &server);
-    client.register_many("HOST", 200);
-    assert_eq!(server.stop("TERM"), Some(0));
-    let bytes = corrupt_a_record(&folder);
-    let output = output_of(4, &Server::arguments(address(32), &folder.store(), &[]));
-    assert_contains(&output, &["damaged", "--salvage"]);
-    assert_eq!(fs::read(folder.store()).expect("the store"), bytes, "the file must be unchanged");
-    let new = folder.path().join("new.db");
-    let salvage = ["--salvage", &new.display().to_string()];
-    let output = output_of(0, &Server::arguments(address(32), &folder.store(), &salvage));
-    assert_contains(&output, &["records recovered into"]);
-    let other = Folder::with_store(&new);
-    let server = Server::start(address(32), &other, &[]);
-    let client = Client::new(address(33), &server);
-    let found = client.count_known("HOST", 200);
-    assert!(found >= 190, "{found} of 200 names were saved");
-}
-
-#[test]
-fn a_salvage_without_the_journal_does_not_say_that_nothing_is_lost() {
-    let folder = Folder::new();
-    let server = Server::start(address(42), &folder, &[]);
-    assert_eq!(Client::new(address(43), &server).register("A", 0x20), Rcode::Ok);
-    server.stop("KILL");
-    let salvage = |name: &str| {
-        let new = folder.path().join(name).display().to_string();
-        output_of(0, &Server::arguments(address(42), &folder.store(), &["--salvage", &new]))
-    };
-    let whole = salvage("whole");
-    assert_contains(&whole, &["; 0 lost, ", " 0 commits missing"]);
-    fs::remove_file(format!("{}.journal", folder.store().display())).expect("it was there");
-    let output = salvage("without");
-    assert_contains(&output, &["an unknown number lost"]);
 }
 
 #[test]

@@ -5,7 +5,9 @@ use crate::support::loopback::{Client, Folder, Server, address};
 use crate::support::program::output_of;
 use std::fs;
 use std::path::PathBuf;
-use winstorm_serve::Recording;
+use winstorm_netbios::wins::WinsStore;
+use winstorm_serve::StoreFile;
+use winstorm_wins_common::record::Recording;
 use winstorm_wire::name_service::Rcode;
 
 /// A server address with a database `wins.db` and a backup `copy`.
@@ -55,7 +57,7 @@ impl Site {
         assert_eq!(fs::read(self.copy()).unwrap(), before);
     }
 
-    /// Overwrites the first page of the database, which leads to its ID.
+    /// Overwrites the first page of the database, so that `redb` cannot read its ID.
     fn destroy_header(&self) {
         let mut bytes = fs::read(self.folder.store()).unwrap();
         bytes[..4096].fill(0xAA);
@@ -111,6 +113,14 @@ fn an_older_generation_stands_in_for_a_damaged_one() {
 }
 
 #[test]
+fn a_damaged_backup_does_not_keep_an_intact_database_from_starting() {
+    let site = Site::new(82);
+    site.remove(&["copy.1", "copy.2"]);
+    fs::write(site.copy(), &fs::read(site.copy()).unwrap()[..5000]).unwrap();
+    assert_eq!(site.run("D", "TERM", &[]), "ABC");
+}
+
+#[test]
 fn a_backup_of_another_database_is_never_replaced() {
     let site = Site::new(236);
     site.remove(&["wins.db"]);
@@ -136,12 +146,27 @@ fn a_database_without_a_header_is_restored_from_its_own_backup() {
 #[test]
 fn a_backup_without_an_id_is_never_replaced() {
     let site = Site::new(228);
-    let mut old = fs::read(site.copy()).unwrap();
-    while let Some(at) = old.windows(11).position(|key| key == b"database-id") {
-        old[at] = b'e';
-    }
-    fs::write(site.copy(), &old).unwrap();
+    let store = WinsStore::open(StoreFile::open(&site.path("unserved")).unwrap()).unwrap();
+    let copy = StoreFile::replace(&site.path("copy")).unwrap();
+    store.begin_backup().unwrap().write(copy).unwrap();
     site.assert_refused("a backup of a different database");
+}
+
+#[test]
+fn a_damaged_backup_of_another_database_is_never_replaced() {
+    let (site, other) = (Site::new(80), Site::new(80));
+    let mut damaged = fs::read(other.copy()).unwrap();
+    damaged[..4096].fill(0xAA);
+    fs::write(site.copy(), &damaged).unwrap();
+    site.assert_refused("a backup of a different database");
+
+    // Nothing tells whose backup this is, so it is kept when its turn has come.
+    let unknown = &fs::read(other.copy()).unwrap()[..4096];
+    fs::write(site.copy(), unknown).unwrap();
+    for name in ["D", "E", "F"] {
+        site.run(name, "TERM", &[]);
+    }
+    assert_eq!(fs::read(site.path("copy.2.damaged")).unwrap(), unknown);
 }
 
 #[test]

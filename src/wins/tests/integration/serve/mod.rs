@@ -1,9 +1,11 @@
-//! Tests of `winstorm serve` and `winstorm net` on real sockets.
+//! Tests of the server and the client commands on real sockets.
 
 mod client_commands;
 #[cfg(target_os = "linux")]
 mod loopback;
 #[cfg(target_os = "linux")]
 mod loopback_safety;
+#[cfg(target_os = "linux")]
+mod recovery;
 #[cfg(target_os = "linux")]
 mod takeover;

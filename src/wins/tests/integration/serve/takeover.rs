@@ -1,4 +1,4 @@
-//! Tests `serve wins` as the replacement for another server: `--take-over` and `--metrics`.
+//! Tests `serve` as the replacement for another server: `--take-over` and `--metrics`.
 
 use crate::support::assert_contains;
 use crate::support::loopback::{Client, Folder, Server, address};

@@ -3,7 +3,7 @@
 
 use crate::support::bytes_from;
 use crate::support::files::{arg, temp_dir};
-use crate::support::program::{CommandExt, send_signal, wait_for, winstorm};
+use crate::support::program::{CommandExt, send_signal, wait_for, winstorm_wins};
 use serde_json::Value;
 use std::cell::Cell;
 use std::fs;
@@ -78,7 +78,7 @@ impl Server {
     pub(crate) fn arguments(address: Ipv4Addr, store: &Path, options: &[&str]) -> Vec<String> {
         let [listen, name_port, replication_port] =
             [address.to_string(), NAME_PORT.to_string(), REPLICATION_PORT.to_string()];
-        let mut all = vec!["serve", "wins", "--store", arg(store)];
+        let mut all = vec!["serve", "--store", arg(store)];
         if !options.contains(&"--listen") {
             all.extend(["--listen", &listen]);
         }
@@ -95,7 +95,7 @@ impl Server {
 
     /// Starts a server without waiting for it.
     pub(crate) fn spawn(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
-        let command = winstorm(&Server::arguments(address, &folder.store(), options));
+        let command = winstorm_wins(&Server::arguments(address, &folder.store(), options));
         Server::from_command(address, command)
     }
 
@@ -109,7 +109,7 @@ impl Server {
     /// Like [`Server::spawn`], but nothing reads the log until [`Server::read_log`] is called.
     #[cfg(target_os = "linux")]
     pub(crate) fn spawn_unread(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
-        let child = winstorm(&Server::arguments(address, &folder.store(), options)).start();
+        let child = winstorm_wins(&Server::arguments(address, &folder.store(), options)).start();
         Server { address, child, log: Arc::default() }
     }
 

@@ -1,0 +1,57 @@
+//! Exit codes, and the functions that print an error and return its code.
+
+use std::fmt::Display;
+use std::path::Path;
+use std::process::ExitCode;
+
+/// The exit code of the program. For a signal, the code is 128 plus the signal number.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Exit {
+    /// Every expectation passed.
+    Success = 0,
+    /// An expectation failed.
+    Failed = 1,
+    /// The command line or the scenario is invalid.
+    InvalidInput = 2,
+    /// The run was not deterministic.
+    NotDeterministic = 3,
+    /// An internal error or a failure of the operating system.
+    Fault = 4,
+    /// An expectation was inconclusive, and none failed.
+    Inconclusive = 5,
+    /// Interrupted by Ctrl-C, Ctrl-Break or SIGINT. Completed work is kept.
+    Interrupted = 130,
+    /// Terminated by SIGTERM, or by closing the Windows console. Completed work is kept.
+    Terminated = 143,
+}
+
+impl From<Exit> for ExitCode {
+    fn from(exit: Exit) -> ExitCode {
+        ExitCode::from(exit as u8)
+    }
+}
+
+impl Exit {
+    /// Returns [`Exit::Success`] if `succeeded` is `true`, and [`Exit::Failed`] otherwise.
+    pub fn success_if(succeeded: bool) -> Exit {
+        if succeeded { Exit::Success } else { Exit::Failed }
+    }
+}
+
+/// Prints the errors that prevent a command from running and returns the exit code for invalid
+/// input.
+pub fn report_invalid_input(errors: impl Display) -> Exit {
+    noteln!("{errors}");
+    Exit::InvalidInput
+}
+
+/// Prints an internal or operating system error and returns the matching exit code.
+pub fn report_fatal(error: impl Display) -> Exit {
+    noteln!("error: {error}");
+    Exit::Fault
+}
+
+/// Returns a function that reports an error in writing `file`, and returns the exit code.
+pub fn cannot_write(file: &Path) -> impl Fn(std::io::Error) -> Exit {
+    move |error| report_fatal(format_args!("cannot write {}: {error}", file.display()))
+}

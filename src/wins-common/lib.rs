@@ -1,0 +1,27 @@
+//! The parts of the real WINS server that `winstorm import` and `winstorm audit` need too: the pull
+//! from a replication partner, and recordings.
+//!
+//! A recording holds only a server's inputs. Reading it means running the same host again, so this
+//! crate also defines that host and its settings. The event loop is in `winstorm-serve`.
+//!
+//! | module | purpose |
+//! | --- | --- |
+//! | [`client`], [`partner`] | what all clients share, and the pull of a database |
+//! | [`settings`], `access` | validated settings, access lists and record limits |
+//! | [`input`], [`change`] | the served host and its inputs, including an administrator's changes |
+//! | [`record`], [`replay`], `tap` | records every input to a file, and replays it |
+//!
+//! This crate is not optimized. What the server calls for each packet is generic or `#[inline]`, and
+//! so is compiled with the server.
+//!
+//! This crate is internal to winstorm and promises no stability.
+
+mod access;
+pub mod change;
+pub mod client;
+pub mod input;
+pub mod partner;
+pub mod record;
+pub mod replay;
+pub mod settings;
+mod tap;
