@@ -30,8 +30,8 @@ use winstorm_scenario::Plugins;
 const ABOUT: &str = "winstorm simulates Windows name resolution (Windows Internet Name Service or \
                      WINS, NetBIOS, DNS, DHCP and browsing) and cluster failover, to show what \
                      clients experience when servers and networks fail. It also helps you to \
-                     inspect a real WINS network, and to plan its retirement. The real WINS server and its clients \
-                     are a separate program, winstorm-wins.";
+                     inspect a real WINS network, and to plan its retirement. The real WINS \
+                     server and its clients are a separate program, winstorm-wins.";
 
 /// The option without which no scenario can run an external program.
 const ALLOW_PROGRAMS: &str = "allow-programs";
