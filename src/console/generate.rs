@@ -1,0 +1,71 @@
+//! The commands `completions` and `manpages`, which generate their output from the definition of a
+//! command line.
+
+use crate::{Exit, cannot_write, print};
+use clap::{Args, Command};
+use clap_complete::Shell;
+use std::path::PathBuf;
+
+#[derive(Args, Debug)]
+pub struct CompletionsArguments {
+    /// The shell for which to print the script.
+    shell: Shell,
+}
+
+#[derive(Args, Debug)]
+pub struct ManpagesArguments {
+    /// The folder for the pages, such as ~/.local/share/man/man1. It is created if necessary.
+    #[arg(value_name = "DIR")]
+    folder: PathBuf,
+}
+
+/// Returns the text that follows the options in the help of `completions`.
+pub fn completions_help(program: &str) -> String {
+    format!(
+        "\
+To enable completions, add the line for your shell to its startup file:
+  bash:        source <({program} completions bash)
+  zsh:         source <({program} completions zsh)    (after compinit)
+  fish:        {program} completions fish | source
+  PowerShell:  {program} completions powershell | Out-String | Invoke-Expression"
+    )
+}
+
+/// Prints the script that completes the arguments of `program`, the name of the executable.
+pub fn completions(
+    mut command: Command,
+    program: &str,
+    arguments: &CompletionsArguments,
+) -> Result<Exit, Exit> {
+    // The generator panics on a write error, so it must not write to standard output itself.
+    let mut script = Vec::new();
+    clap_complete::generate(arguments.shell, &mut command, program, &mut script);
+    print(&String::from_utf8_lossy(&script)).map(|()| Exit::Success)
+}
+
+/// Writes one manual page for the program and one for each subcommand. `summary` is the line for
+/// the NAME section.
+pub fn manpages(
+    command: Command,
+    summary: &'static str,
+    arguments: &ManpagesArguments,
+) -> Result<Exit, Exit> {
+    let description = command.get_about().cloned().unwrap_or_default();
+    let command = command.long_about(description).about(summary);
+    let folder = &arguments.folder;
+    if folder.is_file() {
+        return Err(usage_error!("{} is a file; specify a folder", folder.display()));
+    }
+    let mut entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let is_page = |name: &str| name.starts_with(command.get_name());
+    if let Some(link) = entries
+        .find(|entry| entry.path().is_symlink() && is_page(&entry.file_name().to_string_lossy()))
+    {
+        let link = link.path();
+        return Err(usage_error!("{} is a symbolic link; remove it", link.display()));
+    }
+    std::fs::create_dir_all(folder)
+        .and_then(|()| clap_mangen::generate_to(command, folder))
+        .map_err(cannot_write(folder))?;
+    print(&format!("Wrote the manual pages to {}.\n", folder.display())).map(|()| Exit::Success)
+}

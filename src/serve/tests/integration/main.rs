@@ -1,3 +1,0 @@
-//! Integration tests of the servers on real files.
-
-mod store_files;

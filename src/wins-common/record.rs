@@ -1,0 +1,425 @@
+//! The recording format: every input of a host with its time, plus digests that show whether a
+//! replay behaved identically.
+//!
+//! ```text
+//! file     "WINSTORM-SERVE" LF format(1)  length(4) header as JSON
+//!          length(8) database file at the start  length(8) journal file at the start
+//! input    kind(1) time since the last input(varint)  [change of wall - time(zigzag varint)]  payload
+//!          check(4)  digest(4)
+//! payload  datagram: address(4) port(2) length(varint) bytes    stream opened: stream(4) address(4)
+//!          stream data: stream(4) length(varint) bytes          other stream events: stream(4)
+//!          static mappings: length(varint) text                 durable: 1 checkpoint | 2 next(1)
+//!          reloaded settings or mapping: length(varint) bytes
+//!          operator action: length(varint) JSON                 others: none
+//! end      0xFF inputs(8) digest(8) length(8) and digest(8) of the database file at the end, check(4)
+//! ```
+//!
+//! Numbers are little-endian. `check` is a running digest of all entries since the first input, so
+//! corruption is detected at the entry where it occurs. `digest` covers everything that the host
+//! has done. Bit 7 of `kind` indicates that the wall clock was changed. If a recording is
+//! truncated, its complete entries remain valid.
+//!
+//! A separate thread writes the entries. If the disk fails or falls behind, the recording ends.
+
+mod reader;
+
+pub use reader::Recording;
+pub(crate) use reader::RecordingEntry;
+
+use super::input::HostInput;
+use super::settings::Settings;
+use redb::StorageBackend;
+use serde::{Deserialize, Serialize};
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::Duration;
+use thiserror::Error;
+use winstorm_base::{Digest, NAMED_BYTES_MAX, Now, SimTime};
+use winstorm_netbios::wins::{StoreError, WinsConfig};
+
+const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
+/// The format version that is written. Other versions are rejected.
+const FORMAT: u8 = 2;
+/// Number of bytes buffered in memory before they are written.
+const BUFFER_BYTES: usize = 256 << 10;
+/// Chunk size for reading a whole file.
+const CHUNK_BYTES: usize = 1 << 16;
+/// Maximum number of buffers that wait for the disk.
+const QUEUE_MAX: usize = 64;
+/// Maximum time to wait for the disk when a recording is closed.
+const CLOSE_MAX: Duration = Duration::from_secs(10);
+/// Maximum header length, in bytes, that a recording may declare.
+const HEADER_MAX: u32 = 1 << 20;
+/// The maximum length in bytes of a single recorded input, which is that of a file of static
+/// mappings.
+const INPUT_MAX: u64 = NAMED_BYTES_MAX;
+/// The length in bytes of the entry that ends a complete recording.
+const TRAILER_LEN: usize = 1 + 4 * 8 + 4;
+
+const WALL_CHANGED: u8 = 0x80;
+const START: u8 = 1;
+const STOP: u8 = 2;
+const DATAGRAM: u8 = 3;
+const STREAM_OPENED: u8 = 4;
+const STREAM_CONNECTED: u8 = 5;
+const STREAM_REFUSED: u8 = 6;
+const STREAM_DATA: u8 = 7;
+const STREAM_CLOSED: u8 = 8;
+const DEADLINE: u8 = 9;
+const COMMIT: u8 = 10;
+const DURABLE: u8 = 11;
+const STATICS: u8 = 12;
+const BACKUP_DONE: u8 = 13;
+const BACKUP_FAILED: u8 = 14;
+const BOOT: u8 = 15;
+const OPERATOR: u8 = 16;
+const SETTINGS: u8 = 20;
+const MAPPING: u8 = 21;
+const END: u8 = 0xFF;
+
+/// The JSON header of a recording.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RecordingHeader {
+    /// The version of the program that made the recording.
+    pub program: String,
+    /// The settings of the recorded server.
+    pub settings: Settings,
+    /// A digest of the server configuration that was derived from `settings` when the recording was
+    /// made.
+    pub config: u64,
+    /// Digest of the database file at the start.
+    pub store: u64,
+    /// Digest of the journal at the start.
+    pub journal: u64,
+}
+
+/// The last entry of a complete recording.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct RecordingTrailer {
+    /// The number of recorded inputs.
+    pub inputs: u64,
+    /// A digest of all outputs that the host produced during the recording.
+    pub digest: u64,
+    /// Length of the final database file in bytes.
+    pub store_len: u64,
+    /// Digest of the final database file.
+    pub store: u64,
+}
+
+/// An error from reading or replaying a recording.
+#[derive(Debug, Error)]
+pub enum RecordingError {
+    /// The file could not be read.
+    #[error("{0}")]
+    Io(#[from] io::Error),
+    /// The file is not a recording.
+    #[error("the file is not a `winstorm-wins serve` recording")]
+    NotARecording,
+    /// The recording has an unsupported format version.
+    #[error("the recording has format version {0}, but this program reads version {FORMAT}")]
+    OtherFormat(u8),
+    /// The recording is corrupt.
+    #[error("the recording is damaged at input {input} (byte {at} of the file): {why}")]
+    Damaged {
+        /// The number of the damaged input, starting at 1; 0 denotes the header.
+        input: u64,
+        /// The byte offset in the file.
+        at: u64,
+        /// A description of the damage.
+        why: &'static str,
+    },
+    /// The recorded settings are invalid.
+    #[error("invalid settings in the recording: {0}")]
+    Settings(String),
+    /// The recorded database cannot be opened.
+    #[error("cannot open the database in the recording: {0}")]
+    Store(#[from] StoreError),
+}
+
+/// Returns a digest of `config` for a recording's header.
+///
+/// A replay compares the digest to detect that its version of the program derives a different
+/// configuration from the same settings.
+pub(crate) fn config_digest(config: &WinsConfig) -> u64 {
+    let mut digest = Digest::default();
+    digest.fold_bytes(format!("{config:?}").as_bytes());
+    digest.value()
+}
+
+/// Returns `true` if `start` is the beginning of a recording of any format version.
+pub fn has_recording_magic(start: &[u8]) -> bool {
+    start.starts_with(MAGIC)
+}
+
+/// Returns the length and the digest of a database file.
+///
+/// # Errors
+///
+/// Returns an error if the file cannot be read.
+pub fn file_digest(file: &impl StorageBackend) -> io::Result<(u64, u64)> {
+    let mut digest = Digest::default();
+    let mut length = 0;
+    read_all(file, |bytes| {
+        length += bytes.len() as u64;
+        digest.fold_bytes(bytes);
+        Ok(())
+    })?;
+    Ok((length, digest.value()))
+}
+
+/// Returns the digest that a file containing `bytes` would have.
+pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
+    let mut digest = Digest::default();
+    for chunk in bytes.chunks(CHUNK_BYTES) {
+        digest.fold_bytes(chunk);
+    }
+    digest.value()
+}
+
+/// Passes the whole `file` to `take` in chunks.
+fn read_all(
+    file: &impl StorageBackend,
+    mut take: impl FnMut(&[u8]) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut chunk = vec![0; CHUNK_BYTES];
+    let length = file.len()?;
+    for at in (0..length).step_by(CHUNK_BYTES) {
+        // Always read full chunks, because the digest depends on the chunk boundaries.
+        let piece = &mut chunk[..(length - at).min(CHUNK_BYTES as u64) as usize];
+        file.read(at, piece)?;
+        take(piece)?;
+    }
+    Ok(())
+}
+
+/// The running state of a recording, kept by both the writer and the reader.
+#[derive(Debug, Default)]
+struct RecordingCursor {
+    check: Digest,
+    inputs: u64,
+    time: SimTime,
+    /// Wall time minus monotonic time, in nanoseconds.
+    offset: i64,
+}
+
+impl RecordingCursor {
+    /// Adds `entry` to the running checksum and returns the new value.
+    #[inline]
+    fn check(&mut self, entry: &[u8]) -> u32 {
+        self.check.fold_bytes(entry);
+        self.check.value() as u32
+    }
+}
+
+/// Writes a recording.
+#[derive(Debug)]
+pub struct Recorder {
+    pub path: PathBuf,
+    /// The queue of the writer thread, or `None` once the recording has ended.
+    queue: Option<SyncSender<Vec<u8>>>,
+    /// Receives the result of the writer thread when it ends.
+    written: Receiver<io::Result<()>>,
+    buffer: Vec<u8>,
+    cursor: RecordingCursor,
+    /// The error that ended the recording. Later inputs are not written.
+    pub failed: Option<io::Error>,
+}
+
+impl Recorder {
+    /// Starts a recording from the current contents of the database.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be written or the database cannot be read.
+    pub fn create<F: StorageBackend>(
+        path: &Path,
+        settings: &Settings,
+        config: &WinsConfig,
+        store: &F,
+        journal: &F,
+    ) -> io::Result<Recorder> {
+        let mut file = File::create(path)?;
+        let (store_len, store_digest) = file_digest(store)?;
+        let (journal_len, journal_digest) = file_digest(journal)?;
+        let header = RecordingHeader {
+            program: env!("CARGO_PKG_VERSION").to_string(),
+            settings: settings.clone(),
+            config: config_digest(config),
+            store: store_digest,
+            journal: journal_digest,
+        };
+        let header = serde_json::to_vec(&header)?;
+        file.write_all(MAGIC)?;
+        file.write_all(&[FORMAT])?;
+        file.write_all(&(header.len() as u32).to_le_bytes())?;
+        file.write_all(&header)?;
+        for (content, length) in [(store, store_len), (journal, journal_len)] {
+            file.write_all(&length.to_le_bytes())?;
+            read_all(content, |bytes| file.write_all(bytes))?;
+        }
+        let (queue, buffers) = sync_channel::<Vec<u8>>(QUEUE_MAX);
+        let (result, written) = sync_channel(1);
+        std::thread::Builder::new().name("recording".into()).spawn(move || {
+            let outcome = buffers.iter().try_for_each(|bytes| file.write_all(&bytes));
+            let _ = result.send(outcome.and_then(|()| file.sync_all()));
+        })?;
+        let path = path.into();
+        let cursor = RecordingCursor::default();
+        Ok(Recorder { path, queue: Some(queue), written, buffer: Vec::new(), cursor, failed: None })
+    }
+
+    /// Records an input that the host has processed, with the digest of everything the host has
+    /// done so far.
+    #[inline]
+    pub fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
+        let Recorder { buffer, cursor, .. } = self;
+        let begin = buffer.len();
+        let offset = now.wall.0.wrapping_sub(now.time.0) as i64;
+        let changed = if offset == cursor.offset { 0 } else { WALL_CHANGED };
+        buffer.push(kind(input).0 | changed);
+        push_varint(now.time.since(cursor.time).0, buffer);
+        if changed != 0 {
+            push_varint(zigzag(offset.wrapping_sub(cursor.offset)), buffer);
+        }
+        push_payload(input, buffer);
+        cursor.time = now.time;
+        cursor.offset = offset;
+        cursor.inputs += 1;
+        buffer.extend(cursor.check(&buffer[begin..]).to_le_bytes());
+        buffer.extend((digest as u32).to_le_bytes());
+        if buffer.len() >= BUFFER_BYTES {
+            self.flush();
+        }
+    }
+
+    /// Passes the buffered entries to the writer thread without blocking. Sets `failed` if a write
+    /// has failed or the queue is full.
+    pub fn flush(&mut self) {
+        let bytes = std::mem::take(&mut self.buffer);
+        let Some(queue) = &self.queue else { return };
+        let refused = !bytes.is_empty() && queue.try_send(bytes).is_err();
+        self.failed = self.written.try_recv().ok().and_then(Result::err);
+        if refused || self.failed.is_some() {
+            self.failed.get_or_insert_with(disk_too_slow);
+            self.queue = None;
+        }
+    }
+
+    /// Writes the remaining entries and waits up to `CLOSE_MAX` for them to become durable.
+    fn close(&mut self) -> io::Result<()> {
+        self.flush();
+        if self.queue.take().is_none() {
+            return self.failed.take().map_or(Ok(()), Err);
+        }
+        self.written.recv_timeout(CLOSE_MAX).unwrap_or_else(|_| Err(disk_too_slow()))
+    }
+
+    /// Ends the recording and returns the number of recorded inputs.
+    ///
+    /// The closing entry stores the run's `digest`, and the length (`store_len`) and digest
+    /// (`store`) of the final database.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if any part of the recording could not be written.
+    pub fn finish(mut self, digest: u64, store_len: u64, store: u64) -> io::Result<u64> {
+        let begin = self.buffer.len();
+        self.buffer.push(END);
+        for number in [self.cursor.inputs, digest, store_len, store] {
+            self.buffer.extend_from_slice(&number.to_le_bytes());
+        }
+        self.buffer.extend(self.cursor.check(&self.buffer[begin..]).to_le_bytes());
+        self.close().map(|()| self.cursor.inputs)
+    }
+}
+
+impl Drop for Recorder {
+    /// Saves the last inputs of a server that stops because of an error or a panic.
+    fn drop(&mut self) {
+        let _ = self.close();
+    }
+}
+
+fn disk_too_slow() -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, "the disk is too slow")
+}
+
+/// Returns the `kind` byte of an input and a short description of it.
+#[inline]
+pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
+    match input {
+        HostInput::Start => (START, "server start"),
+        HostInput::Boot => (BOOT, "registration of the host's own names"),
+        HostInput::Stop => (STOP, "server stop"),
+        HostInput::Datagram { .. } => (DATAGRAM, "a datagram"),
+        HostInput::StreamOpened { .. } => (STREAM_OPENED, "an incoming connection"),
+        HostInput::StreamConnected { .. } => (STREAM_CONNECTED, "a connection to a partner"),
+        HostInput::StreamRefused { .. } => (STREAM_REFUSED, "a refused connection"),
+        HostInput::StreamData { .. } => (STREAM_DATA, "data on a connection"),
+        HostInput::StreamClosed { .. } => (STREAM_CLOSED, "a closed connection"),
+        HostInput::Operator { .. } => (OPERATOR, "an administrator's command"),
+        HostInput::Deadline => (DEADLINE, "a timer"),
+        HostInput::Commit => (COMMIT, "the start of a commit"),
+        HostInput::Durable { .. } => (DURABLE, "the end of a commit"),
+        HostInput::BackupDone { ok: true } => (BACKUP_DONE, "the end of a backup"),
+        HostInput::BackupDone { ok: false } => (BACKUP_FAILED, "the end of a backup"),
+        HostInput::Statics { .. } => (STATICS, "an import of static mappings"),
+        HostInput::Settings { .. } => (SETTINGS, "reloaded settings"),
+        HostInput::Mapping { .. } => (MAPPING, "a reloaded static mapping"),
+    }
+}
+
+#[inline]
+fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
+    let push_bytes = |bytes: &[u8], out: &mut Vec<u8>| {
+        push_varint(bytes.len() as u64, out);
+        out.extend_from_slice(bytes);
+    };
+    match *input {
+        HostInput::Datagram { from, bytes } => {
+            out.extend_from_slice(&from.ip().octets());
+            out.extend_from_slice(&from.port().to_le_bytes());
+            push_bytes(bytes, out);
+        }
+        HostInput::StreamOpened { stream, peer } => {
+            out.extend_from_slice(&stream.0.to_le_bytes());
+            out.extend_from_slice(&peer.octets());
+        }
+        HostInput::StreamData { stream, bytes } => {
+            out.extend_from_slice(&stream.0.to_le_bytes());
+            push_bytes(bytes, out);
+        }
+        HostInput::Operator { change } => push_bytes(change, out),
+        HostInput::StreamConnected { stream }
+        | HostInput::StreamRefused { stream }
+        | HostInput::StreamClosed { stream } => out.extend_from_slice(&stream.0.to_le_bytes()),
+        HostInput::Statics { text } => push_bytes(text, out),
+        HostInput::Settings { json: bytes } | HostInput::Mapping { bytes } => {
+            push_bytes(bytes, out)
+        }
+        HostInput::Durable { checkpoint, next } => {
+            out.push(u8::from(checkpoint) | u8::from(next) << 1);
+        }
+        HostInput::Start
+        | HostInput::Boot
+        | HostInput::Stop
+        | HostInput::Deadline
+        | HostInput::Commit
+        | HostInput::BackupDone { .. } => {}
+    }
+}
+
+#[inline]
+fn push_varint(mut number: u64, out: &mut Vec<u8>) {
+    while number >= 0x80 {
+        out.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    out.push(number as u8);
+}
+
+fn zigzag(number: i64) -> u64 {
+    ((number << 1) ^ (number >> 63)) as u64
+}
