@@ -270,7 +270,9 @@ impl RngStream {
         }
         let minus_log2 = ((u64::from(zeros) + 1) << 32) - log2;
         const LN2: u128 = 2_977_044_472; // ln 2 in 0.32 fixed point
-        SimDuration(((u128::from(mean.0) * u128::from(minus_log2) * LN2) >> 64) as u64)
+        // The product can exceed 128 bits, but only if the result exceeds 64.
+        let product = (u128::from(mean.0) * u128::from(minus_log2)).saturating_mul(LN2);
+        SimDuration((product >> 64) as u64)
     }
 
     /// Shuffles `slice` with the Fisher-Yates algorithm.
@@ -364,5 +366,12 @@ mod tests {
         let mean = SimDuration::from_secs(1);
         let sum: u64 = (0..20_000).map(|_| s.exponential(mean).0 / 20_000).sum();
         assert!((970_000_000..1_030_000_000).contains(&sum), "mean of 20,000 draws was {sum} ns");
+    }
+
+    #[test]
+    fn an_exponential_draw_saturates() {
+        let mut stream = RngFactory::new(1).stream("x");
+        let draws = Vec::from_iter((0..100).map(|_| stream.exponential(SimDuration::MAX)));
+        assert!(draws.contains(&SimDuration::MAX));
     }
 }
