@@ -419,6 +419,21 @@ impl Disk {
         self.state().operations_left = Some(operations);
     }
 
+    /// Lets `write` put files on the disk that are durable before the run begins. If they exceed the
+    /// capacity, the disk starts out full.
+    ///
+    /// # Errors
+    ///
+    /// Returns the error of `write`.
+    pub fn install(&self, write: impl FnOnce(&Disk) -> io::Result<()>) -> io::Result<()> {
+        let capacity = std::mem::replace(&mut self.state().params.capacity, u64::MAX);
+        let written = write(self);
+        self.state().params.capacity = capacity;
+        self.submit(SimTime::ZERO);
+        self.make_durable();
+        written
+    }
+
     /// Makes all submitted operations durable at once, as for the files that setup has written before a
     /// host's first boot.
     pub fn make_durable(&self) {

@@ -11,7 +11,7 @@ use crate::wire::{Wire, WitnessRecord};
 use crate::{CLUSDB, Database, NodeId, NodeSet, RegistryCheckpoint, witness};
 use std::io;
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimTime, SortedSet};
+use winstorm_base::{ActorId, SortedSet};
 use winstorm_sim::disk::Disk;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::TcpConfig;
@@ -96,9 +96,7 @@ pub(super) fn set_up(
 /// Lets `write` put a file on the disk of `host`, where it is durable before the run begins.
 fn install_file(world: &World, host: HostId, write: impl FnOnce(&Disk) -> io::Result<()>) {
     let disk = world.host(host).disk().expect("nodes and the servers of witnesses have a disk");
-    write(disk).expect("a new disk is neither full nor failed");
-    disk.submit(SimTime::ZERO);
-    disk.make_durable();
+    disk.install(write).expect("a new disk has not failed");
 }
 
 /// Makes `host` serve quorum shares and witnesses. Several clusters may use the same host.

@@ -90,3 +90,9 @@ fn eight_nodes_and_in_a_study_twelve_form_and_survive_the_loss_of_one() {
         assert_eq!(joined, all, "the others join, and so does the node that lost power");
     }
 }
+
+#[test]
+fn a_node_whose_disk_is_too_small_for_the_database_starts_with_a_full_disk() {
+    let plan = crate::lab::plan_of("scenarios/kb/Q816913.toml", &["host.new-1.disk.capacity=1B"]);
+    assert!(crate::lab::run_default(&plan).events > 0);
+}
