@@ -58,6 +58,13 @@ impl Failover {
             cx.log(ClusterEvent::GenericServiceFailed { resource: id });
         }
         cx.log(ClusterEvent::ResourceFailed { resource: id });
+        if let Some(group) = self.groups.get(&self.resources[&id].config.group) {
+            let is_handing_over = matches!(group.activity, Activity::HandingOver { .. });
+            assert!(
+                group.is_owned_by(cx.me) && !self.is_vacant(group) && !is_handing_over,
+                "a node runs resources only of the groups that it owns and is not handing over"
+            );
+        }
         self.clean_up_failed(id, cx);
         // A resource that was going offline needs no restart.
         if phase != Phase::Stopping {

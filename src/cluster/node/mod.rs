@@ -122,7 +122,7 @@ struct Service {
     ///
     /// Most events are heartbeats and reservation renewals, which concern only the drivers. All
     /// other events end with a dispatch. Only [`Service::finish_dispatch`] writes this cache, and
-    /// debug builds check it in `next_deadline`.
+    /// the unit tests check it in `next_deadline`.
     threads_deadline: Option<SimTime>,
     /// The sponsor's snapshot, kept until this node is a member.
     snapshot: Option<Snapshot>,
@@ -629,6 +629,11 @@ impl Service {
                     self.notice(common, cx);
                 }
                 continue;
+            }
+            if let Notice::Arbitrate | Notice::MembersChanged { .. } | Notice::WriteLog { .. } =
+                notice
+            {
+                assert!(!self.quorum.is_starting(), "only members regroup and update the database");
             }
             self.notice(notice, cx);
         }

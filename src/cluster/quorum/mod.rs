@@ -207,6 +207,11 @@ impl Quorum {
         }
     }
 
+    /// Returns `true` if this node is not yet in a cluster, and is not arbitrating to form one.
+    pub(crate) fn is_starting(&self) -> bool {
+        !self.in_cluster && !self.arbitration.is_running()
+    }
+
     /// Returns the node that owns the quorum resource, as far as this node knows.
     pub(crate) fn owner(&self) -> Option<NodeId> {
         self.owner
