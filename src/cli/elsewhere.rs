@@ -1,23 +1,7 @@
 //! Points to `winstorm-wins` when one of its commands is given to `winstorm`.
 
-use clap::error::{ContextKind, ContextValue, ErrorKind};
-use std::ffi::OsString;
-
 const WINS_COMMANDS: [&str; 7] =
     ["serve", "admin", "query", "register", "release", "status", "pull"];
-
-/// Replaces clap's guess at a misspelled command with a [`tip`], if there is one for the program's
-/// `arguments`.
-pub(super) fn add_tip(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
-    let words = arguments.iter().skip(1).map(|word| word.to_string_lossy().into_owned());
-    if error.kind() == ErrorKind::InvalidSubcommand
-        && let Some(tip) = tip(&Vec::from_iter(words))
-    {
-        error.remove(ContextKind::SuggestedSubcommand);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
-    }
-    error
-}
 
 /// Says where to find the command that `words` start with, or returns `None` if it is unknown.
 pub(super) fn tip(words: &[String]) -> Option<String> {

@@ -120,7 +120,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
     let matches = match reference::help::grouped(Arguments::command()).try_get_matches_from(&words)
     {
         Ok(matches) => matches,
-        Err(error) => return report_parse_error(&elsewhere::add_tip(error, &words)).into(),
+        Err(error) => return report_parse_error(error, &words, elsewhere::tip).into(),
     };
     let arguments =
         Arguments::from_arg_matches(&matches).expect("the arguments have been validated");

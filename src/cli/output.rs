@@ -6,8 +6,8 @@ use winstorm_report::{FileSet, SummaryExtras};
 /// The output options of the commands that report on runs.
 #[derive(Args, Copy, Clone, Debug)]
 pub(super) struct ReportOptions {
-    /// Also write the remaining charts, every chart as PNG, the tables for data analysis and, for a single run, the
-    /// registries and checkpoints.
+    /// Also write the remaining charts, every chart as PNG, the tables for data analysis and, for
+    /// a single run, the registries and checkpoints.
     #[arg(long)]
     pub all_files: bool,
     /// Print the full summary instead of the short one. JSON output is always complete.

@@ -40,7 +40,12 @@ pub fn completions(
     // The generator panics on a write error, so it must not write to standard output itself.
     let mut script = Vec::new();
     clap_complete::generate(arguments.shell, &mut command, program, &mut script);
-    print(&String::from_utf8_lossy(&script)).map(|()| Exit::Success)
+    let mut script = String::from_utf8_lossy(&script).into_owned();
+    if arguments.shell == Shell::Bash && program.contains('-') {
+        // clap_complete 4.6 spells a hyphen in two ways, so that no subcommand would be recognized.
+        script = script.replace(&program.replace('-', "__subcmd__"), &program.replace('-', "__"));
+    }
+    print(&script).map(|()| Exit::Success)
 }
 
 /// Writes one manual page for the program and one for each subcommand. `summary` is the line for

@@ -11,7 +11,7 @@ use crate::database::backups::{
 use crate::database::disk::{Disk, RetryingFile};
 use crate::database::restore::{Restored, restore, sync_parent_dir, unused_path};
 use crate::database::static_files::is_stored;
-use crate::database::store_file::{StoreFile, journal_path};
+use crate::database::store_file::{StoreFile, has_content, journal_path};
 use crate::database::takeover::recover_own_records;
 use crate::monitoring::hook::Hook;
 use crate::network::listeners::NameSockets;
@@ -104,9 +104,13 @@ pub(super) fn open_store(
             .map_err(|error| ServeError::Record(path.clone(), error))
     };
     let recorder = options.record.as_ref().map(record).transpose()?;
-    // A backup proves that there was a database, so an empty one must not be created.
-    let store_options =
-        StoreOptions { must_exist: !backups.is_empty(), ..options.settings.store_options() };
+    // A backup proves that there was a database, so an empty one must not be created. Nor is a file
+    // of zeros overwritten, although an interrupted first start can leave one too.
+    let must_exist = !backups.is_empty() || had_journal && has_content(&options.store);
+    if had_journal && !must_exist {
+        tracing::warn!("{} is empty, although it has been used before", options.store.display());
+    }
+    let store_options = StoreOptions { must_exist, ..options.settings.store_options() };
     let on_disk = |file| RetryingFile::new(file, disk);
     match WinsStore::open_journaled(on_disk(file.clone()), on_disk(journal), &store_options) {
         Ok(store) => Ok((store, recorder)),

@@ -136,7 +136,7 @@ pub fn served_host(
 }
 
 /// Applies the security settings, at startup and after a reload.
-pub fn apply_policy(settings: &Settings, wins: &mut WinsServer) {
+fn apply_policy(settings: &Settings, wins: &mut WinsServer) {
     wins.set_policy(settings.policy());
 }
 

@@ -63,9 +63,10 @@ enum Command {
 
 /// Runs the program and returns its exit code.
 pub fn main() -> ExitCode {
-    let command = match Arguments::try_parse() {
+    let words = Vec::from_iter(std::env::args_os());
+    let command = match Arguments::try_parse_from(&words) {
         Ok(arguments) => arguments.command,
-        Err(error) => return report_parse_error(&error).into(),
+        Err(error) => return report_parse_error(error, &words, tip).into(),
     };
     let exit = match &command {
         Command::Serve(arguments) => serve::main(arguments),
@@ -84,4 +85,15 @@ pub fn main() -> ExitCode {
         }
     };
     exit.unwrap_or_else(|early| early).into()
+}
+
+/// Says where to find the command that `words` start with, or returns `None` if it is unknown.
+fn tip(words: &[String]) -> Option<String> {
+    match words.first()?.as_str() {
+        command @ ("audit" | "import" | "retire" | "run") => {
+            Some(format!("the simulator is a separate program; use `winstorm {command}`"))
+        }
+        "replay" => Some("use `winstorm-wins admin replay`".into()),
+        _ => None,
+    }
 }

@@ -73,7 +73,7 @@ pub(crate) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Res
     }
 }
 
-/// What a file reveals about the database that it holds.
+/// The ID of the database in a file, as far as the file reveals it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum DatabaseId {
     Known(u64),

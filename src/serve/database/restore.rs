@@ -10,7 +10,7 @@ use winstorm_netbios::wins::{self, RestoreSummary, StoreError, StoreOptions};
 /// The result of [`restore`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Restored {
-    /// What the new database holds.
+    /// The contents of the new database.
     pub summary: RestoreSummary,
     /// The path at which the damaged file is kept. Its journal is kept next to it. Empty files are not
     /// kept.

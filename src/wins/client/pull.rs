@@ -19,6 +19,9 @@ use winstorm_wins_common::client::report_request_error;
 use winstorm_wins_common::partner::{PartnerArguments, PullOptions, pull};
 use winstorm_wire::CodePage;
 
+const NO_STATICS: &str =
+    "note: no static records were received; a server sends them only to its configured partners";
+
 #[derive(Args, Debug)]
 #[command(after_help = "The server must list this computer as a replication partner. The server \
                         is not modified.\n\nExit codes: 0 success; 1 the server does not know \
@@ -60,6 +63,9 @@ fn show(page: CodePage, options: PullOptions, format: ReplyFormat) -> Result<Exi
         Ok(())
     };
     let map = pull(options, &mut sink).map_err(report_request_error)?;
+    if !all.iter().any(|(_, record)| record.is_static) {
+        noteln!("{NO_STATICS}");
+    }
     match format {
         ReplyFormat::Text => print(&tables(page, options.server, &map, &all))?,
         ReplyFormat::Json => {
@@ -168,8 +174,11 @@ fn pull_into_database(
 ) -> Result<Exit, Exit> {
     ensure_new_database(path)?;
     let profile = WinsProfile::new(WinsVersion::W2k3, 0);
-    let DatabaseCopy { map, records: count, .. } =
+    let DatabaseCopy { map, records: count, statics } =
         copy_database(options, path, &profile, |_| Ok(())).map_err(report_request_error)?;
+    if statics == 0 {
+        noteln!("{NO_STATICS}");
+    }
     let text = format!("saved {count} records of {} owners to {}\n", map.len(), path.display());
     let mut object = pulled_json(options.server, &map, count.into());
     object["store"] = json!(path.display().to_string());

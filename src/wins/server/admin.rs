@@ -230,7 +230,7 @@ fn status_text(status: &Value) -> String {
     let health = if status["healthy"] == true { "healthy" } else { "unhealthy" };
     let mut rows = vec![
         ("server", format!("{} at {}", field("name"), field("address"))),
-        ("program", format!("winstorm {}", field("program_version"))),
+        ("program", format!("winstorm-wins {}", field("program_version"))),
         ("profile", format!("{}, {} commit", field("profile"), field("commit"))),
         ("health", health.to_string()),
     ];

@@ -18,7 +18,7 @@ use crate::wins::record::{Owner, VersionId};
 use redb::{ReadableDatabase, StorageBackend};
 use winstorm_base::SortedMap;
 
-/// What [`restore`] put into the new database.
+/// A summary of the database that [`restore`] has created.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RestoreSummary {
     /// The number of records.

@@ -59,6 +59,7 @@ fn a_damaged_database_without_a_backup_is_left_alone() {
         overwritten(4096, 0),
         overwritten(4096, 0xAA),
         overwritten(whole.len() / 2, 0),
+        overwritten(whole.len(), 0),
         overwritten(whole.len(), 0xAA),
         whole[..whole.len() / 2].to_vec(),
         in_a_record.clone(),
