@@ -53,6 +53,8 @@ struct CurrentFile {
     stretch: Option<(WallTime, WallTime)>,
     has_jump: bool,
     has_name_service: bool,
+    /// Whether packets of the name service were skipped because they are from or to 127.0.0.1.
+    has_local_name_service: bool,
     cut: u64,
     damaged: u64,
     first_damaged: Option<u64>,
@@ -88,6 +90,7 @@ impl TrafficDigest {
             *address == Ipv4Addr::LOCALHOST || address.is_loopback() && packet.has_port(DNS_PORT)
         };
         if is_local(packet.from.ip()) || is_local(packet.to.ip()) {
+            reading.has_local_name_service |= packet.has_port(name_service::PORT);
             return;
         }
         let Some(port) = UDP_PORTS.into_iter().find(|port| packet.has_port(*port)) else { return };
@@ -139,6 +142,12 @@ impl TrafficDigest {
         }
         if reading.has_jump {
             self.remark(SeenRemark::TIME_JUMP, name);
+        }
+        if !reading.has_name_service && reading.has_local_name_service {
+            self.remark(
+                "packets from or to 127.0.0.1 were ignored, because no client sends them",
+                name,
+            );
         }
         if !reading.has_name_service {
             self.remark(
