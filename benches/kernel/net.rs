@@ -7,9 +7,9 @@
 //! in ten datagrams cross two routers and cost three events. Every delivered byte is folded into
 //! the digest.
 //!
-//! `cargo bench -p winstorm-kernel-benches --bench net` measures. `cargo test -p winstorm-kernel-benches --bench
-//! net` runs a small configuration twice and compares the digests. `cargo bench -p winstorm-kernel-benches
-//! --bench net -- --hosts 1000 --datagrams 20000000` sets the size.
+//! `cargo bench -p winstorm-kernel-benches --bench net` measures, and `-- --hosts 1000 --datagrams
+//! 20000000` sets the size. The same with `cargo test` runs a small configuration twice and compares
+//! the digests.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures wall time")]
 

@@ -5,9 +5,6 @@
 //!
 //! This crate is internal to winstorm and promises no stability.
 
-// Clippy accepts this attribute only at the crate level.
-#![allow(clippy::disallowed_macros, reason = "debug builds count decoded packets for a test")]
-
 mod address;
 mod captured;
 mod code_page;

@@ -10,7 +10,9 @@ const PROTOCOL_INDEPENDENT: [&str; 5] = ["sim", "scenario", "explore", "report",
 const SIMULATOR: [&str; 2] = ["winstorm-sim", "winstorm-scenario"];
 /// The real server, and the libraries that only it needs.
 const SERVER: [&str; 4] = ["winstorm-serve", "winstorm-wins", "sd-notify", "tracing-subscriber"];
-/// What a user of the library leaves out with the feature `cli`.
+/// Large libraries that old versions in Cargo.lock keep out of the program; `deny.toml` says how.
+const AVOIDED: [&str; 2] = ["icu_normalizer", "zerocopy"];
+/// The packages that a user of the library leaves out with the feature `cli`.
 const COMMAND_LINE: [&str; 8] = [
     "clap",
     "hyper",
@@ -42,6 +44,8 @@ pub(crate) fn check(sh: &Shell) -> Result<()> {
     forbid(sh, "winstorm-wins", ALL_FEATURES, &SIMULATOR)?;
     forbid(sh, "winstorm-wins", ALL_FEATURES, &["winstorm-browser"])?;
     forbid(sh, "winstorm", WITH_TESTS, &SERVER)?;
+    forbid(sh, "winstorm", ALL_FEATURES, &AVOIDED)?;
+    forbid(sh, "winstorm-kernel-benches", WITH_TESTS, &["winstorm-language"])?;
     forbid(sh, "winstorm", NO_FEATURES, &COMMAND_LINE)?;
     forbid(sh, "winstorm-scenario-test", WITH_TESTS, &COMMAND_LINE)
 }

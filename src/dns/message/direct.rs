@@ -237,7 +237,7 @@ mod tests {
         #[test]
         fn the_library_writes_the_same_bytes(message in messages(), on_link: bool) {
             let mut bytes = vec![9];
-            message.encode_into(on_link, &mut bytes);
+            message.encode_whole(on_link, &mut bytes);
             prop_assert_eq!(&bytes[1..], message.encode_by_library(on_link));
         }
 
@@ -246,7 +246,8 @@ mod tests {
             message in messages(),
             damage in vec((any::<Index>(), prop_oneof![0..8u8, Just(b'.'), any::<u8>()]), 0..3),
         ) {
-            let mut bytes = message.encode(false);
+            let mut bytes = Vec::new();
+            message.encode_whole(false, &mut bytes);
             for (place, byte) in damage {
                 *place.get_mut(&mut bytes) = byte;
             }

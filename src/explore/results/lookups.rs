@@ -26,7 +26,7 @@ pub struct Lookups<'a> {
 
 /// The lookups of some names by some hosts that went wrong in the same way.
 pub struct HarmedLookups {
-    /// What went wrong.
+    /// The kind of failure.
     pub effect: Harm,
     /// The clients, in ascending order. There is at least one.
     pub hosts: Vec<HostId>,

@@ -163,7 +163,7 @@ fn a_renewal_brings_another_node_type() {
     for (profile, at_once) in [("nt40", true), ("w95", false)] {
         let text = format!(
             "{SITES}[host.client]\non = \"north\"\nboot = \"1min\"\nprofile = \
-             \"{profile}\"\ndhcp = true\n[[step]]\nat = \"10min\"\nset_dhcp_options = {{ server \
+             \"{profile}\"\ndhcp = true\n[[step]]\nat = \"10min\"\nset_dhcp_options = {{ on \
              = \"dhcp\", node_type = \"H\" }}\n{}",
             known_as("CLIENT", "10.1.0.50", "32min")
         );

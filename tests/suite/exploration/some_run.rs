@@ -45,8 +45,8 @@ fn a_sweep_fails_only_if_no_run_of_a_setting_reaches_the_condition() {
 
     // Neither a shard nor a sweep that ended early knows about the other seeds.
     let never = "--set=host.pc.boot=5min";
-    assert_contains(&sweep(5, &one, &[never, "--shard", "1/2"]), &["a run that is missing"]);
-    sweep(5, &two, &[never, "--shard", "2/2"]);
+    assert_contains(&sweep(0, &one, &[never, "--shard", "1/2"]), &["a run that is missing"]);
+    sweep(0, &two, &[never, "--shard", "2/2"]);
     output_of(5, &["compare", arg(&one), "--out", arg(&merged)]);
     assert_contains(
         &output_of(1, &["compare", arg(&one), arg(&two), "--out", arg(&merged)]),

@@ -3,6 +3,7 @@
 mod cascading_errors;
 mod each_of;
 mod forgiving_language;
+mod hints;
 mod ineffective_settings;
 mod keywords;
 mod language;

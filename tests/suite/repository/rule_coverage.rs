@@ -196,8 +196,8 @@ fn listing(
         "# {}: documented behaviors\n\nThis page lists the documented behaviors (rules) of the \
          real product, the public source of each rule, and the tests that show that winstorm \
          follows it.\n\n{legend}\n\n`cargo xtask regenerate` generates this page from `{}` and the \
-         comments above the tests. `tests/NAME::` stands for `tests/suite/NAME.rs`; other Rust \
-         tests are under `src/`.\n",
+         comments above the tests. `tests/NAME::` stands for `tests/suite/NAME.rs`, except below \
+         `tests/protocols`; other Rust tests are under `src/`.\n",
         catalog.protocol,
         catalog.rules,
         legend = catalog.legend

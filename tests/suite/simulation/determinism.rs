@@ -200,3 +200,10 @@ fn injected_external_state_is_found_with_its_cause() {
     assert_eq!(cause.ordinal, 9, "the tenth dispatch, counted from 0");
     assert_eq!(cause.event.target, ActorId(1));
 }
+
+/// A run would differ between profiles if arithmetic wrapped around in one of them.
+#[test]
+#[should_panic(expected = "overflow")]
+fn this_profile_checks_for_overflow() {
+    std::hint::black_box(std::hint::black_box(u8::MAX) + 1);
+}
