@@ -58,6 +58,13 @@ pub(super) struct RetireArguments {
     format: SummaryFormat,
 }
 
+/// The end of the error for a scenario that has no plans.
+const EXAMPLE_PLAN: &str = r#"
+To retire every WINS server, add these lines above the scenario's first table. The time must be
+after the first lookups, and within `duration`.
+    impact.since = "1h"
+    step = [{ at = "1h", stop_wins = "wins-servers" }]"#;
+
 pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exit, Exit> {
     let file = &arguments.file;
     let base = load_file(plugins, file, &[]).map_err(report_invalid_input)?;
@@ -66,9 +73,11 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let plan = Arc::new(base.with_overrides(&pick).map_err(report_invalid_input)?);
     print_warnings(&plan.notes);
     if !Fix::applies_to(&plan) {
+        let has_plans = base.vary.iter().any(|axis| axis.name == "plan");
+        let remedy = if has_plans { "; use --plan to choose another plan" } else { EXAMPLE_PLAN };
         return Err(usage_error!(
             "there is nothing to retire: the plan needs `impact.since` and a step `stop_wins`, \
-             `netbios_off` or `llmnr_off`; use --plan to choose another plan"
+             `netbios_off` or `llmnr_off`{remedy}"
         ));
     }
     ensure_fits(plan.memory())?;

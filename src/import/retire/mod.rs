@@ -3,7 +3,8 @@
 //! `site` reads the settings of a scenario, `remedies` predicts which changes restore a lookup, and
 //! `search` verifies them by simulation. `rollout` adds the retirement itself, and turns the result
 //! into a scenario. `checklist` and `commands` describe the same changes for an administrator.
-//! Both take the order of the changes and the waits between them from `schedule`.
+//! Both take the order of the changes and the waits between them from `schedule`. `handover` finds
+//! the losses between two steps that a simulation may miss.
 //!
 //! This module runs no simulation itself and applies nothing.
 
@@ -13,6 +14,7 @@ mod changes;
 mod checklist;
 mod commands;
 mod dhcp_steps;
+mod handover;
 mod origins;
 mod placeholders;
 mod remedies;

@@ -10,8 +10,9 @@ use super::baseline::{Answer, Pair, Pairs, overlap};
 use super::changes::{Change, Changes, HostChange, touched};
 use super::checklist::{Note, Step, steps};
 use super::commands::{Script, Shell, join};
+use super::handover::Gap;
 use super::rollout::{complete, overrides, time_text};
-use super::schedule::Schedule;
+use super::schedule::{Phase, Schedule};
 use super::search::{OMITTED, Outcome, Simulator, Unchecked, search};
 use super::site::{Goal, Host};
 use serde::Serialize;
@@ -45,6 +46,8 @@ pub struct Fix {
     runs: usize,
     steps: Vec<Step>,
     remaining: Vec<Remaining>,
+    /// The pairs of WINS servers that must replicate before hosts move from one to the other.
+    unreplicated: Vec<Gap>,
     /// The guesses with an alternative for which no runs were left.
     unchecked_guesses: Vec<String>,
     /// Descriptions of the servers and hosts that keep WINS or NetBIOS.
@@ -88,6 +91,8 @@ enum Reason {
     Elsewhere,
     /// The lookup fails for a while during the steps.
     Interrupted,
+    /// The lookup fails while only some hosts have moved between two WINS servers.
+    Unreplicated,
     /// No lookup after the last step shows whether the name resolves.
     Untested,
     /// The lookup fails if this guess is wrong.
@@ -207,6 +212,16 @@ impl Fix {
                 unchecked_guesses.push(guess.clone());
             }
         }
+        let unreplicated = unique_in_order(outcome.gaps.values().cloned());
+        let mut steps = checklist(&outcome, &goal, &completed, &schedule);
+        if let Some(first_move) = steps.iter_mut().find(|step| step.phase >= Phase::WinsServers) {
+            first_move.notes.extend(unreplicated.iter().map(|[one, other]| {
+                Note::Warning(format!(
+                    "Names can be lost from this step on, unless {one} and {other} replicate in \
+                     both directions."
+                ))
+            }));
+        }
         let verified_pairs = pairs.iter().filter(|row| row.is_fixed).count();
         Ok(Fix {
             is_verified: verified_pairs > 0
@@ -217,7 +232,8 @@ impl Fix {
             changes: touched(fix.iter().filter(|change| !outcome.precautions.contains(*change))),
             is_irredundant: outcome.unproven == 0,
             runs: outcome.runs,
-            steps: checklist(&outcome, &goal, &completed, &schedule),
+            steps,
+            unreplicated,
             unchecked_guesses: unique_in_order(unchecked_guesses.into_iter()),
             exceptions: exceptions(&outcome, &goal),
             identifications: site
@@ -235,7 +251,7 @@ impl Fix {
 
     /// Returns `true` if a lookup is known to fail during or after the checklist.
     pub fn leaves_failures(&self) -> bool {
-        self.remaining.iter().any(|name| name.reason <= Reason::Interrupted)
+        self.remaining.iter().any(|name| name.reason <= Reason::Unreplicated)
     }
 
     /// Returns the JSON document of `winstorm retire`, with the rows of the impact in `findings`.
@@ -321,6 +337,8 @@ impl Fix {
             format!("Verified by simulation: after these steps, {kept}.")
         } else if self.pairs.iter().all(|row| row.before.is_empty()) {
             "NOT VERIFIED: no lookup worked before the change.".into()
+        } else if self.remaining.first().is_some_and(|name| name.reason == Reason::Unreplicated) {
+            "NOT VERIFIED: names can be lost between these steps.".into()
         } else if self.remaining.iter().any(|name| name.reason <= Reason::Untested) {
             format!("NOT VERIFIED: after these steps, only {kept}.")
         } else {
@@ -341,6 +359,9 @@ impl Fix {
                 Reason::Interrupted => {
                     format!("Not fixed: {name} fails for a while during the steps, for {hosts}.")
                 }
+                Reason::Unreplicated => format!(
+                    "Not fixed: {name} can fail for {hosts} while hosts move to another WINS server."
+                ),
                 Reason::Untested => format!(
                     "Untested: {name} for {hosts}. After the last step, the name was not looked \
                      up, only caches answered, or its owner was down."
@@ -353,6 +374,15 @@ impl Fix {
         let omitted = self.remaining.len().saturating_sub(names_max);
         if omitted > 0 {
             lines.push(format!("The checklist has {omitted} more such names."));
+        }
+        for [one, other] in &self.unreplicated {
+            lines.push(format!(
+                "{one} and {other} do not replicate in both directions, so hosts that have moved \
+                 and hosts that have not can lose each other, with DHCP for up to a lease. First \
+                 make each server a push and pull partner of the other, and wait until both have \
+                 all records. Add that to the scenario (`wins.partners` on both), and run \
+                 `winstorm retire` again."
+            ));
         }
         if !self.unchecked_guesses.is_empty() {
             let guesses = abbreviate_list(&self.unchecked_guesses);
@@ -475,7 +505,8 @@ fn outcomes(
         let tried = outcome.trial.pairs.get(pair).unwrap_or(&unasked);
         let rerun = fixed.pairs.get(pair).unwrap_or(&unasked);
         let answers = baseline.get(pair).map_or(&[][..], Vec::as_slice);
-        let reason = Reason::of_pair(answers, tried, rerun);
+        let gap = outcome.gaps.contains_key(pair).then_some(Reason::Unreplicated);
+        let reason = Reason::of_pair(answers, tried, rerun).into_iter().chain(gap).min();
         // Show the program that the plan affects most.
         let worst = unfixed.programs.first().map(|lookups| lookups.program);
         let answer =

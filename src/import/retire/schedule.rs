@@ -8,6 +8,9 @@
 //! responses in DNS caches. A cached address stays right, so it can only hide a failure
 //! ([`Schedule::settled`]). Replication between DNS servers and the restart of a computer have no
 //! time in a scenario, so they are part of the step that needs them.
+//!
+//! A person may also pause after any step, so the phases add everything before they take anything
+//! away. Only a move to another WINS server does both at once, and `handover` checks those.
 
 use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, ScopeChange};
 use super::dhcp_steps::{is_made_by_dhcp, leases_to_renew};
@@ -34,10 +37,12 @@ const SETTLED_MIN: SimDuration = SimDuration::from_mins(60);
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Phase {
     Records,
-    DnsOptions,
+    /// The local lines that override DNS. They must precede every step that makes a client ask DNS.
     Clients,
-    /// The steps that make clients ask DNS. They follow the local lines that override DNS.
+    /// The steps that make clients ask DNS. They precede the DHCP options, because a search list
+    /// overrides the domain of a lease.
     Resolvers,
+    DnsOptions,
     /// The wait until clients have the DNS options, and have registered their names with them.
     DnsLeases,
     /// The wait until every client finds the new names. No earlier phase takes anything away.

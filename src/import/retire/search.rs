@@ -13,6 +13,7 @@
 use super::alternatives::Alternative;
 use super::baseline::{Baseline, Pair, Pairs, baseline, fill_gaps, has_gaps};
 use super::changes::{Change, Changes, HostChange};
+use super::handover::{Gap, gaps};
 use super::remedies::{Advisor, Remedy};
 use super::rollout::{complete, overrides, time_text};
 use super::schedule::Schedule;
@@ -83,6 +84,8 @@ pub(super) struct Outcome<'a> {
     pub profiles: SortedMap<Change, HostProfile>,
     /// The pairs that fail only under an alternative.
     pub uncertain: SortedMap<Pair, &'a Alternative>,
+    /// The pairs that may fail while hosts move to another WINS server.
+    pub gaps: SortedMap<Pair, Gap>,
     /// The site under each alternative that was simulated.
     pub sites: Vec<(&'a Alternative, Site)>,
     pub unchecked: Vec<Unchecked<'a>>,
@@ -141,7 +144,8 @@ struct Search<'a> {
 /// Searches for a fix of the scenario `base`, in which no plan is selected. `original` is the
 /// impact of the plan without a fix. The hosts that must keep NetBIOS are added to `goal`.
 ///
-/// The first rounds always run. After that, no further run starts once `runs_max` runs are done.
+/// The first rounds and the check of [`Outcome::gaps`] always run. No other run starts once
+/// `runs_max` runs are done.
 ///
 /// # Errors
 ///
@@ -188,12 +192,14 @@ pub(super) fn search<'a>(
         for_guess: SortedMap::new(),
         profiles: SortedMap::new(),
         uncertain: SortedMap::new(),
+        gaps: SortedMap::new(),
         sites: Vec::new(),
         unchecked: Vec::new(),
         unproven: 0,
         runs: 0,
     };
     search.cover_guesses(base, alternatives, &mut outcome);
+    outcome.gaps = search.exposed_gaps(&outcome.variant, &outcome.trial.changes)?;
     Ok(Outcome { unproven: search.unproven, runs: search.runs, ..outcome })
 }
 
@@ -460,6 +466,29 @@ impl Search<'_> {
             }
         }
         precautions
+    }
+
+    /// Returns the [`gaps`] of `fix`, other than those of pairs that a run without any WINS server
+    /// resolves.
+    fn exposed_gaps(
+        &mut self,
+        Variant { site, baseline }: &Variant,
+        fix: &Changes,
+    ) -> Result<SortedMap<Pair, Gap>, String> {
+        let mut changes = complete(site, self.goal, fix);
+        let mut gaps = gaps(site, self.goal.since, &changes, baseline);
+        if gaps.is_empty() {
+            return Ok(gaps);
+        }
+        let running = site.wins_servers.keys().filter(|id| site.responds(id, self.goal.since));
+        changes.extend(running.cloned().map(Change::StopServer));
+        let without_wins = self.pairs(site, &changes)?;
+        gaps.retain(|pair, _| {
+            let Some(outcome) = without_wins.get(pair) else { return true };
+            let mut answers = baseline[pair].iter();
+            answers.any(|answer| answer.result_in(outcome).is_none() || answer.is_lost_in(outcome))
+        });
+        Ok(gaps)
     }
 
     /// Extends the fix to each of `alternatives`, one at a time.

@@ -55,7 +55,7 @@ impl Goal {
         let last = |action: &str, id: &str| {
             let selects = |text: &str| {
                 matches(text, id)
-                    || ["servers", "all"].contains(&text)
+                    || ["wins-servers", "wins servers", "hosts"].contains(&text)
                     || expand(text).is_ok_and(|hosts| hosts.iter().any(|host| host.name == id))
             };
             steps.iter().rposition(|step| {

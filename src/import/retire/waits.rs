@@ -5,8 +5,14 @@ use super::commands::{Script, Shell};
 use super::schedule::{NegativeCaches, Phase, Schedule, Wait};
 use winstorm_base::figures::{abbreviate_list, duration};
 
+const WHY_DNS_LEASES: &str = "A client gets the DNS options only when it renews its lease. Until \
+                              then, it still needs WINS.";
+const WHY_NETBIOS_LEASES: &str = "A client gets the new options only when it renews its lease. \
+                                  Until then, it relies on what the next steps take away.";
 const LEASE_NOTE: &str = "To skip the wait, renew every client's lease, on Windows with `ipconfig \
                           /renew`. VPN clients get the new settings when they reconnect.";
+const AFTER_LEASES: &str = "The time counts from the last renewal, because a client that registers \
+                            its name in DNS does so only once it has the new options.";
 const FLUSH_CLIENTS: &str = "the DNS cache of every client (`ipconfig /flushdns`, or `resolvectl \
                              flush-caches` with systemd-resolved)";
 const FLUSH_SERVERS: &str = "`Clear-DnsServerCache -Force` on Windows, `rndc flush` for BIND, or \
@@ -23,10 +29,18 @@ pub(super) fn wait_steps(schedule: &Schedule) -> Vec<Step> {
                 }
                 if !longest.is_zero() {
                     let reason = "until every lease is renewed";
-                    steps.push(Step::wait(phase, *longest, reason, LEASE_NOTE));
+                    let why =
+                        if phase == Phase::DnsLeases { WHY_DNS_LEASES } else { WHY_NETBIOS_LEASES };
+                    steps.push(Step::wait(phase, *longest, reason, &format!("{why} {LEASE_NOTE}")));
                 }
             }
-            Wait::NegativeCaches(caches) => steps.push(cache_step(phase, caches)),
+            Wait::NegativeCaches(caches) => {
+                let mut step = cache_step(phase, caches);
+                if schedule.waits.contains_key(&Phase::DnsLeases) {
+                    step.notes.insert(1, Note::Remark(AFTER_LEASES.into()));
+                }
+                steps.push(step);
+            }
         }
     }
     steps

@@ -5,6 +5,7 @@ mod commands;
 mod linux_checklist;
 mod origins;
 mod partner_checklist;
+mod pauses;
 mod samba_wins;
 mod uncertainty;
 mod verification;

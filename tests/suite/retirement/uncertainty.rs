@@ -387,7 +387,7 @@ fn the_computers_of_a_large_site_do_not_boot_at_once() {
 }
 
 #[test]
-#[ignore = "needs a release build"]
+#[ignore = "slow"]
 fn all_clients_of_a_site_of_5000_are_cut_off() {
     let plan = try_load(&site(5000), &["vary.plan=switch-off"]).unwrap();
     let impact = run_default(&plan).impact.unwrap();

@@ -106,14 +106,14 @@ dns_server = { software = 'dnsmasq', forwarders = ['dc'] }\n";
     }
 }
 
-fn retire(code: i32, scenario: &str) -> (String, String) {
+pub(super) fn retire(code: i32, scenario: &str) -> (String, String) {
     let (folder, file) = temp_file("site.toml", scenario);
     let out = folder.path().join("fix");
     output_of(code, &["retire", arg(&file), "--out", arg(&out)]);
     (read_file(out.join("checklist.md")), read_file(out.join("fixed.toml")))
 }
 
-/// What a step of a checklist tells its reader.
+/// The instruction that one step of a checklist gives its reader.
 #[derive(Clone, PartialEq, Debug)]
 enum Line {
     /// A time in seconds.
@@ -226,6 +226,23 @@ fn the_caches_expire_before_dhcp_takes_wins_away() {
 #[test]
 fn clients_get_their_dns_options_before_they_lose_wins() {
     check(Site { lease: Some("2h"), lacks_dns_options: true, ..STATIC }, &[120, 15, 120]);
+}
+
+#[test]
+fn the_waits_for_leases_and_the_one_between_them_say_why() {
+    let (checklist, _) = Site { lease: Some("2h"), lacks_dns_options: true, ..STATIC }.retire();
+    let reasons = ["it still needs WINS", "from the last renewal", "what the next steps take away"];
+    assert_contains(&checklist, &reasons);
+}
+
+#[test]
+fn a_scenario_without_a_plan_gets_the_lines_to_add() {
+    let site = format!("duration = '3h'\n{}", STATIC.text().replace("impact.since = '1h'\n", ""));
+    let (_folder, file) = temp_file("site.toml", &site);
+    let error = output_of(2, &["retire", arg(&file)]);
+    assert!(!error.contains("--plan"), "{error}");
+    let lines = Vec::from_iter(error.lines().filter(|line| line.contains(" = ")));
+    retire(0, &format!("{}\n{site}", lines.join("\n")));
 }
 
 #[test]
