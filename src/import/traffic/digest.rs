@@ -144,10 +144,7 @@ impl TrafficDigest {
             self.remark(SeenRemark::TIME_JUMP, name);
         }
         if !reading.has_name_service && reading.has_local_name_service {
-            self.remark(
-                "packets from or to 127.0.0.1 were ignored, because no client sends them",
-                name,
-            );
+            self.remark("packets that a computer sent to itself (localhost) were ignored", name);
         }
         if !reading.has_name_service {
             self.remark(

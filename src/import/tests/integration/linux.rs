@@ -275,7 +275,7 @@ fn loopback_traffic_is_ignored() {
     digest.capture("c.pcap", &mut &pcap[..]).unwrap();
     let traffic = Export::from_traffic(&digest.finish(), PAGE);
     let text = scenario(&[read(&[("smb.conf", BENCH)]), traffic].concat());
-    assert!(!text.contains("127.0.0"), "{text}");
+    assert!(!text.contains("127.0.0") && text.contains("(localhost)"), "{text}");
 }
 
 #[test]
