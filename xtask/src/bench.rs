@@ -295,8 +295,11 @@ impl<'a> Build<'a> {
     /// Builds one executable, and returns a copy that later builds leave alone.
     fn compile(&self, kind: &str, name: &str) -> Result<PathBuf> {
         let (sh, profile) = (self.sh, self.profile);
-        let has_package = kind == "--bench" && sh.path_exists("benches/Cargo.toml");
-        let manifest = if has_package { "benches/Cargo.toml" } else { "Cargo.toml" };
+        // The benchmarks that are compared have had three homes.
+        let manifest = ["benches/kernel/Cargo.toml", "benches/Cargo.toml"]
+            .into_iter()
+            .find(|manifest| kind == "--bench" && sh.path_exists(manifest))
+            .unwrap_or("Cargo.toml");
         let build =
             cmd!(sh, "cargo build --manifest-path {manifest} --release {profile...} {kind} {name}");
         let messages = build.arg("--message-format=json-render-diagnostics").read()?;
