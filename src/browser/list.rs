@@ -461,10 +461,11 @@ fn search(entries: &[BrowseEntry], name: NetbiosName) -> Result<usize, usize> {
     // The last entry that is not above `name`, if there is one, stays in `first..first + len`.
     while len > 1 {
         let half = len / 2;
+        let middle = first + half;
         len -= half;
         prefetch(&entries[first + len / 2].name);
-        prefetch(&entries[first + half + len / 2].name);
-        first += half * usize::from(entries[first + half].name <= name);
+        prefetch(&entries[middle + len / 2].name);
+        first = std::hint::select_unpredictable(entries[middle].name <= name, middle, first);
     }
     match entries.get(first) {
         Some(entry) if entry.name == name => Ok(first),
