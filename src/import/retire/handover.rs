@@ -151,7 +151,7 @@ impl<'a> Servers<'a> {
         moves
     }
 
-    /// Returns `None` if no server responds before or after the move. Whoever is left without WINS
+    /// Returns `None` if no server responds before or after the move. A host without WINS
     /// does not rely on it, because the new names in DNS and the local lines come first.
     fn move_between(&self, old: &[Ipv4Addr], new: &[Ipv4Addr]) -> Option<Move> {
         let server_at = |&address| self.site.plan.server_at(self.site.primary_address(address));
