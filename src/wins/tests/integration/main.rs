@@ -10,7 +10,6 @@ mod daemon;
 #[cfg(target_os = "linux")]
 mod file_safety;
 mod serve;
-mod store_files;
 mod support;
 #[cfg(target_os = "linux")]
 mod with_winstorm;
