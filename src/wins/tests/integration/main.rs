@@ -1,4 +1,4 @@
-//! Tests of the `winstorm-wins` program, and of the server's files.
+//! Tests of the `winstorm-wins` program.
 //!
 //! The tests run concurrently in one process, so each has its own ports, loopback addresses and
 //! directories.
