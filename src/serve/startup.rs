@@ -104,11 +104,16 @@ pub(super) fn open_store(
             .map_err(|error| ServeError::Record(path.clone(), error))
     };
     let recorder = options.record.as_ref().map(record).transpose()?;
-    // A backup proves that there was a database, so an empty one must not be created. Nor is a file
-    // of zeros overwritten, although an interrupted first start can leave one too.
-    let must_exist = !backups.is_empty() || had_journal && has_content(&options.store);
-    if had_journal && !must_exist {
-        tracing::warn!("{} is empty, although it has been used before", options.store.display());
+    // A journal gets its first bytes only once its database is durable, and never loses them. Like a
+    // backup, they prove that there was a database, so an empty one must not take its place.
+    let was_served = has_content(&beside);
+    let must_exist = was_served || !backups.is_empty();
+    if had_journal && !must_exist && !has_content(&options.store) {
+        tracing::warn!(
+            "{} and its journal are both empty, as after an interrupted first start; creating a \
+             new database",
+            options.store.display()
+        );
     }
     let store_options = StoreOptions { must_exist, ..options.settings.store_options() };
     let on_disk = |file| RetryingFile::new(file, disk);
@@ -117,8 +122,7 @@ pub(super) fn open_store(
         Err(StoreError::Damaged(why)) => {
             Ok((open_restored(options, config, &backups, why, &file, disk)?, recorder))
         }
-        // Only a database has a journal, except that a takeover creates the journal first.
-        Err(StoreError::Foreign) if had_journal && options.take_over.is_none() => {
+        Err(StoreError::Foreign) if was_served => {
             let why = "it is no longer recognizable as a winstorm WINS database".to_string();
             Ok((open_restored(options, config, &backups, why, &file, disk)?, recorder))
         }

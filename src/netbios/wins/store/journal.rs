@@ -317,12 +317,13 @@ impl StoreJournal {
         self.last
     }
 
-    /// Truncates the file. The database must already hold every commit.
-    pub(super) fn clear(&mut self) -> Result<(), StoreError> {
-        self.backend.set_len(0).and_then(|()| self.backend.sync_data())?;
-        self.len = 0;
-        self.last_frame = 0..0;
-        self.segments.clear();
+    /// Removes all frames. The database must already hold every commit.
+    ///
+    /// The first frame's magic number stays, as proof that a database has existed. Otherwise a database
+    /// that is truncated later would look like one whose creation was interrupted.
+    pub(super) fn close(self) -> Result<(), StoreError> {
+        self.backend.set_len(MAGIC.len() as u64)?;
+        self.backend.sync_data()?;
         Ok(())
     }
 }

@@ -302,7 +302,7 @@ impl WinsStore {
     }
 
     /// Commits the buffered changes and closes the store gracefully. Afterwards the database file
-    /// is complete and the journal is empty.
+    /// is complete and the journal has no commits.
     ///
     /// # Errors
     ///
@@ -315,7 +315,7 @@ impl WinsStore {
         changes.append(&mut journaled.newer);
         let meta = Meta { sequence: journaled.journal.last(), journal: false, ..self.meta };
         tables::write(&self.database, &changes, Some(&meta), meta.sequence).map_err(from_redb)?;
-        journaled.journal.clear()
+        journaled.journal.close()
     }
 
     /// Reads all committed data. Buffered changes are not included.

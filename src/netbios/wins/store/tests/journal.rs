@@ -106,7 +106,7 @@ fn a_closed_database_is_complete_without_its_journal() {
     store.commit().unwrap();
     put(&mut store, &record(77, 77));
     store.close().unwrap();
-    assert_eq!(pair.journal.bytes().len(), 0);
+    assert_eq!(pair.journal.bytes(), b"WSJ2");
     let alone = WinsStore::open(pair.image().file).unwrap();
     assert_eq!(alone.load().unwrap().records.len(), 51);
     assert_eq!(records(&pair.open().unwrap()).len(), 51);

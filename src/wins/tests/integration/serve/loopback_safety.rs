@@ -123,7 +123,7 @@ fn a_damaged_backup_does_not_keep_an_intact_database_from_starting() {
 #[test]
 fn a_backup_of_another_database_is_never_replaced() {
     let site = Site::new(236);
-    site.remove(&["wins.db"]);
+    site.remove(&["wins.db", "wins.db.journal"]);
     // The backup appears only after a server has started with a new database.
     let late = site.path("late").display().to_string();
     let server = Server::start(address(236), &site.folder, &["--backup", &late]);

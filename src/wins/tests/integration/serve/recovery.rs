@@ -62,6 +62,7 @@ fn a_damaged_database_without_a_backup_is_left_alone() {
         overwritten(whole.len(), 0),
         overwritten(whole.len(), 0xAA),
         whole[..whole.len() / 2].to_vec(),
+        Vec::new(),
         in_a_record.clone(),
     ] {
         fs::write(folder.store(), bytes).unwrap();
@@ -74,6 +75,29 @@ fn a_damaged_database_without_a_backup_is_left_alone() {
     let _server = follow(&advice, address(32));
     assert_eq!(client.count_known("HOST", 200), 0);
     assert_eq!(fs::read(folder.path().join("wins.db.damaged")).unwrap(), in_a_record);
+}
+
+#[test]
+fn a_lost_database_is_not_taken_for_a_first_start() {
+    let folder = Folder::new();
+    let own = address(44);
+    assert_eq!(Server::start(own, &folder, &[]).stop("TERM"), Some(0));
+    fs::remove_file(folder.store()).unwrap();
+
+    refusal(own, &folder, &["--take-over", &address(45).to_string()]);
+    let advice = refusal(own, &folder, &[]);
+    assert_contains(&advice, &["missing or empty"]);
+    assert_eq!(follow(&advice, own).stop("TERM"), Some(0));
+}
+
+#[test]
+fn an_interrupted_first_start_is_repeated() {
+    for unfinished in [Vec::new(), vec![0; 1 << 16]] {
+        let folder = Folder::new();
+        fs::write(folder.store(), unfinished).unwrap();
+        fs::write(journal_path(&folder.store()), []).unwrap();
+        assert_eq!(Server::start(address(46), &folder, &[]).stop("TERM"), Some(0));
+    }
 }
 
 #[test]
@@ -108,7 +132,7 @@ fn a_backup_is_completed_from_the_journal_and_the_partners() {
     let client = Client::new(address(79), &server);
     client.register_many("HOST", 10);
     assert_eq!(server.stop("TERM"), Some(0));
-    // A graceful stop empties the journal, so only the partner has a second copy of these names.
+    // A graceful stop clears the journal, so only the partner has a second copy of these names.
     let with_partner = ["--partner", &partner.address.to_string()];
     let server = Server::start(own, &folder, &with_partner);
     client.register_many("SHARED", 10);
