@@ -9,7 +9,7 @@ use crate::model::{PLACEHOLDER_SERVER, is_placeholder_address};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap, unique_in_order};
+use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap, sorted_by_key, unique_in_order};
 use winstorm_dhcp::model::keys::{SERVER_KEY, ScopeKeys, ServerKeys, server_key};
 use winstorm_dhcp::model::{DhcpSoftware, OriginKeys, Platform};
 use winstorm_dns::model::ZoneKeys;
@@ -17,7 +17,6 @@ use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::{DnsName, DnsSoftware, ResolverConfig, Zone, ZoneData};
 use winstorm_language::document::Item;
 use winstorm_language::document::Table;
-use winstorm_language::expand::{expand, matches};
 use winstorm_language::tables::ImpactKeys;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::{Keys, Value};
@@ -25,6 +24,7 @@ use winstorm_netbios::nameserver::model::scenario::NetbiosKeys;
 use winstorm_netbios::nbt::model::keywords::ClientKeys;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::StaticType;
+use winstorm_netbios::wins::model::ServiceControl;
 use winstorm_netbios::wins::model::keywords::StaticKeys;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::{HostProfile, Plan, path_of};
@@ -52,23 +52,10 @@ impl Goal {
     /// Reads the goal from the steps of `plan`. Returns `None` if the plan switches nothing off.
     pub(super) fn of(plan: &Plan) -> Option<Goal> {
         let steps = plan.source.get(ScenarioKeys::STEP).map_or(&[][..], Item::items);
-        let last = |action: &str, id: &str| {
-            let selects = |text: &str| {
-                matches(text, id)
-                    || ["wins-servers", "wins servers", "hosts"].contains(&text)
-                    || expand(text).is_ok_and(|hosts| hosts.iter().any(|host| host.name == id))
-            };
-            steps.iter().rposition(|step| {
-                step.keys().items(action).iter().filter_map(Item::text).any(selects)
-            })
-        };
         let has = |action| steps.iter().any(|step| step.keys().get(action).is_some());
-        let servers = plan.wins_servers().map(|server| plan.name_of(server).to_string());
-        // `None` is less than any position, so this also holds if no step starts the server.
-        let ends_stopped = |id: &String| last("stop_wins", id) > last("start_wins", id);
         let goal = Goal {
             since: plan.impact_since?,
-            stopped: servers.filter(ends_stopped).collect(),
+            stopped: stopped_servers(plan),
             disables_netbios: has("netbios_off"),
             disables_llmnr: has("llmnr_off"),
             keeps_netbios: SortedMap::new(),
@@ -468,6 +455,20 @@ impl Site {
             ZoneData::Alias(_) => &[],
         })
     }
+}
+
+/// Returns the WINS servers that the steps of `plan` stop and do not start again.
+fn stopped_servers(plan: &Plan) -> Vec<String> {
+    let mut latest = SortedMap::new();
+    for step in sorted_by_key(&plan.steps, |step| step.at) {
+        for &control in step.action.facts.of::<ServiceControl>() {
+            for &host in &step.action.performed_by {
+                latest.insert(host, control);
+            }
+        }
+    }
+    latest.retain(|_, control| *control == ServiceControl::Stop);
+    latest.keys().map(|&host| plan.name_of(host).to_string()).collect()
 }
 
 fn is_p_node(node_type: Option<&str>) -> bool {

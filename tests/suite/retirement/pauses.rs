@@ -116,3 +116,19 @@ fn local_lines_precede_the_options_that_make_clients_ask_dns() {
     let (_, later) = checklist.split_once("Add files to the hosts file").unwrap();
     assert_contains(later, &["Set the DNS servers (option 6)", "Set the DNS domain (option 15)"]);
 }
+
+#[test]
+fn the_retired_servers_are_those_that_the_plan_leaves_stopped() {
+    let site =
+        site(PARTNERS, STATIC, STATIC).replace("old = { on = 'servers'", "old = { on = 'plant'");
+    let site = site.replace("erp = { on = 'plant'", "erp = { on = 'servers'");
+    let (expected, _) = retire(0, &(PLAN.to_string() + &site));
+    for steps in [
+        "{ at = '2h', stop_wins = 'subnet plant' }",
+        // The times decide, not the order in the file.
+        "{ at = '121min', start_wins = 'new' }, { at = '2h', stop_wins = 'wins-servers' }",
+    ] {
+        let (checklist, _) = retire(0, &format!("duration = '6h'\nstep = [{steps}]\n{site}"));
+        assert_eq!(checklist, expected, "{steps}");
+    }
+}

@@ -36,6 +36,7 @@ pub(crate) use events::FingerprintTracker;
 pub use events::{DatabaseEdited, DatabaseFingerprint, WinsProtocolEvent};
 pub(crate) use steps::Operation;
 use steps::RecordChanged;
+pub use steps::ServiceControl;
 
 /// Returns the WINS plugin.
 #[inline(never)]

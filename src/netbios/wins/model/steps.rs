@@ -120,6 +120,7 @@ pub(super) const STEPS: &[Keyword<Step>] = &[
             let step = Step::at_each(&hosts, description, why_not, |host, context| {
                 context.world.stop_service(host, context.sched);
             });
+            let step = step.with_fact(ServiceControl::Stop);
             Some(step.with_removal_check(move |w| !hosts.iter().any(|host| runs_wins(*host, w))))
         },
     ),
@@ -133,12 +134,22 @@ pub(super) const STEPS: &[Keyword<Step>] = &[
                 unavailable_reason(host, world)
                     .or(runs_wins(host, world).then_some("is already running WINS"))
             };
-            Some(Step::at_each(&hosts, description, why_not, |host, context| {
+            let step = Step::at_each(&hosts, description, why_not, |host, context| {
                 context.world.start_service(host, context.sched);
-            }))
+            });
+            Some(step.with_fact(ServiceControl::Start))
         },
     ),
 ];
+
+/// A marker on a scenario step that starts or stops the WINS service of the hosts that perform it.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum ServiceControl {
+    /// The step `start_wins`.
+    Start,
+    /// The step `stop_wins`.
+    Stop,
+}
 
 /// A marker on a scenario step that adds a record to a WINS server or removes one.
 pub(crate) struct RecordChanged {
