@@ -1,7 +1,8 @@
 //! `cargo xtask bench`: the speed and memory of the working tree against those of another commit.
 //!
-//! Both programs run at the same time on one processor, so that noise affects them alike. Each runs
-//! the scenarios of its own commit, whose numbers of events may differ.
+//! Both programs run at the same time on one processor, so that noise affects them alike. Each has
+//! the `release` profile of its own commit, so a setting that costs time shows. Each also runs the
+//! scenarios of its own commit, whose numbers of events may differ.
 
 #[path = "../../tests/support/scaled.rs"]
 #[allow(unreachable_pub, reason = "the file is also a module of a library")]
@@ -20,8 +21,8 @@ use crate::process::{ANY_VERDICT, Cost, cost, side_by_side};
 use crate::scenarios::{MAIN_JOB, MILLION};
 use crate::target_dir;
 
-/// The commit to which the targets in `results/speed/README.md` refer.
-const REFERENCE: &str = "1d2244a";
+/// The commit to which [`TABLE`] refers. Older ones may lack the commands and keys of the workloads.
+const REFERENCE: &str = "34ee4d9b";
 const TABLE: &str = "results/speed/table.md";
 /// A comparison is repeated until it has used this many seconds, or [`ROUNDS_MAX`] rounds. The round
 /// with the median ratio is reported.
@@ -29,9 +30,7 @@ const SECONDS: f64 = 15.0;
 const ROUNDS_MAX: usize = 5;
 /// The workload that is also timed alone, with every processor available.
 const ALONE: &str = "million";
-/// The size of the site that only the working tree runs if the other commit is [`REFERENCE`]. That
-/// commit imports the site with all machines starting at once, and then simulates a different,
-/// overloaded network for ten minutes.
+/// The number of machines in the larger of the imported sites.
 const LARGE_SITE: usize = 5000;
 
 /// Where a scenario comes from.
@@ -90,7 +89,7 @@ const WORKLOADS: &[(&str, Job)] = &[
 ];
 
 /// The workloads of the commands that rerun. They are measured only on request, by name or as the
-/// group [`ALL_RERUNS`], because [`REFERENCE`] lacks most of these commands.
+/// group [`ALL_RERUNS`], because they take about an hour.
 const RERUNS: &[(&str, Job)] = &[
     ("search-main", Reruns("search", Shipped(MAIN_JOB))),
     ("search-site-500", Reruns("search", GuessedSite(500))),
@@ -153,10 +152,9 @@ const CLUSTER_SWARM: &str = "scenarios/swarms/cluster.toml";
 /// table for [`REFERENCE`] is also written to [`TABLE`].
 pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
     let (commit, only) = parse(options)?;
-    let profile = release_settings(sh)?;
     let tree = cmd!(sh, "git describe --always --dirty --exclude=*").read()?;
     let other = Checkout::new(sh, commit, &target_dir(sh).join("bench"))?;
-    let builds = [Build::new(&other.sh, &profile)?, Build::new(sh, &profile)?];
+    let builds = [Build::new(&other.sh)?, Build::new(sh)?];
     let mut table = format!(
         "The working tree at {tree} against {}, written by `cargo xtask bench`. Pairs of figures are \
          old / new.\n\n| workload | speed | speed per event | seconds | events | MiB |\n{}|\n",
@@ -168,13 +166,7 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
     let reruns =
         RERUNS.iter().filter(|(name, _)| only.contains(&ALL_RERUNS) || only.contains(name));
     for (name, job) in usual.chain(reruns) {
-        let is_large_site = matches!(job, Run(Site(LARGE_SITE)) | Sweep(Site(LARGE_SITE), _));
-        let rows = if is_large_site && commit == REFERENCE {
-            measure_alone(name, job, &builds[1])
-        } else {
-            compare(name, job, &builds)
-        };
-        let rows = rows.with_context(|| format!("workload {name}"))?;
+        let rows = compare(name, job, &builds).with_context(|| format!("workload {name}"))?;
         print!("{rows}");
         table += &rows;
     }
@@ -201,24 +193,6 @@ fn parse<'a>(options: &[&'a str]) -> Result<(&'a str, Vec<&'a str>)> {
         ensure!(known.contains(name), "unknown workload `{name}`; use {}", known.join(", "));
     }
     Ok((commit, only))
-}
-
-/// Returns the options that give a build the settings of the working tree's `release` profile. The
-/// settings of single packages are left out, because packages differ between commits.
-fn release_settings(sh: &Shell) -> Result<Vec<String>> {
-    let manifest: toml::Table = sh.read_file("Cargo.toml")?.parse()?;
-    let settings = manifest["profile"]["release"].as_table().context("no release profile")?;
-    let settings = settings.iter().filter(|(_, value)| !value.is_table());
-    Ok(settings.map(|(key, value)| format!("--config=profile.release.{key}={value}")).collect())
-}
-
-/// Returns the row of the table for a workload that only `build` runs.
-fn measure_alone(name: &str, job: &Job, build: &Build<'_>) -> Result<String> {
-    build.sh.remove_path(build.folder.join("sweep"))?;
-    let cost = cost(build.cmd(&build.command(job)?), ANY_VERDICT)?;
-    let (events, Cost { cpu, memory, .. }) = (build.events(job, &cost)?, cost);
-    let events = events.context("a simulation has events")?;
-    Ok(format!("| {name}, new only | | | {cpu:.2} | {events} | {memory:.0} |\n"))
 }
 
 /// Returns the rows of the table for one workload.
@@ -278,30 +252,28 @@ fn row(
 /// A source tree with its release build.
 struct Build<'a> {
     sh: &'a Shell,
-    profile: &'a [String],
     winstorm: PathBuf,
     /// The folder for inputs, outputs and copies of programs.
     folder: PathBuf,
 }
 
 impl<'a> Build<'a> {
-    fn new(sh: &'a Shell, profile: &'a [String]) -> Result<Self> {
+    fn new(sh: &'a Shell) -> Result<Self> {
         let folder = sh.create_dir(target_dir(sh).join("bench-files"))?;
-        let mut build = Build { sh, profile, winstorm: PathBuf::new(), folder };
+        let mut build = Build { sh, winstorm: PathBuf::new(), folder };
         build.winstorm = build.compile("--bin", "winstorm")?;
         Ok(build)
     }
 
     /// Builds one executable, and returns a copy that later builds leave alone.
     fn compile(&self, kind: &str, name: &str) -> Result<PathBuf> {
-        let (sh, profile) = (self.sh, self.profile);
-        // The benchmarks that are compared have had three homes.
+        let sh = self.sh;
+        // `REFERENCE` has all benchmarks in one package.
         let manifest = ["benches/kernel/Cargo.toml", "benches/Cargo.toml"]
             .into_iter()
             .find(|manifest| kind == "--bench" && sh.path_exists(manifest))
             .unwrap_or("Cargo.toml");
-        let build =
-            cmd!(sh, "cargo build --manifest-path {manifest} --release {profile...} {kind} {name}");
+        let build = cmd!(sh, "cargo build --manifest-path {manifest} --release {kind} {name}");
         let messages = build.arg("--message-format=json-render-diagnostics").read()?;
         let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
         let built = messages
@@ -354,6 +326,7 @@ impl<'a> Build<'a> {
 
     /// Returns the words of `command`, with a place for its output.
     fn rerun_arguments(&self, command: &str) -> Vec<String> {
+        // `events` reads the number of faults from the summary.
         let command = if command == "search" { "search --format=json" } else { command };
         let mut arguments = Vec::from_iter(command.split(' ').map(String::from));
         match &*arguments[0] {
@@ -430,8 +403,7 @@ impl<'a> Build<'a> {
 /// The header of a guess in an imported scenario. The retirement plans follow the guesses.
 const GUESS: &str = "[[impact.guess]]";
 
-/// Removes the guesses of an import, because the runs that test them have no counterpart in
-/// [`REFERENCE`].
+/// Removes the guesses of an import, so that a workload times only the runs whose events it counts.
 fn without_guesses(text: &str) -> String {
     let is_kept = |paragraph: &&str| !paragraph.lines().any(|line| line == GUESS);
     Vec::from_iter(text.split("\n\n").filter(is_kept)).join("\n\n")

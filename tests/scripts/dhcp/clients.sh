@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Third-party clients get their addresses from the DHCP server of `winstorm::dhcp`.
 #
-#     cargo build --example dhcp-server && tests/scripts/dhcp/clients.sh
+#     cargo build --release --example dhcp-server && tests/scripts/dhcp/clients.sh
 #
 # udhcpc and ISC's dhclient, each on a machine of its own: address and options, renewal, a server that is killed and
 # started again, a reboot, a release, an address in use. tshark reads every message without complaint.

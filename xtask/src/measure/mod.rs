@@ -1,8 +1,7 @@
 //! The measurements recorded in `results/`. Each topic prints its figures, mostly as Markdown.
 //!
 //! `WINSTORM` and `WINSTORM_WINS` name programs to measure instead of a fresh build.
-//! Topics that drive outside
-//! programs are scripts in `xtask/measure`.
+//! Topics that drive outside programs are scripts in `xtask/measure`.
 
 mod build;
 mod cost;

@@ -22,9 +22,6 @@ host.com1 = { on = "office", wins = true }
 host.client = { on = "office", nbt = { servers = ["prn"] } }
 "#;
 
-/// Arguments that mark a command as one that needs a real network.
-const NEEDS_NETWORK: [&str; 1] = ["--server"];
-
 type Test = fn(&Shell) -> Result<()>;
 
 const TESTS: [(&str, Test); 7] = [
@@ -40,8 +37,7 @@ const TESTS: [(&str, Test); 7] = [
 ];
 
 /// Tests the programs in `files`, in a new folder within `work`, and prints a line for each test.
-/// Scenarios with more
-/// than `events_max` events are left out of the comparison of digests.
+/// Scenarios with more than `events_max` events are left out of the comparison of digests.
 pub(super) fn test(sh: &Shell, files: &Path, work: &Path, events_max: u64) -> Result<()> {
     let (readme, digests) = (sh.read_file("README.md")?, sh.read_file("tests/digests.txt")?);
     let sh = &prepare(sh, files, work)?;
@@ -67,7 +63,7 @@ pub(super) fn test(sh: &Shell, files: &Path, work: &Path, events_max: u64) -> Re
         report("README.md", Err(anyhow::anyhow!("no commands were found")));
     }
     for command in commands {
-        if command.split(' ').any(|word| NEEDS_NETWORK.contains(&word)) {
+        if command.split(' ').any(|word| word == "--server") {
             println!("skipped  {command} (needs a network)");
             continue;
         }
