@@ -47,8 +47,9 @@ pub(super) enum RecordData {
 pub(super) enum ScopeChange {
     DnsServers(Vec<Ipv4Addr>),
     Domain(DnsName),
-    /// Replaces the WINS servers in the scopes that have `old`. If none is left, the node type P
-    /// becomes H too.
+    /// Replaces the node type P by H.
+    HybridNode,
+    /// Replaces the WINS servers in the scopes that have `old`.
     Wins {
         old: Vec<Ipv4Addr>,
         new: Vec<Ipv4Addr>,

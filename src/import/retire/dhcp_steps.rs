@@ -19,8 +19,8 @@ use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, unique_in_or
 use winstorm_dhcp::model::DhcpSoftware;
 use winstorm_dhcp::model::keys::ServerKeys;
 
-const P_NODE_NOTE: &str = "This step also changes the node type (option 46) from P to H, because a \
-                           P-node without WINS does not broadcast.";
+const P_NODE_NOTE: &str =
+    "A P-node neither sends nor answers broadcasts, so it cannot do without WINS.";
 const UNKNOWN_ORIGIN_NOTE: &str = "The scenario does not say where the option is set. Check \
     reservations, classes and included files too, or import the server's configuration.";
 const PARTNER_NOTE: &str =
@@ -34,6 +34,7 @@ const ON_MISSING_PARTNER: &str = "This server was not imported, and may have oth
 enum Action {
     SetDomain,
     SetDnsServers,
+    SetNodeType,
     ChangeWins,
     DisableNetbios,
     RemoveWins,
@@ -137,7 +138,7 @@ fn group_by_task<'s>(
                     StatementChange::Wins(new) => {
                         (Action::for_wins(new), wins_edit(site, place, statement.wins(), new))
                     }
-                    StatementChange::HybridNode => (Action::RemoveWins, Edit::hybrid_node(place)),
+                    StatementChange::HybridNode => (Action::SetNodeType, Edit::hybrid_node(place)),
                 };
                 let task = Task { server, action, guess: guess_of(change) };
                 by_task.entry(task).or_default().edits.push(edit);
@@ -188,6 +189,7 @@ impl Action {
         match change {
             ScopeChange::DnsServers(_) => Action::SetDnsServers,
             ScopeChange::Domain(_) => Action::SetDomain,
+            ScopeChange::HybridNode => Action::SetNodeType,
             ScopeChange::Wins { new, .. } => Action::for_wins(new),
             ScopeChange::NetbiosOff => Action::DisableNetbios,
         }
@@ -200,6 +202,7 @@ impl Action {
     fn phase(self) -> Phase {
         match self {
             Action::SetDomain | Action::SetDnsServers => Phase::DnsOptions,
+            Action::SetNodeType => Phase::NodeTypeOption,
             _ => Phase::NetbiosOptions,
         }
     }
@@ -218,6 +221,7 @@ impl Work<'_> {
         let start = match action {
             Action::SetDomain => "Set the DNS domain (option 15) in",
             Action::SetDnsServers => "Set the DNS servers (option 6) in",
+            Action::SetNodeType => "Change the node type (option 46) from P to H in",
             Action::ChangeWins => "Change the WINS servers (option 44) in",
             Action::DisableNetbios => "Disable NetBIOS by Microsoft's vendor option in",
             Action::RemoveWins => "Remove the WINS servers (option 44) from",
@@ -290,11 +294,14 @@ fn scope_edits(site: &Site, scope: &Scope, change: &ScopeChange) -> Vec<Edit> {
             if definition.is_some() && scope.wins.iter().all(is_stated) {
                 return Vec::new();
             }
-            let mut edits = vec![wins_edit(site, unknown.clone(), &scope.wins, new)];
-            if scope.is_p_node && new.is_empty() {
-                edits.push(Edit::hybrid_node(unknown));
+            return vec![wins_edit(site, unknown, &scope.wins, new)];
+        }
+        ScopeChange::HybridNode => {
+            let is_stated = statements.iter().any(Statement::is_p_node);
+            if definition.is_some() && is_stated {
+                return Vec::new();
             }
-            return edits;
+            return vec![Edit::hybrid_node(unknown)];
         }
     };
     let value_in = |options: &OptionFacts| match option {

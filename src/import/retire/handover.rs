@@ -1,50 +1,41 @@
-//! Finds the names that are lost while hosts move from one WINS server to another.
+//! Examines the names that still depend on WINS if some server keeps running.
 //!
-//! A host registers with its first server, and no two hosts move at the same moment. Unless the
-//! servers replicate, a client that has moved cannot find an owner that has not, or the reverse. That
-//! lasts as long as a lease, or as long as a person takes. In a simulation, caches and sparse lookups
-//! can hide it, so this module examines the settings in every order of the moves instead.
+//! A simulation of a few hours can miss three kinds of loss, so this module reads them off the settings:
+//!
+//! - A host registers with its first server, and no two hosts move at the same moment. Unless the
+//!   servers replicate, a client that has moved cannot find an owner that has not, or the reverse.
+//!   Servers that replicated only through a stopped one keep their replicas, but get no news ([`gaps`]).
+//! - A client that moves too soon asks a server that has yet to pull a name ([`replication_time`]).
+//! - A record answers for days after its owner has stopped refreshing it ([`abandoned`]).
 
-use super::baseline::{Baseline, Pair};
+use super::baseline::{Answer, Baseline, Pair};
 use super::changes::{Change, Changes, HostChange, ScopeChange};
 use super::rollout::by_host;
-use super::site::Site;
+use super::site::{Scope, Site};
+use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
 
 /// Two WINS servers, one of which never gets the other's records. The names are in ascending order.
 pub(super) type Gap = [String; 2];
 
-/// The responding WINS servers of a host or a zone before and after the checklist. Neither list is
-/// empty.
+/// The responding WINS servers of a host or a zone before and after the checklist.
 type Move = [Vec<HostId>; 2];
 
-/// Returns the pairs that WINS cannot resolve in some order of the completed `changes`, although it
-/// can before them. Such a pair may still be resolved by other means.
-pub(super) fn gaps(
-    site: &Site,
-    since: SimTime,
-    changes: &Changes,
-    baseline: &Baseline,
-) -> SortedMap<Pair, Gap> {
-    let servers = Servers::new(site, since);
+/// Returns the pairs that WINS cannot resolve in some order of the completed `changes`, or after them,
+/// although it can before them. Such a pair may still be resolved by other means.
+pub(super) fn gaps(site: &Site, changes: &Changes, baseline: &Baseline) -> SortedMap<Pair, Gap> {
+    let servers = Servers::new(site, changes);
     let mut gaps = SortedMap::new();
-    if servers.holders.values().all(|holders| holders.len() == servers.holders.len()) {
+    if servers.before.is_complete() && servers.after.is_complete() {
         return gaps;
     }
     let moves = servers.moves_of_hosts(changes);
-    let mut zones = SortedSet::new();
-    for hosted in &site.zones {
-        let old = &hosted.zone.wins.servers;
-        let new = changes.iter().find_map(|change| match change {
-            Change::ZoneWins(zone, new) if zone == hosted.zone.name.as_str() => Some(new),
-            _ => None,
-        });
-        zones.extend(servers.move_between(old, new.unwrap_or(old)));
-    }
+    let zones = servers.moves_of_zones(changes);
     let is_proxy = |host| site.plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy);
     let proxies = Vec::from_iter(site.hosts.iter().filter(|(_, host)| is_proxy(host.index)));
 
@@ -60,13 +51,8 @@ pub(super) fn gaps(
             askers.extend(&zones);
         }
         let mut owners = SortedSet::new();
-        for answer in answers {
-            let mut ids = site.owners(*name, &answer.addresses);
-            if ids.is_empty() {
-                // Any host of the subnet may have registered a leased or virtual address.
-                ids = hosts_near(site, &answer.addresses);
-            }
-            owners.extend(ids.into_iter().filter_map(|owner| moves.get(owner)).flatten());
+        for owner in possible_owners(site, *name, answers) {
+            owners.extend(moves.get(owner).into_iter().flatten());
         }
         for asker in askers {
             if let Some(gap) = owners.iter().find_map(|owner| servers.gap(owner, asker)) {
@@ -75,6 +61,78 @@ pub(super) fn gaps(
         }
     }
     gaps
+}
+
+/// Returns the longest time that a record needs to reach a server to which the completed `changes` move
+/// a host or a zone. Push notifications are not counted on, because they depend on other changes.
+pub(super) fn replication_time(site: &Site, changes: &Changes) -> SimDuration {
+    let servers = Servers::new(site, changes);
+    let mut longest = SimDuration::ZERO;
+    if servers.after.delays.is_empty() {
+        return longest;
+    }
+    let mut moves = servers.moves_of_zones(changes);
+    moves.extend(servers.moves_of_hosts(changes).into_values().flatten());
+    for [_, new] in moves.iter().filter(|[old, new]| old != new) {
+        for delays in servers.before.delays.values() {
+            for &delay in new.iter().filter_map(|server| delays.get(server)) {
+                longest = longest.max(delay);
+            }
+        }
+    }
+    longest
+}
+
+/// Returns the pairs that a server may still answer after the completed `changes`, but only until the
+/// record expires, because an owner of the name no longer registers it.
+pub(super) fn abandoned<'a>(
+    site: &Site,
+    changes: &Changes,
+    baseline: &'a Baseline,
+) -> Vec<&'a Pair> {
+    let servers = Servers::new(site, changes);
+    let mut pairs = Vec::new();
+    if servers.after.delays.is_empty() {
+        return pairs;
+    }
+    let mut leaving = SortedSet::new();
+    for (id, moves) in servers.moves_of_hosts(changes) {
+        if moves.iter().any(|[old, new]| !old.is_empty() && new.is_empty())
+            || loses_netbios(site, changes, id)
+        {
+            leaving.insert(id);
+        }
+    }
+    let statics = servers.static_names();
+    for (pair @ (_, name), answers) in baseline {
+        let owners = possible_owners(site, *name, answers);
+        if !statics.contains(name) && owners.iter().any(|owner| leaving.contains(owner)) {
+            pairs.push(pair);
+        }
+    }
+    pairs
+}
+
+fn loses_netbios(site: &Site, changes: &Changes, id: &str) -> bool {
+    let by_option = |scope: &Scope| {
+        changes.contains(&Change::Scope(scope.subnet.clone(), ScopeChange::NetbiosOff))
+    };
+    let host = &site.hosts[id];
+    // Only Windows 2000 and later obey the DHCP option.
+    let obeys_option = !host.needs_netbios() && !host.is_samba();
+    changes.contains(&Change::Host(id.into(), HostChange::NetbiosOff))
+        || obeys_option && site.scope_of(host).is_some_and(by_option)
+}
+
+/// Returns the hosts that may have registered `name` with the addresses in `answers`.
+fn possible_owners<'a>(site: &'a Site, name: NetbiosName, answers: &[Answer]) -> Vec<&'a str> {
+    let mut owners = Vec::new();
+    for answer in answers {
+        let known = site.owners(name, &answer.addresses);
+        // Any host of the subnet may have registered a leased or virtual address.
+        owners.extend(if known.is_empty() { hosts_near(site, &answer.addresses) } else { known });
+    }
+    owners
 }
 
 /// Returns the hosts in the subnets of `addresses`.
@@ -89,31 +147,54 @@ fn hosts_near<'a>(site: &'a Site, addresses: &[Ipv4Addr]) -> Vec<&'a str> {
     hosts
 }
 
-/// The WINS servers that respond when the checklist begins.
+/// The WINS servers of a site.
 struct Servers<'a> {
     site: &'a Site,
-    /// For each server, the servers that get its records, including itself.
-    holders: SortedMap<HostId, SortedSet<HostId>>,
+    /// The servers that respond when the checklist begins.
+    before: Replication,
+    /// Those of them that the checklist leaves running.
+    after: Replication,
 }
 
 impl<'a> Servers<'a> {
-    fn new(site: &'a Site, since: SimTime) -> Self {
-        let responds = |server: &HostId| site.responds(site.plan.name_of(*server), since);
-        let all = Vec::from_iter(site.plan.wins_servers().filter(responds));
-        let mut holders = SortedMap::new();
-        for &owner in &all {
-            let mut reached = SortedSet::from_iter([owner]);
-            let mut pending = vec![owner];
-            while let Some(from) = pending.pop() {
-                for &to in &all {
-                    if pulls_regularly(site, to, from) && reached.insert(to) {
-                        pending.push(to);
-                    }
-                }
+    fn new(site: &'a Site, changes: &Changes) -> Self {
+        let plan = &site.plan;
+        let since = plan.impact_since.expect("a plan to retire has `impact.since`");
+        let mut running = Vec::from_iter(plan.wins_servers());
+        running.retain(|&server| site.responds(plan.name_of(server), since));
+        let before = Replication::among(site, &running);
+        running
+            .retain(|&server| !changes.contains(&Change::StopServer(plan.name_of(server).into())));
+        Servers { site, before, after: Replication::among(site, &running) }
+    }
+
+    /// Returns the names whose static mappings reach every server that stays.
+    fn static_names(&self) -> SortedSet<NetbiosName> {
+        let plan = &self.site.plan;
+        let mut mapped = Vec::new();
+        for (&server, reached) in &self.before.delays {
+            if self.after.delays.keys().all(|other| reached.contains_key(other)) {
+                let wins = plan.wins_of(server).expect("the host is a WINS server");
+                mapped.extend(wins.statics.iter().flat_map(|one| plan.mapped_names(server, one)));
+                mapped
+                    .extend(wins.static_files.iter().flat_map(|file| plan.names_in(server, file)));
             }
-            holders.insert(owner, reached);
         }
-        Servers { site, holders }
+        mapped.iter().map(|assignment| assignment.name).collect()
+    }
+
+    /// Returns the moves of the zones' WINS lookup records.
+    fn moves_of_zones(&self, changes: &Changes) -> SortedSet<Move> {
+        let mut moves = SortedSet::new();
+        for hosted in &self.site.zones {
+            let old = &hosted.zone.wins.servers;
+            let new = changes.iter().find_map(|change| match change {
+                Change::ZoneWins(zone, new) if zone == hosted.zone.name.as_str() => Some(new),
+                _ => None,
+            });
+            moves.insert(self.move_between(old, new.unwrap_or(old)));
+        }
+        moves
     }
 
     /// Returns the moves of each host. A DHCP client has one for each scope that may serve it.
@@ -145,47 +226,87 @@ impl<'a> Servers<'a> {
                 _ => vec![(&host.wins, &host.wins)],
             };
             let lists = lists.into_iter().map(|(old, new)| (old, manual.unwrap_or(new)));
-            let own = lists.filter_map(|(old, new)| self.move_between(old, new));
+            let own = lists.map(|(old, new)| self.move_between(old, new));
             moves.insert(id.as_str(), own.collect());
         }
         moves
     }
 
-    /// Returns `None` if no server responds before or after the move. A host without WINS
-    /// does not rely on it, because the new names in DNS and the local lines come first.
-    fn move_between(&self, old: &[Ipv4Addr], new: &[Ipv4Addr]) -> Option<Move> {
+    fn move_between(&self, old: &[Ipv4Addr], new: &[Ipv4Addr]) -> Move {
         let server_at = |&address| self.site.plan.server_at(self.site.primary_address(address));
-        let lists = [old, new].map(|addresses| {
+        [(old, &self.before), (new, &self.after)].map(|(addresses, running)| {
             let servers = addresses.iter().filter_map(server_at);
-            Vec::from_iter(servers.filter(|server| self.holders.contains_key(server)))
-        });
-        lists.iter().all(|servers| !servers.is_empty()).then_some(lists)
+            servers.filter(|server| running.delays.contains_key(server)).collect()
+        })
     }
 
-    /// Returns the gap that keeps `asker` from the names of `owner` while only one of them has moved.
+    /// Returns the gap that keeps an asker from the names of an owner once one or both have moved.
     fn gap(&self, [old_home, new_home]: &Move, [old_asked, new_asked]: &Move) -> Option<Gap> {
-        let finds = |home: &[HostId], asked: &[HostId]| {
-            asked.iter().any(|server| self.holders[&home[0]].contains(server))
-        };
-        if !finds(old_home, old_asked) {
+        // A host that ends without WINS does not rely on it, because the new names in DNS and the
+        // local lines come first.
+        let (&old_home, &new_home) = (old_home.first()?, new_home.first()?);
+        if new_asked.is_empty() || !self.before.reaches(old_home, old_asked) {
             return None;
         }
-        let mixed = [(old_home, new_asked), (new_home, old_asked)];
-        let (home, asked) = mixed.into_iter().find(|(home, asked)| !finds(home, asked))?;
-        let [one, other] = [home[0], asked[0]].map(|server| self.site.plan.name_of(server));
-        Some([one.min(other).into(), one.max(other).into()])
+        for (replication, home, asked) in [
+            (&self.before, old_home, new_asked),
+            (&self.before, new_home, old_asked),
+            (&self.after, new_home, new_asked),
+        ] {
+            if !replication.reaches(home, asked) {
+                let [one, other] = [home, asked[0]].map(|server| self.site.plan.name_of(server));
+                return Some([one.min(other).into(), one.max(other).into()]);
+            }
+        }
+        None
     }
 }
 
-/// Returns `true` if the server `to` pulls all records from the server `from` at intervals.
-fn pulls_regularly(site: &Site, to: HostId, from: HostId) -> bool {
-    let (Some(puller), Some(source)) = (site.plan.wins_of(to), site.plan.wins_of(from)) else {
-        return false;
-    };
+/// The flow of records among some WINS servers.
+struct Replication {
+    /// For each server, the servers that get its records, including itself. Each has the time within
+    /// which it does: the least sum of the pull intervals on a path.
+    delays: SortedMap<HostId, SortedMap<HostId, SimDuration>>,
+}
+
+impl Replication {
+    fn among(site: &Site, servers: &[HostId]) -> Replication {
+        let mut delays = SortedMap::new();
+        for &owner in servers {
+            let mut reached = SortedMap::from_iter([(owner, SimDuration::ZERO)]);
+            let mut pending = VecDeque::from([owner]);
+            while let Some(from) = pending.pop_front() {
+                for &to in servers {
+                    let Some(interval) = pull_interval(site, to, from) else { continue };
+                    let delay = reached[&from] + interval;
+                    if reached.get(&to).is_none_or(|&known| delay < known) {
+                        reached.insert(to, delay);
+                        pending.push_back(to);
+                    }
+                }
+            }
+            delays.insert(owner, reached);
+        }
+        Replication { delays }
+    }
+
+    /// Returns `true` if every server gets all records.
+    fn is_complete(&self) -> bool {
+        self.delays.values().all(|reached| reached.len() == self.delays.len())
+    }
+
+    /// Returns `true` if one of `servers` gets the records of `owner`.
+    fn reaches(&self, owner: HostId, servers: &[HostId]) -> bool {
+        servers.iter().any(|server| self.delays[&owner].contains_key(server))
+    }
+}
+
+/// Returns the interval at which the server `to` pulls all records from the server `from`, if it does.
+fn pull_interval(site: &Site, to: HostId, from: HostId) -> Option<SimDuration> {
+    let (puller, source) = (site.plan.wins_of(to)?, site.plan.wins_of(from)?);
+    let interval = puller.pull_from.iter().find(|pull| pull.host == from)?.settings.interval?;
     let is_admitted = !source.profile.only_configured_partners
         || source.push_to.iter().any(|push| push.host == to)
         || source.pull_from.iter().any(|pull| pull.host == to);
-    is_admitted
-        && !puller.profile.only_domain_names
-        && puller.pull_from.iter().any(|pull| pull.host == from && pull.settings.interval.is_some())
+    (is_admitted && !puller.profile.only_domain_names).then_some(interval)
 }

@@ -4,7 +4,7 @@
 //! `search` verifies them by simulation. `rollout` adds the retirement itself, and turns the result
 //! into a scenario. `checklist` and `commands` describe the same changes for an administrator.
 //! Both take the order of the changes and the waits between them from `schedule`. `handover` finds
-//! the losses between two steps that a simulation may miss.
+//! the losses that a short simulation may miss if a WINS server stays.
 //!
 //! This module runs no simulation itself and applies nothing.
 

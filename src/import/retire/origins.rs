@@ -4,6 +4,7 @@ use crate::facts::{OptionFacts, OptionSyntax, Origin};
 use std::net::Ipv4Addr;
 use winstorm_dhcp::model::OriginKeys;
 use winstorm_language::document::Item;
+use winstorm_wire::name_service::NodeType;
 
 /// An entry of `dhcp_server.origins`.
 pub(super) struct Statement {
@@ -45,6 +46,11 @@ impl Statement {
             defines: names(keys.defines),
             hosts: names(keys.hosts),
         }
+    }
+
+    /// Returns `true` if the statement sets the node type P.
+    pub(super) fn is_p_node(&self) -> bool {
+        self.options.node_type == Some(NodeType::P)
     }
 
     /// Returns the WINS servers that the statement names.

@@ -46,7 +46,7 @@ pub struct Fix {
     runs: usize,
     steps: Vec<Step>,
     remaining: Vec<Remaining>,
-    /// The pairs of WINS servers that must replicate before hosts move from one to the other.
+    /// The pairs of WINS servers that must be made partners before the checklist is followed.
     unreplicated: Vec<Gap>,
     /// The guesses with an alternative for which no runs were left.
     unchecked_guesses: Vec<String>,
@@ -91,7 +91,7 @@ enum Reason {
     Elsewhere,
     /// The lookup fails for a while during the steps.
     Interrupted,
-    /// The lookup fails while only some hosts have moved between two WINS servers.
+    /// The lookup can fail because the client and the owner use WINS servers that do not replicate.
     Unreplicated,
     /// No lookup after the last step shows whether the name resolves.
     Untested,
@@ -300,7 +300,8 @@ impl Fix {
              follow the steps in order. Finish each step on all its hosts, including any restart, \
              before you begin the next one or a wait. Hosts are named as in the scenario. An undo command \
              restores the scenario's value, so note the current settings first. To repeat the \
-             simulation, run `winstorm run fixed.toml` in this folder.\n\n",
+             simulation, run `winstorm run fixed.toml` in this folder. It has one seed, and shortens \
+             long leases and DNS times to live, together with the waits for them.\n\n",
         );
         let caveats = self.caveats.iter().map(|caveat| format!("Warning: {caveat}"));
         for line in self.verdict(Detail::Checklist).into_iter().chain(caveats) {
@@ -332,13 +333,14 @@ impl Fix {
     /// Returns the first sentence of the verdict.
     fn headline(&self) -> String {
         let pairs = pluralize(self.verified_pairs as u64, "pair");
-        let kept = format!("{pairs} of host and name resolve to the same address as before");
+        let resolve = if self.verified_pairs == 1 { "resolves" } else { "resolve" };
+        let kept = format!("{pairs} of host and name {resolve} to the same address as before");
         if self.is_verified {
             format!("Verified by simulation: after these steps, {kept}.")
         } else if self.pairs.iter().all(|row| row.before.is_empty()) {
             "NOT VERIFIED: no lookup worked before the change.".into()
         } else if self.remaining.first().is_some_and(|name| name.reason == Reason::Unreplicated) {
-            "NOT VERIFIED: names can be lost between these steps.".into()
+            "NOT VERIFIED: names can be lost between or after these steps.".into()
         } else if self.remaining.iter().any(|name| name.reason <= Reason::Untested) {
             format!("NOT VERIFIED: after these steps, only {kept}.")
         } else {
@@ -359,9 +361,9 @@ impl Fix {
                 Reason::Interrupted => {
                     format!("Not fixed: {name} fails for a while during the steps, for {hosts}.")
                 }
-                Reason::Unreplicated => format!(
-                    "Not fixed: {name} can fail for {hosts} while hosts move to another WINS server."
-                ),
+                Reason::Unreplicated => {
+                    format!("Not fixed: {name} can fail for {hosts}, for lack of replication.")
+                }
                 Reason::Untested => format!(
                     "Untested: {name} for {hosts}. After the last step, the name was not looked \
                      up, only caches answered, or its owner was down."
@@ -377,11 +379,11 @@ impl Fix {
         }
         for [one, other] in &self.unreplicated {
             lines.push(format!(
-                "{one} and {other} do not replicate in both directions, so hosts that have moved \
-                 and hosts that have not can lose each other, with DHCP for up to a lease. First \
-                 make each server a push and pull partner of the other, and wait until both have \
-                 all records. Add that to the scenario (`wins.partners` on both), and run \
-                 `winstorm retire` again."
+                "In the scenario, {one} and {other} do not replicate in both directions, or only \
+                 through a server that is stopped, so the clients of one can lose the names of the \
+                 other. (An import guesses the partners that its files do not show.) Make sure that \
+                 each server is a push and pull partner of the other. Add that to the scenario \
+                 (`wins.partners` on both), and run `winstorm retire` again."
             ));
         }
         if !self.unchecked_guesses.is_empty() {

@@ -29,7 +29,6 @@ use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::tables::StepEntryKeys;
 use winstorm_netbios::nbt::NbtProfile;
 use winstorm_netbios::nbt::model::keywords::ClientKeys;
-use winstorm_wire::name_service::NodeType;
 
 /// The least time for which lookups are observed once the caches have settled.
 const OBSERVED: SimDuration = SimDuration::from_mins(100);
@@ -112,6 +111,10 @@ impl WinsServers {
 /// Adds the changes that remove the retired servers from DHCP options.
 fn add_dhcp_changes(site: &Site, servers: &WinsServers, changes: &mut Changes) {
     for scope in &site.scopes {
+        // A P-node never broadcasts, so it cannot do without a WINS server.
+        if scope.is_p_node && servers.survivors.is_empty() {
+            changes.insert(Change::Scope(scope.subnet.clone(), ScopeChange::HybridNode));
+        }
         if let Some(new) = servers.replacement(site, &scope.wins) {
             let change = ScopeChange::Wins { old: scope.wins.clone(), new };
             changes.insert(Change::Scope(scope.subnet.clone(), change));
@@ -131,7 +134,7 @@ fn add_dhcp_changes(site: &Site, servers: &WinsServers, changes: &mut Changes) {
             if !statement.wins().is_empty() {
                 changes.insert(here(StatementChange::Wins(Vec::new())));
             }
-            if statement.options.node_type == Some(NodeType::P) {
+            if statement.is_p_node() {
                 changes.insert(here(StatementChange::HybridNode));
             }
         }
@@ -362,16 +365,13 @@ fn zone_action(site: &Site, zone: &str, setting: &str) -> String {
 }
 
 fn scope_action(scope: &Scope, change: &ScopeChange) -> String {
-    let mut options = match change {
+    let options = match change {
         ScopeChange::DnsServers(servers) => format!("dns = {}", quoted_list(servers)),
         ScopeChange::Domain(name) => format!("domain = {}", quoted(name.as_str())),
+        ScopeChange::HybridNode => "node_type = \"H\"".into(),
         ScopeChange::Wins { new, .. } => format!("wins = {}", quoted_list(new)),
         ScopeChange::NetbiosOff => "netbios = false".into(),
     };
-    // A P-node never broadcasts, so it cannot do without a WINS server.
-    if scope.is_p_node && matches!(change, ScopeChange::Wins { new, .. } if new.is_empty()) {
-        options += ", node_type = \"H\"";
-    }
     let mut target = format!("on = {}", quoted(&scope.server));
     if !scope.is_clustered {
         target += &format!(", subnet = {}", quoted(&scope.subnet));

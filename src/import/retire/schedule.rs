@@ -2,18 +2,19 @@
 //!
 //! The checklist prints a [`Schedule`], and the simulation follows the same one: changes with no
 //! [`Wait`] between them are made at the same moment. A simulated wait is never longer than the
-//! printed one. Where it is shorter, `rollout` shortens the leases or times to live with it.
+//! printed one. `rollout` shortens the leases and times to live along with their waits.
 //!
-//! Only two kinds of state outlast a step and can make a later one fail: DHCP leases, and negative
-//! responses in DNS caches. A cached address stays right, so it can only hide a failure
+//! Three kinds of state can make a later step fail: DHCP leases, negative responses in DNS caches, and
+//! WINS records that have yet to replicate. A cached address stays right, so it can only hide a failure
 //! ([`Schedule::settled`]). Replication between DNS servers and the restart of a computer have no
 //! time in a scenario, so they are part of the step that needs them.
 //!
 //! A person may also pause after any step, so the phases add everything before they take anything
 //! away. Only a move to another WINS server does both at once, and `handover` checks those.
 
-use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, ScopeChange};
+use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, ScopeChange, StatementChange};
 use super::dhcp_steps::{is_made_by_dhcp, leases_to_renew};
+use super::handover::replication_time;
 use super::site::{HostedZone, Site};
 use crate::model::FOREVER;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
@@ -25,6 +26,8 @@ use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 pub(super) const LEASE_MAX: SimDuration = SimDuration::from_mins(30);
 /// The duration to which the simulation shortens longer times to live in DNS.
 pub(super) const TTL_MAX: SimDuration = SimDuration::from_mins(60);
+/// The longest wait for replication that is simulated in full.
+const REPLICATION_MAX: SimDuration = SimDuration::from_days(1);
 /// The least and the greatest time that caches get to forget WINS after the last step. The least is
 /// the default of a zone's WINS cache plus that of a client's name cache.
 const SETTLING_MIN: SimDuration = SimDuration::from_mins(25);
@@ -43,10 +46,15 @@ pub(super) enum Phase {
     /// overrides the domain of a lease.
     Resolvers,
     DnsOptions,
-    /// The wait until clients have the DNS options, and have registered their names with them.
-    DnsLeases,
+    /// The option that turns P-nodes into H-nodes. A P-node ignores broadcasts, so it must change before
+    /// its first neighbor loses WINS.
+    NodeTypeOption,
+    /// The wait until clients have these options, and have registered their names in DNS.
+    FirstLeases,
     /// The wait until every client finds the new names. No earlier phase takes anything away.
     DnsCaches,
+    /// The wait until the WINS servers that stay have the records of the others.
+    Replication,
     /// The steps that point clients to a WINS server that stays.
     WinsServers,
     NetbiosOptions,
@@ -62,10 +70,16 @@ impl Phase {
     /// Returns the phase in which `change`, which is one of `changes`, is made.
     pub(super) fn of(site: &Site, changes: &Changes, change: &Change) -> Phase {
         match change {
-            _ if is_made_by_dhcp(site, changes, change) => Phase::NetbiosOptions,
+            Change::Host(_, HostChange::Wins(_)) if is_made_by_dhcp(site, changes, change) => {
+                Phase::NetbiosOptions
+            }
             Change::Record { .. } => Phase::Records,
             Change::Scope(_, ScopeChange::DnsServers(_) | ScopeChange::Domain(_)) => {
                 Phase::DnsOptions
+            }
+            Change::Scope(_, ScopeChange::HybridNode)
+            | Change::Statement { change: StatementChange::HybridNode, .. } => {
+                Phase::NodeTypeOption
             }
             Change::Scope(..) | Change::Statement { .. } => Phase::NetbiosOptions,
             Change::Host(_, change) => Phase::on_host(change),
@@ -100,6 +114,8 @@ pub(super) enum Wait {
         has_endless: bool,
     },
     NegativeCaches(NegativeCaches),
+    /// The time within which WINS servers have pulled a record.
+    Replication(SimDuration),
 }
 
 /// The caches that may say that a new name of one zone does not exist.
@@ -121,6 +137,7 @@ impl Wait {
         match self {
             Wait::Leases { longest, .. } => *longest,
             Wait::NegativeCaches(caches) => caches.time,
+            Wait::Replication(time) => *time,
         }
     }
 
@@ -130,6 +147,7 @@ impl Wait {
             Wait::Leases { has_endless: true, .. } => LEASE_MAX,
             Wait::Leases { longest, .. } => LEASE_MAX.min(*longest),
             Wait::NegativeCaches(caches) => TTL_MAX.min(caches.time),
+            Wait::Replication(time) => REPLICATION_MAX.min(*time),
         }
     }
 }
@@ -149,9 +167,11 @@ impl Schedule {
 
     /// Adds or extends waits, so that they also suffice for `changes` on `site`.
     pub(super) fn cover(&mut self, site: &Site, changes: &Changes) {
-        for (options, phase) in
-            [(Phase::DnsOptions, Phase::DnsLeases), (Phase::NetbiosOptions, Phase::NetbiosLeases)]
-        {
+        for (options, phase) in [
+            (Phase::DnsOptions, Phase::FirstLeases),
+            (Phase::NodeTypeOption, Phase::FirstLeases),
+            (Phase::NetbiosOptions, Phase::NetbiosLeases),
+        ] {
             let mut leases = leases_to_renew(site, changes, options);
             if let Some(&Wait::Leases { longest, has_endless }) = self.waits.get(&phase) {
                 leases.insert(longest);
@@ -167,10 +187,15 @@ impl Schedule {
         let client_limit = client_limit(site, changes);
         for hosted in zones_with_new_names(site, changes) {
             let caches = NegativeCaches::of(site, hosted, client_limit);
-            let so_far = self.waits.get(&Phase::DnsCaches).map_or(SimDuration::ZERO, Wait::time);
-            if caches.time > so_far {
-                self.waits.insert(Phase::DnsCaches, Wait::NegativeCaches(caches));
-            }
+            self.keep_longer(Phase::DnsCaches, Wait::NegativeCaches(caches));
+        }
+        self.keep_longer(Phase::Replication, Wait::Replication(replication_time(site, changes)));
+    }
+
+    /// Makes `wait` that of `phase`, unless it is zero or the phase already waits as long.
+    fn keep_longer(&mut self, phase: Phase, wait: Wait) {
+        if wait.time() > self.waits.get(&phase).map_or(SimDuration::ZERO, Wait::time) {
+            self.waits.insert(phase, wait);
         }
     }
 

@@ -13,7 +13,7 @@
 use super::alternatives::Alternative;
 use super::baseline::{Baseline, Pair, Pairs, baseline, fill_gaps, has_gaps};
 use super::changes::{Change, Changes, HostChange};
-use super::handover::{Gap, gaps};
+use super::handover::{Gap, abandoned, gaps};
 use super::remedies::{Advisor, Remedy};
 use super::rollout::{complete, overrides, time_text};
 use super::schedule::Schedule;
@@ -84,7 +84,7 @@ pub(super) struct Outcome<'a> {
     pub profiles: SortedMap<Change, HostProfile>,
     /// The pairs that fail only under an alternative.
     pub uncertain: SortedMap<Pair, &'a Alternative>,
-    /// The pairs that may fail while hosts move to another WINS server.
+    /// The pairs that may fail because WINS servers do not replicate.
     pub gaps: SortedMap<Pair, Gap>,
     /// The site under each alternative that was simulated.
     pub sites: Vec<(&'a Alternative, Site)>,
@@ -144,8 +144,7 @@ struct Search<'a> {
 /// Searches for a fix of the scenario `base`, in which no plan is selected. `original` is the
 /// impact of the plan without a fix. The hosts that must keep NetBIOS are added to `goal`.
 ///
-/// The first rounds and the check of [`Outcome::gaps`] always run. No other run starts once
-/// `runs_max` runs are done.
+/// The first rounds always run. After that, no further run starts once `runs_max` runs are done.
 ///
 /// # Errors
 ///
@@ -198,8 +197,18 @@ pub(super) fn search<'a>(
         unproven: 0,
         runs: 0,
     };
-    search.cover_guesses(base, alternatives, &mut outcome);
-    outcome.gaps = search.exposed_gaps(&outcome.variant, &outcome.trial.changes)?;
+    let covered = search.cover_guesses(base, alternatives, &mut outcome);
+    let fix = &outcome.trial.changes;
+    outcome.gaps = search.exposed_gaps(&outcome.variant, fix)?;
+    for Covered { alternative, variant, trial } in covered {
+        let gaps = search.exposed_gaps(&variant, fix)?;
+        for pair in trial.failing.iter().chain(gaps.keys()) {
+            if !outcome.trial.failing.contains(pair) && !outcome.gaps.contains_key(pair) {
+                outcome.uncertain.entry(pair.clone()).or_insert(alternative);
+            }
+        }
+        outcome.sites.push((alternative, variant.site));
+    }
     Ok(Outcome { unproven: search.unproven, runs: search.runs, ..outcome })
 }
 
@@ -283,7 +292,17 @@ impl Search<'_> {
         Variant { site, baseline }: &Variant,
         changes: Changes,
     ) -> Result<Trial, String> {
-        let pairs = self.pairs(site, &complete(site, self.goal, &changes))?;
+        let completed = complete(site, self.goal, &changes);
+        let mut pairs = self.pairs(site, &completed)?;
+        // The run ends long before these records expire, so their names must do without WINS.
+        let abandoned = abandoned(site, &completed, baseline);
+        if !abandoned.is_empty() {
+            let mut without_wins = self.pairs_without_wins(site, completed)?;
+            let lost = failing(baseline, &pairs);
+            for pair in abandoned.into_iter().filter(|pair| !lost.contains(*pair)) {
+                pairs.insert(pair.clone(), without_wins.remove(pair).unwrap_or_default());
+            }
+        }
         Ok(Trial { failing: failing(baseline, &pairs), changes, pairs })
     }
 
@@ -307,6 +326,14 @@ impl Search<'_> {
         let plan = self.plan(site, changes)?;
         self.runs += 1;
         Ok(self.simulator.impact(plan)?.pairs)
+    }
+
+    /// Like `pairs`, but stops every WINS server at the end. This checks the result of another run, and
+    /// does not count as one.
+    fn pairs_without_wins(&self, site: &Site, mut changes: Changes) -> Result<Pairs, String> {
+        let running = site.wins_servers.keys().filter(|id| site.responds(id, self.goal.since));
+        changes.extend(running.cloned().map(Change::StopServer));
+        Ok(self.simulator.impact(self.plan(site, &changes)?)?.pairs)
     }
 
     fn plan(&self, site: &Site, changes: &Changes) -> Result<Plan, String> {
@@ -471,18 +498,16 @@ impl Search<'_> {
     /// Returns the [`gaps`] of `fix`, other than those of pairs that a run without any WINS server
     /// resolves.
     fn exposed_gaps(
-        &mut self,
+        &self,
         Variant { site, baseline }: &Variant,
         fix: &Changes,
     ) -> Result<SortedMap<Pair, Gap>, String> {
-        let mut changes = complete(site, self.goal, fix);
-        let mut gaps = gaps(site, self.goal.since, &changes, baseline);
+        let changes = complete(site, self.goal, fix);
+        let mut gaps = gaps(site, &changes, baseline);
         if gaps.is_empty() {
             return Ok(gaps);
         }
-        let running = site.wins_servers.keys().filter(|id| site.responds(id, self.goal.since));
-        changes.extend(running.cloned().map(Change::StopServer));
-        let without_wins = self.pairs(site, &changes)?;
+        let without_wins = self.pairs_without_wins(site, changes)?;
         gaps.retain(|pair, _| {
             let Some(outcome) = without_wins.get(pair) else { return true };
             let mut answers = baseline[pair].iter();
@@ -491,13 +516,13 @@ impl Search<'_> {
         Ok(gaps)
     }
 
-    /// Extends the fix to each of `alternatives`, one at a time.
+    /// Extends the fix to each of `alternatives`, one at a time. Returns those that were simulated.
     fn cover_guesses<'a>(
         &mut self,
         base: &Plan,
         alternatives: &'a [Alternative],
         outcome: &mut Outcome<'a>,
-    ) {
+    ) -> Vec<Covered<'a>> {
         let relevant = Vec::from_iter(alternatives.iter().filter(|alternative| {
             let is_concerned = |pair| alternative.concerns(base, &outcome.variant.site, pair);
             !alternative.baseline.is_empty() || self.late.iter().any(is_concerned)
@@ -525,14 +550,7 @@ impl Search<'_> {
                 outcome.unchecked.push(unchecked);
             }
         }
-        for covered in checked {
-            for pair in covered.trial.failing {
-                if !outcome.trial.failing.contains(&pair) {
-                    outcome.uncertain.entry(pair).or_insert(covered.alternative);
-                }
-            }
-            outcome.sites.push((covered.alternative, covered.variant.site));
-        }
+        checked
     }
 
     /// Repeats the trial of `covered` with the final `fix`.

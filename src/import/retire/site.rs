@@ -230,7 +230,7 @@ impl Site {
                 let Some(host) = self.hosts.get_mut(id) else { continue };
                 // A manual setting with other servers overrides the lease.
                 host.has_leased_wins |= host.wins.iter().all(|own| wins.contains(own));
-                host.has_leased_node_type |= statement.options.node_type == Some(NodeType::P);
+                host.has_leased_node_type |= statement.is_p_node();
             }
         }
         self.statements.insert(server, statements);
@@ -317,6 +317,7 @@ impl Site {
         let needs_change = |scope: &&Scope| match change {
             ScopeChange::DnsServers(_) => scope.dns.is_empty(),
             ScopeChange::Domain(_) => scope.domain.is_none(),
+            ScopeChange::HybridNode => scope.is_p_node,
             ScopeChange::Wins { old, .. } => scope.wins == *old,
             ScopeChange::NetbiosOff => true,
         };

@@ -5,7 +5,7 @@ use super::commands::{Script, Shell};
 use super::schedule::{NegativeCaches, Phase, Schedule, Wait};
 use winstorm_base::figures::{abbreviate_list, duration};
 
-const WHY_DNS_LEASES: &str = "A client gets the DNS options only when it renews its lease. Until \
+const WHY_FIRST_LEASES: &str = "A client gets the new options only when it renews its lease. Until \
                               then, it still needs WINS.";
 const WHY_NETBIOS_LEASES: &str = "A client gets the new options only when it renews its lease. \
                                   Until then, it relies on what the next steps take away.";
@@ -13,6 +13,9 @@ const LEASE_NOTE: &str = "To skip the wait, renew every client's lease, on Windo
                           /renew`. VPN clients get the new settings when they reconnect.";
 const AFTER_LEASES: &str = "The time counts from the last renewal, because a client that registers \
                             its name in DNS does so only once it has the new options.";
+const WHY_REPLICATION: &str = "A client that moves sooner can miss a name that was registered shortly \
+    before. To skip the wait, make the servers replicate now, until all have the same records. Do that \
+    also if a name is added or changes its address before all hosts have moved.";
 const FLUSH_CLIENTS: &str = "the DNS cache of every client (`ipconfig /flushdns`, or `resolvectl \
                              flush-caches` with systemd-resolved)";
 const FLUSH_SERVERS: &str = "`Clear-DnsServerCache -Force` on Windows, `rndc flush` for BIND, or \
@@ -29,14 +32,21 @@ pub(super) fn wait_steps(schedule: &Schedule) -> Vec<Step> {
                 }
                 if !longest.is_zero() {
                     let reason = "until every lease is renewed";
-                    let why =
-                        if phase == Phase::DnsLeases { WHY_DNS_LEASES } else { WHY_NETBIOS_LEASES };
+                    let why = if phase == Phase::FirstLeases {
+                        WHY_FIRST_LEASES
+                    } else {
+                        WHY_NETBIOS_LEASES
+                    };
                     steps.push(Step::wait(phase, *longest, reason, &format!("{why} {LEASE_NOTE}")));
                 }
             }
+            Wait::Replication(time) => {
+                let reason = "until the WINS servers have replicated";
+                steps.push(Step::wait(phase, *time, reason, WHY_REPLICATION));
+            }
             Wait::NegativeCaches(caches) => {
                 let mut step = cache_step(phase, caches);
-                if schedule.waits.contains_key(&Phase::DnsLeases) {
+                if schedule.waits.contains_key(&Phase::FirstLeases) {
                     step.notes.insert(1, Note::Remark(AFTER_LEASES.into()));
                 }
                 steps.push(step);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the DHCP step of `winstorm retire`, and its undo, on real DHCP servers.
+"""Runs the DHCP steps of `winstorm retire`, and their undo, on real DHCP servers.
 
     tests/scripts/dhcp/checklist.py [FIRST_SEED [COUNT]]
 
@@ -143,13 +143,13 @@ def offers(software, links, clients):
 
 
 def dhcp_steps(software):
-    """Returns the steps of the checklist that remove option 44."""
+    """Returns the steps of the checklist that end the node type P and remove option 44."""
     sources = [FILES[software], "smb.conf", "zone.txt"]
     Path("site.toml").write_bytes(subprocess.run([WINSTORM, "import", *sources], capture_output=True).stdout)
     command = [WINSTORM, "retire", "site.toml", "--runs", "1", "--out", "fix", "--format", "json"]
     result = subprocess.run(command, capture_output=True, text=True)
     assert result.stdout, result.stderr
-    return [step for step in json.loads(result.stdout)["fix"]["steps"] if "(option 44)" in step["title"]]
+    return [step for step in json.loads(result.stdout)["fix"]["steps"] if re.search(r"\(option 4[46]\)", step["title"])]
 
 
 def run_step(step, direction):
@@ -196,7 +196,8 @@ def check_rollback(steps, files):
     """Checks that a step changes no file if the server refuses the result."""
     for path, content in files.items():
         path.write_text(content)
-    assert run_step(steps[0], "commands").returncode != 0, "the step accepted an invalid configuration"
+    for step in steps:
+        assert run_step(step, "commands").returncode != 0, "the step accepted an invalid configuration"
     for path, content in files.items():
         assert path.read_text() == content, f"the failed step changed {path}"
 

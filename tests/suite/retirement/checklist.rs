@@ -571,7 +571,7 @@ fn a_p_node_broadcasts_once_wins_is_gone() {
     let wanted = lookups("pc-1", "PC-2#20") + &lookups("press", "PC-2#20");
     let retired = retire(0, &[&site, &press, &wanted], &[]);
     assert_eq!(retired.json["fix"]["changes"], 0);
-    let scope = retired.step("option 44");
+    let scope = retired.step("option 46");
     assert_contains(&scope["commands"].to_string(), &["-OptionId 46 -Value '8'"]);
     assert_contains(&scope["undo"].to_string(), &["-OptionId 46 -Value $old"]);
     assert_eq!(retired.step("node type from P to H")["hosts"], json!(["press"]));

@@ -73,7 +73,9 @@ fn on_windows(steps: &Steps, values: &[&str]) -> String {
     let setup = String::from_iter(
         values.iter().map(|value| format!("Set-DhcpServerv4OptionValue {value}\n")),
     );
-    let [commands, undo] = ["commands", "undo"].map(|key| steps.lines("option 44", key));
+    let commands =
+        steps.lines("option 46", "commands") + "\n" + &steps.lines("option 44", "commands");
+    let undo = steps.lines("option 44", "undo") + "\n" + &steps.lines("option 46", "undo");
     let script = [setup, format!("{commands}\n{commands}"), undo, String::new()]
         .join("\nShow-DhcpOptions\n");
     let output = run_with_state(&script);

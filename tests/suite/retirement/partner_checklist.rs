@@ -50,13 +50,14 @@ fn only_the_server_that_needs_a_change_gets_it() {
 
 #[test]
 fn partners_keep_their_own_remaining_wins_servers() {
-    let exports = pair(&[(44, "10.7.9.1,10.7.9.2")], &[(44, "10.7.9.1,10.7.9.3")]);
-    let steps = steps(&exports, "without-wins-1");
+    // The import guesses that the first server is the hub, so that one must stay.
+    let exports = pair(&[(44, "10.7.9.3,10.7.9.1")], &[(44, "10.7.9.3,10.7.9.2")]);
+    let steps = steps(&exports, "without-wins-3");
     assert_eq!(servers_that_change(&steps, 44), ["north", "south"]);
-    for (step, own) in changing(&steps, 44).into_iter().zip(["'10.7.9.2'", "'10.7.9.3'"]) {
+    for (step, own) in changing(&steps, 44).into_iter().zip(["'10.7.9.1'", "'10.7.9.2'"]) {
         let commands = lines_of(step, "commands");
         assert!(commands.contains(own) && commands.matches("10.7.9.").count() == 1, "{commands}");
-        assert_contains(&lines_of(step, "undo"), &[&format!("'10.7.9.1',{own}")]);
+        assert_contains(&lines_of(step, "undo"), &[&format!("'10.7.9.3',{own}")]);
     }
 }
 

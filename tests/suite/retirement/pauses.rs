@@ -3,12 +3,14 @@
 use super::waits::retire;
 use crate::lab;
 use crate::support::assert_contains;
+use crate::support::files::temp_file;
 use winstorm_scenario::metrics::impact::ImpactKind::{Elsewhere, Interrupted, NotFound};
 
 const STATIC: &str = "nbt.servers = ['old']";
 const LEASED: &str = "dhcp = true";
 const ALONE: [&str; 2] = ["wins = true"; 2];
 const PARTNERS: [&str; 2] = ["wins.partners = ['new']", "wins.partners = ['old']"];
+const STOP_BOTH: &str = "duration = '6h'\nstep = [{ at = '2h', stop_wins = ['old', 'new'] }]\n";
 const PLAN: &str = "duration = '6h'\nstep = [{ at = '2h', stop_wins = 'old' }]\n";
 
 /// Returns a site without steps, in which `pc-*` look up `erp` on another subnet. The arguments are
@@ -43,9 +45,20 @@ fn breaks(site: &str, manual: &[&str]) -> bool {
     }
     steps += "{ at = '6h', set_dhcp_options = { on = 'dhcp', wins = ['new'] } },
               { at = '30d 6h', stop_wins = 'old' }";
-    let pairs =
-        lab::run(&format!("duration = '31d'\nstep = [{steps}]\n{site}")).impact.unwrap().pairs;
+    loses_a_name(&format!("duration = '31d'\nstep = [{steps}]\n{site}"), &[])
+}
+
+/// Returns whether a lookup fails or goes astray in a plain run of `scenario`.
+fn loses_a_name(scenario: &str, overrides: &[&str]) -> bool {
+    let (_folder, file) = temp_file("site.toml", scenario);
+    let pairs = lab::run_default(&lab::plan_of(&file, overrides)).impact.unwrap().pairs;
     pairs.values().any(|pair| matches!(pair.harm, Some(NotFound | Elsewhere | Interrupted)))
+}
+
+/// Returns the titles of the steps of `checklist`.
+fn titles(checklist: &str) -> Vec<&str> {
+    let headings = checklist.lines().filter(|line| line.starts_with("## "));
+    headings.map(|line| line.split_once(". ").unwrap().1).collect()
 }
 
 /// Checks that the move is refused without replication, and is safe with it.
@@ -105,14 +118,13 @@ fn names_that_do_not_move_or_do_not_need_wins_need_no_replication() {
 
 #[test]
 fn local_lines_precede_the_options_that_make_clients_ask_dns() {
-    let plan = "duration = '6h'\nstep = [{ at = '2h', stop_wins = ['old', 'new'] }]\n";
     let hosts = "files = { on = 'plant', profile = 'nt40', nbt.servers = ['old'] }
         dc = { on = 'servers', profile = 'w2019', dns_server.zones = [
             { name = 'corp.example', records.files = '10.3.0.99' },
         ] }";
     let site = site(ALONE, STATIC, "dhcp = true, dns = true").replace("'erp']", "'erp', 'files']");
     let site = site.replace("30min", "2min");
-    let (checklist, _) = retire(0, &[plan, &site, hosts].concat());
+    let (checklist, _) = retire(0, &[STOP_BOTH, &site, hosts].concat());
     let (_, later) = checklist.split_once("Add files to the hosts file").unwrap();
     assert_contains(later, &["Set the DNS servers (option 6)", "Set the DNS domain (option 15)"]);
 }
@@ -131,4 +143,89 @@ fn the_retired_servers_are_those_that_the_plan_leaves_stopped() {
         let (checklist, _) = retire(0, &format!("duration = '6h'\nstep = [{steps}]\n{site}"));
         assert_eq!(checklist, expected, "{steps}");
     }
+}
+
+/// A record outlives its last refresh by six days, which is longer than the runs of the search.
+#[test]
+fn a_server_that_is_kept_does_not_live_on_records_that_nobody_refreshes() {
+    let without_netbios = STOP_BOTH.replace(" }]", " }, { at = '2h', netbios_off = 'erp' }]");
+    for erp in [STATIC, LEASED] {
+        let site = site(ALONE, erp, STATIC);
+        let samba = site.replace("'w10'", "'samba', dns = false").replace("'erp']", "'ERP<00>']");
+        let program = site.replace("nt40", "w2019").replace("'erp']", "'erp'], by = 'netbios'");
+        for scenario in [STOP_BOTH.to_string() + &samba, without_netbios.clone() + &program] {
+            let (checklist, fixed) = retire(0, &scenario);
+            assert_contains(&checklist, &["The WINS server old stays"]);
+            assert!(!loses_a_name(&fixed, &["duration=12d"]), "{checklist}");
+        }
+    }
+}
+
+#[test]
+fn p_nodes_answer_broadcasts_before_any_neighbor_loses_wins() {
+    let site = site(ALONE, "dhcp = true, boot = '70min'", LEASED)
+        .replace("on = 'plant'", "on = 'office'")
+        .replace("every = '30min', from = '40min'", "every = '10min', from = '80min'")
+        .replace("lease = '30d'", "lease = '2d', node_type = 'P'");
+    let (checklist, _) = retire(0, &(STOP_BOTH.to_string() + &site));
+    let expected = [
+        "Change the node type (option 46) from P to H in DHCP for office, plant",
+        "Wait 2 d, until every lease is renewed",
+        "Remove the WINS servers (option 44) from DHCP for office, plant",
+    ];
+    assert_eq!(titles(&checklist)[..3], expected);
+
+    for (removal, is_harmful) in [("2h", true), ("2d 2h", false)] {
+        let steps = format!(
+            "{{ at = '2h', set_dhcp_options = {{ on = 'dhcp', node_type = 'H' }} }},
+             {{ at = '{removal}', set_dhcp_options = {{ on = 'dhcp', wins = [] }} }}"
+        );
+        let scenario = format!("duration = '5d'\nstep = [{steps}]\n{site}");
+        assert_eq!(loses_a_name(&scenario, &[]), is_harmful, "{removal}");
+    }
+}
+
+#[test]
+fn clients_move_only_when_their_new_server_has_had_time_to_pull() {
+    let slow = "wins = { pull_from = ['hub'], pull_interval = '5h' }";
+    let hub = "hub = { on = 'servers', profile = 'w2019', \
+               wins = { pull_from = ['old', 'new'], pull_interval = '4h' } }";
+    let site = site([slow; 2], "nbt.servers = ['old'], boot = '30min'", STATIC) + hub;
+    let plan = PLAN.replace("'old'", "['old', 'hub']");
+    let (checklist, _) = retire(0, &(plan + &site));
+    assert_eq!(titles(&checklist)[0], "Wait 9 h, until the WINS servers have replicated");
+
+    for (at, is_harmful) in [("2h", true), ("11h", false)] {
+        let step = format!("at = '{at}', set_wins_servers = {{ on = 'pc-*', servers = ['new'] }}");
+        let scenario = format!("duration = '1d'\nstep = [{{ {step} }}]\n{site}");
+        assert_eq!(loses_a_name(&scenario, &[]), is_harmful, "{at}");
+    }
+}
+
+#[test]
+fn the_servers_that_stay_must_replicate_without_the_retired_hub() {
+    let hub = "wins.partners = ['new', 'far']";
+    for (of_new, of_far, code) in [("'old'", "'old'", 1), ("'old', 'far'", "'old', 'new'", 0)] {
+        let new = format!("wins.partners = [{of_new}]");
+        let site = site([hub, &new], "nbt.servers = ['far']", "nbt.servers = ['new']")
+            .replace("40min", "70min")
+            + &format!("far = {{ on = 'servers', profile = 'w2019', wins.partners = [{of_far}] }}");
+        let (checklist, _) = retire(code, &(PLAN.to_string() + &site));
+        assert_eq!(checklist.contains("far and new do not replicate"), code == 1);
+
+        // The replicas stay, so the harm shows only once an address changes.
+        let later = "duration = '2d'\nstep = [{ at = '2h', stop_wins = 'old' },
+                     { at = '3h', roam = { on = 'erp', to = 'servers', address = '10.1.0.99' } }]\n";
+        let pairs = lab::run(&(later.to_string() + &site)).impact.unwrap().pairs;
+        let is_found = pairs.values().all(|pair| pair.after == Some(vec![[10, 1, 0, 99].into()]));
+        assert_eq!(is_found, code == 0);
+    }
+}
+
+#[test]
+fn a_move_that_relies_on_guessed_partners_is_not_verified() {
+    let guess = "[[impact.guess]]\nunknown = 'the partners'\nsettled_by = 'an export'\n\
+                 alternatives.none = { 'host.old.wins.partners' = [], 'host.new.wins.partners' = [] }";
+    let (checklist, _) = retire(5, &[PLAN, &site(PARTNERS, STATIC, STATIC), guess].concat());
+    assert_contains(&checklist, &["Not fixed if a guess is wrong: ERP"]);
 }

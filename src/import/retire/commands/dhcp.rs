@@ -73,7 +73,13 @@ pub(in crate::retire) fn scripts(
     edits: &[Edit],
     ends_wins: bool,
 ) -> Vec<Script> {
-    if ends_wins && let Some(script) = files::remove_wins(software, edits) {
+    if ends_wins && let Some(script) = files::remove_wins(software) {
+        return vec![script];
+    }
+    // The node type P is never ended for only some clients.
+    if edits.iter().any(|edit| edit.option == DhcpOption::NodeType)
+        && let Some(script) = files::end_p_node(software)
+    {
         return vec![script];
     }
     let shell = if software == DhcpSoftware::Windows { Shell::Powershell } else { Shell::Cli };

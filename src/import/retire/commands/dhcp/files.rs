@@ -5,17 +5,17 @@
 //! where it stands, so the undo restores every level and keeps other edits. They are written in
 //! Perl, which every Debian system has, because a statement may span or share lines.
 //!
-//! A command runs the fragments of a [`Dialect`] on each file, in the order of its fields. Later
-//! fragments use the patterns that earlier ones define:
+//! On each file, a command runs the fragments `includes` and `patterns` of a [`Dialect`], and then the
+//! one that edits. That fragment uses these patterns:
 //!
 //! | pattern | matches | defined by |
 //! |---|---|---|
-//! | `$set` | a statement up to the name of its option (dhcpd, dnsmasq) | `remove_wins` |
-//! | `$alias{codeN}` | the other names that the files give option N (dhcpd) | `remove_wins` |
+//! | `$set` | a statement up to the name of its option (dhcpd, dnsmasq) | `patterns` |
+//! | `$alias{codeN}` | the other names that the files give option N (dhcpd) | `patterns` |
 //! | `$comment` | a comment (Kea) | `includes` |
 //! | `$text` | a comment or a string (Kea) | `includes` |
-//! | `$context` | a `user-context` with its nested objects (Kea) | `remove_wins` |
-//! | `$entry` | an object that holds no other one, except in `$context` (Kea) | `remove_wins` |
+//! | `$context` | a `user-context` with its nested objects (Kea) | `patterns` |
+//! | `$entry` | an object that holds no other one, except in `$context` (Kea) | `patterns` |
 //!
 //! `A(*SKIP)(*F)|B` matches B anywhere but within A, which keeps edits out of comments and strings.
 //!
@@ -23,7 +23,6 @@
 //! change, run `cargo xtask ci --only dhcp-checklist`: it applies and undoes the commands on
 //! generated configurations, and asks the real servers what they send.
 
-use super::{DhcpOption, Edit};
 use crate::retire::commands::{Script, Shell, sh};
 use winstorm_dhcp::model::DhcpSoftware;
 
@@ -37,6 +36,8 @@ struct Dialect {
     service: &'static str,
     /// Appends the included files to `@ARGV`.
     includes: &'static str,
+    /// Defines the patterns that find options.
+    patterns: &'static str,
     /// Passes each statement with option 44 through `off`.
     remove_wins: &'static str,
     /// Replaces the last digit of the node type P, and the rest of its token, by means of `hybrid`.
@@ -48,11 +49,11 @@ const DHCPD: Dialect = Dialect {
     check: "dhcpd -t",
     service: "isc-dhcp-server",
     includes: r#"push @ARGV, /#.*(*SKIP)(*F)|\binclude\s+"([^"]+)"/gi;"#,
-    // A file may give an option another name, as in `option wins code 44 = ...`. A name without
-    // a value is part of an expression.
-    remove_wins: r#"$alias{"code$2"} .= "|$1" while /#.*(*SKIP)(*F)|\boption\s+([\w-]+)\s+code\s+(\d+)/gi;
-$set = qr/(?:#.*|"(?:\\.|[^"\\])*")(*SKIP)(*F)|(?<![\w-])(?:option|supersede|default|append|prepend)\s+(?:dhcp\.)?/i;
-s/$set(?:netbios-name-servers$alias{code44})(?![\w-]|\s+code\s|\s*[,;)])(?:#.*|[^;{}])*+;\R?/off($&)/gie;"#,
+    // A file may give an option another name, as in `option wins code 44 = ...`.
+    patterns: r#"$alias{"code$2"} .= "|$1" while /#.*(*SKIP)(*F)|\boption\s+([\w-]+)\s+code\s+(\d+)/gi;
+$set = qr/(?:#.*|"(?:\\.|[^"\\])*")(*SKIP)(*F)|(?<![\w-])(?:option|supersede|default|append|prepend)\s+(?:dhcp\.)?/i;"#,
+    // A name without a value is part of an expression.
+    remove_wins: r#"s/$set(?:netbios-name-servers$alias{code44})(?![\w-]|\s+code\s|\s*[,;)])(?:#.*|[^;{}])*+;\R?/off($&)/gie;"#,
     end_p_node: r"s/$set(?:netbios-node-type$alias{code46})[\s=]+(?:0x)?0*\K2(\s*;)\R?/hybrid($1)/gie;",
 };
 
@@ -65,9 +66,9 @@ const DNSMASQ: Dialect = Dialect {
 }"#,
     // Only tags may precede the code: 44 after a code is a value, and after `vendor:` a suboption.
     // The lines of a `dhcp-optsfile` have no key.
-    remove_wins: r"$key = $bare{$file} ? qr/(?!#)/ : qr/dhcp-option(?:-force)?\h*=\h*/;
-$set = qr/^\h*+$key(?:(?:(?:tag|net|set):[^,\s]+|(?!\d+\h*,)[^,:\s]+)\h*,\h*)*/m;
-s/$set(?:44|option:netbios-ns)\h*,.*\n?/off($&)/gie;",
+    patterns: r"$key = $bare{$file} ? qr/(?!#)/ : qr/dhcp-option(?:-force)?\h*=\h*/;
+$set = qr/^\h*+$key(?:(?:(?:tag|net|set):[^,\s]+|(?!\d+\h*,)[^,:\s]+)\h*,\h*)*/m;",
+    remove_wins: r"s/$set(?:44|option:netbios-ns)\h*,.*\n?/off($&)/gie;",
     end_p_node: r"s/$set(?:46|option:netbios-nodetype)\h*,\h*0*\K2(b?)(?!\S)\R?/hybrid($1)/gie;",
 };
 
@@ -78,18 +79,18 @@ const KEA: Dialect = Dialect {
     includes: r#"$comment = qr~(?>#.*|//.*|/\*(?s:.*?)\*/)~;
 $text = qr/$comment|"(?:\\.|[^"\\])*"/;
 push @ARGV, /$text(*SKIP)(*F)|<\?\s*include\s*"([^"]+)"/g;"#,
-    // An entry takes the comma after it along, or else the one before it.
-    // Kea refuses a reservation that reserves nothing, so one that has lost its only option gets the
-    // class that every reserved client has anyway. The last statement moves that class into the
-    // empty list that the reservation may already have.
-    remove_wins: r#"$context = qr/"user-context"\s*:\s*(\{(?:$text|[^{}]|(?-1))*+\})/;
+    patterns: r#"$context = qr/"user-context"\s*:\s*(\{(?:$text|[^{}]|(?-1))*+\})/;
 sub is {
     my ($json, $id) = @_;
     $json =~ s/$comment|$context|($text)/$2/g;
     $json =~ /"(code|name)"\s*:\s*"?($id)\b/ && $json =~ /"data"/ && $json !~ /"space"\s*:\s*"(?!dhcp4")/;
 }
-$entry = qr/\{(?:$context|$text|[^{}])*+\}/;
-for $item (qr/$entry(?:\s|$comment)*,/, qr/(?:,(?:\s|$comment)*)?$entry/) {
+$entry = qr/\{(?:$context|$text|[^{}])*+\}/;"#,
+    // An entry takes the comma after it along, or else the one before it.
+    // Kea refuses a reservation that reserves nothing, so one that has lost its only option gets the
+    // class that every reserved client has anyway. The last statement moves that class into the
+    // empty list that the reservation may already have.
+    remove_wins: r#"for $item (qr/$entry(?:\s|$comment)*,/, qr/(?:,(?:\s|$comment)*)?$entry/) {
     s/$text(*SKIP)(*F)|$item\R?/is($&, "44|netbios-name-servers") ? off($&) : $&/ge;
 }
 sub is_emptied {
@@ -128,20 +129,23 @@ pub(in crate::retire::commands) fn restart_dnsmasq() -> String {
     DNSMASQ.restart_after(DNSMASQ.check)
 }
 
-/// Returns the script that removes option 44 at every level, and also ends the node type P if one of
-/// `edits` does. Returns `None` if `software` is not one of the three programs.
-pub(super) fn remove_wins(software: DhcpSoftware, edits: &[Edit]) -> Option<Script> {
+/// Returns the script that removes option 44 at every level. Returns `None` if `software` is not
+/// one of the three programs.
+pub(super) fn remove_wins(software: DhcpSoftware) -> Option<Script> {
     let dialect = Dialect::of(software)?;
-    let mut change = vec![OFF, dialect.remove_wins];
+    let change = [OFF, dialect.patterns, dialect.remove_wins];
     let mut undo = vec![UNDO_OFF];
     if software == DhcpSoftware::Kea {
         undo.push(UNDO_ADDED);
     }
-    if edits.iter().any(|edit| edit.option == DhcpOption::NodeType) {
-        change.extend([HYBRID, dialect.end_p_node]);
-        undo.push(UNDO_HYBRID);
-    }
     Some(Script::single(Shell::Sh, dialect.command(&change), dialect.command(&undo)))
+}
+
+/// Like [`remove_wins`], for the script that changes the node type P to H at every level.
+pub(super) fn end_p_node(software: DhcpSoftware) -> Option<Script> {
+    let dialect = Dialect::of(software)?;
+    let change = [HYBRID, dialect.patterns, dialect.end_p_node];
+    Some(Script::single(Shell::Sh, dialect.command(&change), dialect.command(&[UNDO_HYBRID])))
 }
 
 impl Dialect {
