@@ -83,3 +83,28 @@ fn the_timeline_says_why_a_partner_rests_and_when_the_databases_agree_again() {
 fn a_healthy_run_has_no_such_entries() {
     assert_eq!(timeline(""), [""; 0]);
 }
+
+#[test]
+fn a_lost_record_is_blamed_on_the_stop_that_lost_it_and_not_on_a_later_one() {
+    let case = "wins.lost-in-restart | wins | when WINS stopped at 00:10 | -
+duration = '3h'
+subnet = { north = '10.1.0.0/24', south = '10.2.0.0/24' }
+router.core.on = ['north', 'south']
+host.wins = { on = 'north', wins.commit = 'lazy' }
+host.files = { on = 'north', boot = '10min', nbt.servers = ['wins'] }
+host.pc = { on = 'south', boot = '1min', nbt.servers = ['wins'] }
+[[fault]]
+when.server_knows = { server = 'wins', name = 'FILES#20' }
+power_cut = { on = 'wins', writes = 'lost' }
+lasts = '30s'
+[[fault]]
+at = '20min'
+power_cut = 'wins'
+lasts = '30s'
+[[expect]]
+always = 'the server knows the name'
+server_knows = { server = 'wins', name = 'FILES#20' }
+from = '25min'
+";
+    assert_eq!(check(case), None);
+}

@@ -324,7 +324,7 @@ impl<'a, 'i> Case<'a, 'i> {
         self.outages.push(server);
         let own = self.plan.server_name(server);
         let past = self.past(server);
-        let stopped = past.and_then(|past| past.stopped);
+        let stopped = past.and_then(|past| past.last_stop());
         let cause = |kind, code, text: String| {
             reason(server, kind, code, format!("{text}. {consequence}").trim_end().into())
         };

@@ -111,7 +111,9 @@ impl Case<'_, '_> {
 
     /// Reports that `server` was stopped for at least half of a period before it started, if it was.
     fn mostly_stopped(&mut self, server: HostId, from: SimTime, until: SimTime) -> bool {
-        let Some(stopped) = self.past(server).and_then(|past| past.stopped) else { return false };
+        let Some(stopped) = self.past(server).and_then(|past| past.last_stop()) else {
+            return false;
+        };
         let started = self.started(server);
         if !covers_half((stopped, Some(started)), from, until) {
             return false;

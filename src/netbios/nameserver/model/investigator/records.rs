@@ -332,7 +332,7 @@ impl Case<'_, '_> {
 
         // `granted` is when the response arrived. The server may have stopped while it was in
         // transit.
-        let stopped = past.stopped.filter(|&at| at >= granted || self.started(server) > granted);
+        let stopped = past.first_stop_since(granted);
         let since = stopped.map_or(granted, |at| at.min(granted));
         if self.removed_by_step(server, name)
             || self.wiped(server, since, &refresh)

@@ -571,14 +571,12 @@ impl<'a> Case<'a, '_> {
     /// so.
     fn lost_before_commit(&mut self, partner: HostId, owner: HostId, record: &NameRecord) -> bool {
         let (Some(past), Some(wins)) = (self.past(owner), self.wins(owner)) else { return false };
-        let (Some(assigned), Some(stopped)) = (self.had_since(owner, record), past.stopped) else {
-            return false;
-        };
+        let Some(assigned) = self.had_since(owner, record) else { return false };
+        let Some(stopped) = past.first_stop_since(assigned) else { return false };
         let name = record.name;
         let version = record.version;
         let stored = self.record(owner, name, &record.scope);
         let is_lost = wins.core().own == record.owner
-            && assigned <= stopped
             && past.removals.get(&name).is_none_or(|removal| removal.at < assigned)
             && stored.is_none_or(|stored| stored.owner == record.owner && stored.version < version);
         if !is_lost {

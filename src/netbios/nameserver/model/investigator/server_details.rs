@@ -18,10 +18,19 @@ pub(crate) struct WinsDetails {
     pub(super) deliveries: Vec<Wait>,
 }
 
+/// A period in which a WINS service did not run.
+#[derive(Copy, Clone)]
+struct Stop {
+    at: SimTime,
+    /// The next start, or [`SimTime::MAX`] if there has been none.
+    until: SimTime,
+}
+
 /// The past of one WINS server. Each time is that of the latest such event.
 #[derive(Clone, Default)]
 pub(super) struct ServerDetails {
-    pub stopped: Option<SimTime>,
+    /// Every stop of the service, in order.
+    stops: Vec<Stop>,
     pub scavenged: Option<SimTime>,
     pub queue_full: Option<SimTime>,
     pub backlogs: Backlogs,
@@ -144,6 +153,16 @@ impl Wait {
 }
 
 impl ServerDetails {
+    pub(super) fn last_stop(&self) -> Option<SimTime> {
+        self.stops.last().map(|stop| stop.at)
+    }
+
+    /// Returns the time of the first stop that had not ended by `changed`. No later stop can lose a
+    /// change of that time for lack of a commit.
+    pub(super) fn first_stop_since(&self, changed: SimTime) -> Option<SimTime> {
+        self.stops.iter().find(|stop| stop.until > changed).map(|stop| stop.at)
+    }
+
     /// Returns since when the server has known `version` of `owner`.
     pub(super) fn known_since(&self, owner: Owner, version: VersionId) -> Option<SimTime> {
         self.advance_to(owner, version).map(|advance| advance.at)
@@ -244,8 +263,13 @@ impl WinsDetails {
         match (kind, own_event) {
             (HostEventKind::QueueFull, _) => past.queue_full = Some(at),
             (HostEventKind::Logged(entry), _) => past.logged = Some((at, entry.message)),
-            (_, Some(WinsProtocolEvent::Up)) => past.failures.clear(),
-            (_, Some(WinsProtocolEvent::Down)) => past.stopped = Some(at),
+            (_, Some(WinsProtocolEvent::Up)) => {
+                past.failures.clear();
+                for stop in past.stops.iter_mut().rev().take_while(|stop| stop.until > at) {
+                    stop.until = at;
+                }
+            }
+            (_, Some(WinsProtocolEvent::Down)) => past.stops.push(Stop { at, until: SimTime::MAX }),
             (_, Some(&WinsProtocolEvent::Observed(seen))) => {
                 past.on_name_observation(seen, at);
                 self.on_server_observation(server, host, seen, run);
