@@ -297,6 +297,12 @@ fn merge(
     }
     let mut inputs = InputCopies::default();
     if are_parts(&Vec::from_iter(sweeps.iter().map(|(_, sweep)| sweep))) {
+        let (_, first) = &sweeps[0];
+        if let Some(index) = sweeps.iter().position(|(_, sweep)| !sweep.is_same_sweep(first))
+            && index > 0
+        {
+            parts::name_odd_part(&arguments.folders, index);
+        }
         // The folder of an unfinished part has no inputs, or those of an earlier sweep.
         let mut written = parts.iter().filter(|part| part.is_complete || part.shard.is_none());
         if let Some(SweepPart { folder, .. }) =
@@ -403,6 +409,7 @@ fn completion_commands(
 ) -> Vec<String> {
     let mut options = Vec::new();
     options.extend(metrics.iter().flat_map(|name| ["--metric".to_string(), name.clone()]));
+    options.extend(arguments.report.all_files.then(|| "--all-files".to_string()));
     options.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_argument(out)]));
 
     let is_comparison = whole.compared.is_some();

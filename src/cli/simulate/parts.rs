@@ -51,6 +51,12 @@ pub(super) fn refuse_budget() -> Exit {
     )
 }
 
+/// Prints that the part at `index` in `folders` is of other work than the first. The error that says why
+/// must follow.
+pub(super) fn name_odd_part(folders: &[PathBuf], index: usize) {
+    noteln!("note: `{}` does not belong with `{}`", folders[index].display(), folders[0].display());
+}
+
 /// Returns the exit code of a sweep or search that has done its work, and whose result has the code
 /// `verdict`.
 pub(super) fn exit_code(verdict: Exit, shard: Option<(u32, u32)>, exit_zero: bool) -> Exit {

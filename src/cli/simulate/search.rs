@@ -438,7 +438,7 @@ fn saved_failure(error: SavedSearchError) -> Exit {
     match error {
         SavedSearchError::Output(error) => output_failure(error),
         SavedSearchError::Differs(_) => not_deterministic(&error),
-        SavedSearchError::Searches => usage_error!("cannot merge these folders: {error}"),
+        SavedSearchError::Searches(_) => usage_error!("cannot merge these folders: {error}"),
         SavedSearchError::Unreadable(_) | SavedSearchError::Version { .. } => {
             usage_error!("{error}")
         }

@@ -75,12 +75,12 @@ pub enum SavedSearchError {
         /// The version that wrote the folder.
         version: String,
     },
-    /// The parts belong to different searches.
+    /// The part with this index belongs to another search than the first.
     #[error(
         "the parts come from different scenarios or options, or the scenario file was changed \
          between them"
     )]
-    Searches,
+    Searches(usize),
     /// The job with this number was run twice with different results.
     #[error("job {0} was run twice with different results")]
     Differs(u64),
@@ -221,11 +221,11 @@ impl SavedSearch {
     /// Panics if `parts` is empty.
     pub fn merge(parts: &[SavedSearch]) -> Result<SavedSearch, SavedSearchError> {
         let mut whole = SavedSearch::new(SearchHeader { shard: None, ..parts[0].header.clone() });
-        for part in parts {
+        for (index, part) in parts.iter().enumerate() {
             if !part.header.is_same_search(&whole.header)
                 || part.header.until_failure != whole.header.until_failure
             {
-                return Err(SavedSearchError::Searches);
+                return Err(SavedSearchError::Searches(index));
             }
             if part.is_finished() {
                 for line in part.lines.values() {

@@ -166,12 +166,21 @@ fn missing_parts_are_named_with_their_commands() {
 }
 
 #[test]
+fn the_command_that_merges_again_keeps_all_files() {
+    let here = workspace();
+    here.run(0, "sweep office.toml --seeds 1..2 --shard 1/2 --out a");
+    let output = here.run(5, "compare a --all-files --out merged");
+    assert_contains(&output.stdout, &["compare a part-2 --all-files --out merged"]);
+}
+
+#[test]
 fn parts_of_different_scenarios_options_or_versions_are_refused() {
     for (command, file) in [(SWEEP, "rows.jsonl"), (POINTS, "search-jobs.jsonl")] {
         let here = workspace();
         here.run(0, &format!("{command} --shard 1/2 --out a"));
         here.run(0, &format!("{command} --shard 2/2 --set duration=19min --out b"));
-        assert_contains(&here.run(2, "compare a b").stderr, &["different scenarios"]);
+        let refusal = here.run(2, "compare a a b").stderr;
+        assert_contains(&refusal, &["`b` does not belong with `a`", "different scenarios"]);
 
         here.run(0, &format!("{command} --shard 2/2 --out b"));
         let ours = env!("CARGO_PKG_VERSION");

@@ -10,13 +10,13 @@ use super::{
 use crate::cli::exit::{Exit, output_failure};
 use crate::cli::files::path_below;
 use crate::cli::output::SummaryFormat;
-use crate::cli::simulate::parts::{Part, completion_commands};
+use crate::cli::simulate::parts::{Part, completion_commands, name_odd_part};
 use crate::cli::simulate::stored::{InputCopies, keep_modes};
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
 use winstorm_report::{
-    Folder, SavedSearch, SearchExtras, SearchReport, SummaryExtras, listed_files, path_argument,
-    search_files,
+    Folder, SavedSearch, SavedSearchError, SearchExtras, SearchReport, SummaryExtras, listed_files,
+    path_argument, search_files,
 };
 use winstorm_scenario::metrics::studies::search::Reproduction;
 
@@ -77,7 +77,11 @@ impl SearchComparison {
             parts.push(Part { folder, shard, is_finished });
             searches.push(saved);
         }
-        let whole = SavedSearch::merge(&searches).map_err(saved_failure)?;
+        let whole = SavedSearch::merge(&searches);
+        if let Err(SavedSearchError::Searches(index)) = whole {
+            name_odd_part(folders, index);
+        }
+        let whole = whole.map_err(saved_failure)?;
         let folder = Folder::open_for_search(out).and_then(Folder::without_journals);
         let folder = folder.map_err(output_failure)?;
         let write = |copies: &InputCopies| {
