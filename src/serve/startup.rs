@@ -195,11 +195,11 @@ fn open_restored(
     }
     let store = options.store.display();
     let source = match backups.get(at) {
-        Some(backup) => format!("the backup {}", backup.display()),
-        None => "its last checkpoint".to_string(),
+        Some(backup) if !summary.used_own_tables => format!("the backup {}", backup.display()),
+        _ => "its last checkpoint".to_string(),
     };
     let outcome = format!(
-        "Restored {source} and the later commits that the journal still has: {} records. Other \
+        "Restored {source} and any later commits that the journal still has: {} records. Other \
          changes return only from partners and clients",
         summary.records
     );

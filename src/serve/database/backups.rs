@@ -44,29 +44,27 @@ pub(crate) fn check_backup_path(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Checks that the server can safely start when the database at `store` is missing or empty, but a
-/// backup exists.
+/// Checks that the server can safely start if the database at `store` is lost, but a backup exists.
 ///
-/// The check fails if every generation of the backup is empty. It also fails if `store` does not
-/// exist and `restored` is `false`, because the path may be mistyped. Restoring to a mistyped path
-/// would create a second database with the same ID.
+/// The check fails if the database and every generation of the backup are empty. Unless `restored` is
+/// `true`, it also fails if nothing shows that the backup is this database's. One of the paths may then
+/// be mistyped, and restoring would create a second database with the backup's ID.
 pub(crate) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Result<(), String> {
     let existing = backup_generations(backup).into_iter().find(|path| path.exists());
     let Some(existing) = existing else { return Ok(()) };
-    if has_content(store) {
-        return Ok(());
-    }
-    let is_absent = !store.exists() && !journal_path(store).exists();
+    let has_backup = !existing_backups(Some(backup)).is_empty();
+    let is_empty = !has_content(store);
+    let is_unconfirmed = has_backup && !restored && own_id(store) == DatabaseId::Unknown;
     let (store, existing) = (store.display(), existing.display());
-    if existing_backups(Some(backup)).is_empty() {
+    if is_empty && !has_backup {
         Err(format!(
             "--store {store} is missing or empty, and its backup {existing} is empty. To start \
              with a new database, remove the empty backups"
         ))
-    } else if is_absent && !restored {
+    } else if is_unconfirmed {
         Err(format!(
-            "--store {store} does not exist, but the backup {existing} does. Check the path; if \
-             the database is lost, use --restored to restore the backup"
+            "--store {store} is missing or unreadable, so nothing shows that {existing} is its \
+             backup. Check both paths; if the database is lost, use --restored to restore the backup"
         ))
     } else {
         Ok(())
@@ -81,6 +79,16 @@ enum DatabaseId {
     Unassigned,
     /// The file is empty, is no database, or is damaged where its ID was.
     Unknown,
+}
+
+/// Returns the ID of the database `store`, from its journal if the file itself does not reveal it.
+fn own_id(store: &Path) -> DatabaseId {
+    match database_id(store) {
+        Ok(DatabaseId::Unknown) | Err(_) => {
+            database_id(&journal_path(store)).unwrap_or(DatabaseId::Unknown)
+        }
+        Ok(id) => id,
+    }
 }
 
 fn database_id(path: &Path) -> Result<DatabaseId, StoreError> {
@@ -103,7 +111,7 @@ pub(crate) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(
     if backups.is_empty() {
         return Ok(());
     }
-    let own = database_id(store).unwrap_or(DatabaseId::Unknown);
+    let own = own_id(store);
     if own == DatabaseId::Unknown {
         return Ok(());
     }

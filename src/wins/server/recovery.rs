@@ -13,6 +13,11 @@ pub(super) fn advice(options: &LiveOptions) -> String {
     let start = Vec::from_iter(words).join(" ");
 
     let mut text = String::from("The database was not modified.\n");
+    if let Some(backup) = &options.backup
+        && !backup_generations(backup).iter().any(|path| path.exists())
+    {
+        text += &format!("--backup {} does not exist; check the path.\n", backup.display());
+    }
     let has_intact_tables =
         StoreFile::read_only(store).is_ok_and(|file| matches!(identify(&file), Ok(Some(_))));
     if has_intact_tables {

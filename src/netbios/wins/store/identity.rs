@@ -33,7 +33,7 @@ pub fn identify(file: &(impl StorageBackend + Clone)) -> Result<Option<StoreIden
     Ok(meta_of(file)?.map(identity))
 }
 
-/// Returns the ID of a served database or of its backup, even if `redb` refuses the file.
+/// Returns the ID of a served database, its journal or its backup, even if `redb` refuses the file.
 ///
 /// The ID is also stored as a text with its own checksum, and this function searches the bytes of the
 /// file for that text. It needs no knowledge of the file's layout. Returns `None` if the file has no

@@ -14,18 +14,26 @@
 //! database holds its contents. The file grows in large zero-filled steps, because a sync is much
 //! cheaper if the file's length is unchanged.
 //!
-//! Guarantee: a frame that is missing between two others is detected. A damaged *last* frame cannot
-//! be distinguished from one that a power cut tore before it was acknowledged.
+//! The first sector holds no frame, but the magic number and the label of the database's ID. It stays
+//! when the journal is closed, so it tells that a lost database existed, and which backups are its own.
+//!
+//! Guarantee: a frame that is missing between two others is detected, and so is a file that was cut off
+//! within a step. A damaged *last* frame cannot be distinguished from one that a power cut tore before
+//! it was acknowledged.
 
 use super::changes::Changes;
 use super::error::{StoreError, damaged};
+use super::tables::{Meta, id_label};
 use crate::wins::record::VersionId;
 use redb::StorageBackend;
 use std::collections::VecDeque;
+use winstorm_base::figures::pluralize;
 use winstorm_base::{BigEndian, SortedMap};
 
 /// The size of a disk sector in bytes. Frames start at multiples of it.
 const SECTOR: usize = 512;
+/// The offset of the first frame.
+const FRAMES_START: u64 = SECTOR as u64;
 const HEADER: usize = 28;
 const MAGIC: [u8; 4] = *b"WSJ2";
 
@@ -97,11 +105,16 @@ impl JournalContents {
         Ok(found)
     }
 
-    /// Returns `true` if the file is not a journal. A journal starts with a frame or with zeros.
+    /// Returns `true` if the file is not a journal. A journal starts with [`MAGIC`] or with zeros.
     pub(super) fn is_foreign(&self) -> bool {
         self.frames.is_empty()
             && !self.bytes.starts_with(&MAGIC)
             && self.bytes.iter().take(MAGIC.len()).any(|&byte| byte != 0)
+    }
+
+    /// Returns `true` if an open journal that grows by `step` bytes cannot have this length.
+    pub(super) fn is_truncated(&self, step: u64) -> bool {
+        !(self.bytes.len() as u64).is_multiple_of(step)
     }
 
     /// Returns the highest sequence number, or `None` if there are no frames.
@@ -125,11 +138,8 @@ impl JournalContents {
         let mut last = base;
         for (&sequence, frame) in self.frames.range(base.saturating_add(1)..) {
             if sequence != last + 1 {
-                let from = last + 1;
-                let to = sequence - 1;
-                return Err(damaged(format!(
-                    "commits {from} to {to} are missing from its journal"
-                )));
+                let missing = pluralize(sequence - last - 1, "commit");
+                return Err(damaged(format!("its journal lacks {missing} after commit {last}")));
             }
             self.decode(frame, &mut changes)?;
             last = sequence;
@@ -191,30 +201,35 @@ fn checksum(frame: &[u8]) -> u32 {
 impl StoreJournal {
     /// Opens the journal for writing, and durably writes an empty frame that counts as a commit.
     ///
-    /// `last` is the sequence number of the last commit in the database file. The journal file
-    /// grows in multiples of `step` bytes.
+    /// `meta` is that of the database file. The journal file grows in multiples of `step` bytes.
     pub(super) fn begin(
         backend: Box<dyn StorageBackend>,
         found: &JournalContents,
-        last: u64,
-        reserved: VersionId,
+        meta: &Meta,
         step: u64,
     ) -> Result<StoreJournal, StoreError> {
         let len = backend.len()?;
         // The last frame stays until the new one is durable.
         let kept = found.frames.last_key_value().map(|(_, frame)| frame);
-        let last_frame = kept.map_or(0..0, JournalFrame::sectors);
+        let last_frame = kept.map_or(FRAMES_START..FRAMES_START, JournalFrame::sectors);
         let mut journal = StoreJournal {
             backend,
             len,
             step,
-            last,
+            last: meta.sequence,
             segments: VecDeque::new(),
             cut: false,
             last_frame,
             buf: Vec::new(),
         };
-        journal.append(&Changes::default(), reserved)?;
+        journal.append(&Changes::default(), meta.reserved)?;
+        // This comes second, because a torn sector in a file without frames would look foreign.
+        let mut first_sector = MAGIC.to_vec();
+        first_sector.extend(meta.id.map(id_label).unwrap_or_default().bytes());
+        first_sector.resize(SECTOR, 0);
+        if !found.bytes.starts_with(&first_sector) {
+            journal.write(0, &first_sector)?;
+        }
         Ok(journal)
     }
 
@@ -273,8 +288,8 @@ impl StoreJournal {
 
     fn write(&mut self, at: u64, frame: &[u8]) -> std::io::Result<()> {
         let end = at + frame.len() as u64;
-        if end > self.len {
-            let len = end.next_multiple_of(self.step);
+        if end > self.len || !self.len.is_multiple_of(self.step) {
+            let len = end.max(self.len).next_multiple_of(self.step);
             // Write zeros rather than leave a hole, so that the blocks are allocated before a frame
             // needs them.
             let zeros = vec![0; (len - self.len) as usize];
@@ -296,11 +311,11 @@ impl StoreJournal {
         // Prefer the start of the file only if no segment is in use or the file would otherwise
         // have to grow.
         let candidates = if self.segments.is_empty() || behind + size > self.len {
-            [0, behind]
+            [FRAMES_START, behind]
         } else {
-            [behind, 0]
+            [behind, FRAMES_START]
         };
-        let end = in_use.iter().map(|used| used.end).max().unwrap_or(0);
+        let end = in_use.iter().map(|used| used.end).max().unwrap_or(FRAMES_START);
         candidates.into_iter().find(|&at| free(at)).unwrap_or(end)
     }
 
@@ -318,11 +333,8 @@ impl StoreJournal {
     }
 
     /// Removes all frames. The database must already hold every commit.
-    ///
-    /// The first frame's magic number stays, as proof that a database has existed. Otherwise a database
-    /// that is truncated later would look like one whose creation was interrupted.
     pub(super) fn close(self) -> Result<(), StoreError> {
-        self.backend.set_len(MAGIC.len() as u64)?;
+        self.backend.set_len(FRAMES_START)?;
         self.backend.sync_data()?;
         Ok(())
     }

@@ -187,7 +187,7 @@ impl WinsStore {
             tables::write(&database, &newer, Some(&meta), last).map_err(from_redb)?;
         }
         let step = options.journal_step.max(1);
-        let journal = StoreJournal::begin(Box::new(journal), &found, last, meta.reserved, step)?;
+        let journal = StoreJournal::begin(Box::new(journal), &found, &meta, step)?;
         meta.journal = true;
         if meta != before {
             tables::write(&database, &Changes::default(), Some(&meta), last).map_err(from_redb)?;
@@ -421,6 +421,9 @@ fn check_whole(
         return if existed { Err(damaged("its tables are missing")) } else { Ok(()) };
     };
     meta.check_owner(options)?;
+    if meta.journal && found.is_truncated(options.journal_step.max(1)) {
+        return Err(damaged("its journal is truncated"));
+    }
     if meta.journal && found.last().is_none_or(|last| last < meta.sequence) {
         return Err(damaged("its journal is missing or older than the database"));
     }
@@ -436,7 +439,8 @@ fn is_new(file: &impl StorageBackend, found: &JournalContents) -> Result<bool, S
         return Ok(false);
     }
     if found.last().is_some() || has_data_after_header(file)? {
-        return Err(damaged("its header is missing"));
+        let why = if len == 0 { "the file is missing or empty" } else { "its header is missing" };
+        return Err(damaged(why));
     }
     Ok(true)
 }

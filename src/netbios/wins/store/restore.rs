@@ -23,6 +23,8 @@ use winstorm_base::SortedMap;
 pub struct RestoreSummary {
     /// The number of records.
     pub records: u64,
+    /// Whether the intact tables of the database itself took the place of the backup.
+    pub used_own_tables: bool,
     /// The highest version of the server's own records before the journal was applied. Records with
     /// higher versions may be missing.
     pub complete_upto: VersionId,
@@ -55,11 +57,11 @@ pub fn restore(
     // A backup that is ahead comes from another incarnation of the database, unless the IDs prove
     // otherwise. Sequence numbers cannot be compared in that case.
     let is_comparable = last >= copied.sequence || (id.is_some() && id == copied.id);
-    let (source, base) = match intact {
+    let (source, base, used_own_tables) = match intact {
         Some((own, meta)) if !is_comparable || meta.sequence > copied.sequence => {
-            (own, meta.sequence)
+            (own, meta.sequence, true)
         }
-        _ => (copy, if is_comparable { copied.sequence } else { 0 }),
+        _ => (copy, if is_comparable { copied.sequence } else { 0 }, false),
     };
     let newer = found.readable_after(base);
 
@@ -92,5 +94,5 @@ pub fn restore(
     let records = write_database(target, &owners, &meta, |put| {
         tables::each_record(&snapshot, &[&newer], meta.sequence, put)
     })?;
-    Ok(RestoreSummary { records: records as u64, complete_upto })
+    Ok(RestoreSummary { records: records as u64, used_own_tables, complete_upto })
 }

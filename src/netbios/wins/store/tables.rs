@@ -125,7 +125,7 @@ impl Meta {
 
 /// Returns the text by which the ID can be found in a damaged file: a prefix, then the ID and its
 /// CRC-32 in hexadecimal.
-fn id_label(id: u64) -> String {
+pub(super) fn id_label(id: u64) -> String {
     format!("{ID_LABEL_PREFIX}{id:016x}{:08x}", crc32fast::hash(&id.to_be_bytes()))
 }
 

@@ -108,7 +108,7 @@ fn after_an_orderly_stop_the_file_is_complete_and_after_a_kill_the_journal_is_re
     assert_eq!(count(&store), 20);
     fill(&mut store, 20..30);
     store.close().unwrap();
-    assert_eq!(fs::read(journal_path(&path)).unwrap(), b"WSJ2");
+    assert_eq!(fs::metadata(journal_path(&path)).unwrap().len(), 512);
     fs::remove_file(journal_path(&path)).unwrap();
     assert_eq!(count(&open(&path).unwrap()), 30);
 }

@@ -106,7 +106,7 @@ fn a_closed_database_is_complete_without_its_journal() {
     store.commit().unwrap();
     put(&mut store, &record(77, 77));
     store.close().unwrap();
-    assert_eq!(pair.journal.bytes(), b"WSJ2");
+    assert_eq!(pair.journal.bytes().len(), 512);
     let alone = WinsStore::open(pair.image().file).unwrap();
     assert_eq!(alone.load().unwrap().records.len(), 51);
     assert_eq!(records(&pair.open().unwrap()).len(), 51);
@@ -124,9 +124,10 @@ fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone
     assert_eq!(records(&whole.image().open().unwrap()).len(), 6);
     let without = StoreFiles { file: whole.image().file, journal: Memory::default() };
     let older = whole.image();
-    // The third commit's frame: one sector each, after the empty first one.
-    older.journal.0.lock().unwrap()[3 * 512 + 40] ^= 1;
-    for (damaged, what) in [(without, "journal is missing"), (older, "commits 4 to 4 are missing")]
+    // The third commit's frame: one sector each, after the ID and the empty first frame.
+    older.journal.0.lock().unwrap()[4 * 512 + 40] ^= 1;
+    for (damaged, what) in
+        [(without, "journal is missing"), (older, "lacks 1 commit after commit 3")]
     {
         let before = damaged.contents();
         let error = damaged.open().unwrap_err();
@@ -135,7 +136,7 @@ fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone
     }
     // A power cut during an unacknowledged commit leaves a torn last frame.
     let torn = whole.image();
-    torn.journal.0.lock().unwrap()[6 * 512 + 40] ^= 1;
+    torn.journal.0.lock().unwrap()[7 * 512 + 40] ^= 1;
     assert_eq!(records(&torn.open().unwrap()).len(), 5);
 }
 

@@ -137,6 +137,20 @@ fn a_backup_of_another_database_is_never_replaced() {
 }
 
 #[test]
+fn a_database_that_lost_its_id_does_not_take_the_backup_of_another() {
+    let other = Site::new(84);
+    for signal in ["TERM", "KILL"] {
+        let site = Site::new(84);
+        site.run("D", signal, &[]);
+        fs::copy(other.copy(), site.copy()).unwrap();
+        fs::write(site.folder.store(), [0; 4096]).unwrap();
+        site.assert_refused("a backup of a different database");
+        site.remove(&["wins.db.journal"]);
+        site.assert_refused("use --restored");
+    }
+}
+
+#[test]
 fn a_database_without_a_header_is_restored_from_its_own_backup() {
     let site = Site::new(248);
     site.destroy_header();

@@ -85,6 +85,8 @@ fn a_lost_database_is_not_taken_for_a_first_start() {
     fs::remove_file(folder.store()).unwrap();
 
     refusal(own, &folder, &["--take-over", &address(45).to_string()]);
+    let typo = folder.path().join("typo");
+    assert_contains(&refusal(own, &folder, &["--backup", arg(&typo)]), &["typo does not exist"]);
     let advice = refusal(own, &folder, &[]);
     assert_contains(&advice, &["missing or empty"]);
     assert_eq!(follow(&advice, own).stop("TERM"), Some(0));
@@ -162,7 +164,13 @@ fn a_database_that_lost_its_journal_is_used_only_on_request() {
     let server = Server::start(address(42), &folder, &[]);
     client.register_many("NEW", 5);
     server.stop("KILL");
-    fs::remove_file(journal_path(&folder.store())).unwrap();
+    let journal = journal_path(&folder.store());
+    let whole = fs::read(&journal).unwrap();
+    for len in [2079, 2048, 100] {
+        fs::write(&journal, &whole[..len]).unwrap();
+        assert_contains(&refusal(address(42), &folder, &[]), &["its journal is truncated"]);
+    }
+    fs::remove_file(journal).unwrap();
 
     let advice = refusal(address(42), &folder, &[]);
     assert_contains(&advice, &["its journal is missing", "wins.db.journal"]);
