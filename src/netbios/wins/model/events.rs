@@ -129,7 +129,8 @@ impl DatabaseFingerprint {
     /// Computes the fingerprint of `table`.
     pub(super) fn of(table: &NameTable) -> DatabaseFingerprint {
         let mut all = DatabaseFingerprint::default();
-        for record in table.unsorted() {
+        // In the order of the index, each record of a large table would miss the processor's cache.
+        for record in (0..table.slot_count()).filter_map(|slot| table.in_slot(slot)) {
             all.replace(RecordView::Gone, RecordView::of(&record));
         }
         all
