@@ -84,16 +84,42 @@ pub(super) enum HostChange {
     LlmnrOff,
 }
 
+/// The thing that a change is made to.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Object<'a> {
+    /// The label is empty for the zone's WINS record.
+    Record {
+        zone: &'a str,
+        label: &'a str,
+    },
+    Scope(&'a str),
+    Host(&'a str),
+}
+
+impl Change {
+    pub(super) fn object(&self) -> Object<'_> {
+        match self {
+            Change::Record { zone, label, .. } => Object::Record { zone, label },
+            Change::ZoneWins(zone, _) => Object::Record { zone, label: "" },
+            Change::Scope(subnet, _) => Object::Scope(subnet),
+            Change::Host(id, _)
+            | Change::Statement { server: id, .. }
+            | Change::KeepServer(id)
+            | Change::StopServer(id) => Object::Host(id),
+        }
+    }
+
+    /// Returns `true` if the change can make hosts register their names in DNS.
+    pub(super) fn starts_registrations(&self) -> bool {
+        matches!(
+            self,
+            Change::Scope(_, ScopeChange::DnsServers(_) | ScopeChange::Domain(_))
+                | Change::Host(_, HostChange::DnsServers(_))
+        )
+    }
+}
+
 /// Returns the number of records, scopes and hosts that `changes` touch.
 pub(super) fn touched<'a>(changes: impl Iterator<Item = &'a Change>) -> usize {
-    let objects = changes.map(|change| match change {
-        Change::Record { zone, label, .. } => ("record", &**zone, &**label),
-        Change::ZoneWins(zone, _) => ("record", &**zone, ""),
-        Change::Scope(subnet, _) => ("scope", &**subnet, ""),
-        Change::Host(id, _)
-        | Change::Statement { server: id, .. }
-        | Change::KeepServer(id)
-        | Change::StopServer(id) => ("host", &**id, ""),
-    });
-    SortedSet::from_iter(objects).len()
+    SortedSet::from_iter(changes.map(Change::object)).len()
 }

@@ -152,7 +152,7 @@ struct Servers<'a> {
     site: &'a Site,
     /// The servers that respond when the checklist begins.
     before: Replication,
-    /// Those of them that the checklist leaves running.
+    /// The responding servers that the checklist leaves running.
     after: Replication,
 }
 
@@ -248,10 +248,13 @@ impl<'a> Servers<'a> {
         if new_asked.is_empty() || !self.before.reaches(old_home, old_asked) {
             return None;
         }
+        // A server that keeps a replica answers with it, so the asker never gets to the later ones.
+        let has_replica = |&server: &HostId| self.before.reaches(new_home, &[server]);
+        let answering = new_asked.iter().copied().find(has_replica).unwrap_or(new_asked[0]);
         for (replication, home, asked) in [
-            (&self.before, old_home, new_asked),
+            (&self.before, old_home, &new_asked[..]),
             (&self.before, new_home, old_asked),
-            (&self.after, new_home, new_asked),
+            (&self.after, new_home, &[answering]),
         ] {
             if !replication.reaches(home, asked) {
                 let [one, other] = [home, asked[0]].map(|server| self.site.plan.name_of(server));

@@ -4,12 +4,14 @@
 //! `search` verifies them by simulation. `rollout` adds the retirement itself, and turns the result
 //! into a scenario. `checklist` and `commands` describe the same changes for an administrator.
 //! Both take the order of the changes and the waits between them from `schedule`. `handover` finds
-//! the losses that a short simulation may miss if a WINS server stays.
+//! the losses that a short simulation may miss if a WINS server stays, and `blind_spots` names what
+//! cannot be verified.
 //!
 //! This module runs no simulation itself and applies nothing.
 
 mod alternatives;
 mod baseline;
+mod blind_spots;
 mod changes;
 mod checklist;
 mod commands;

@@ -7,6 +7,7 @@
 
 use super::alternatives::{Alternative, guesses_override};
 use super::baseline::{Answer, Pair, Pairs, overlap};
+use super::blind_spots::blind_spots;
 use super::changes::{Change, Changes, HostChange, touched};
 use super::checklist::{Note, Step, steps};
 use super::commands::{Script, Shell, join};
@@ -200,6 +201,8 @@ impl Fix {
             .impact(base.with_overrides(&settings).map_err(|errors| errors.to_string())?)?;
         let (pairs, remaining) = outcomes(&outcome, &impact.pairs, &fixed);
         let mut limits = limits(impact);
+        limits
+            .extend(blind_spots(&outcome.variant, &goal, &completed).into_iter().map(Limit::Other));
         let mut unchecked_guesses = Vec::new();
         for Unchecked { alternative, error } in &outcome.unchecked {
             let guess = &alternative.description;
@@ -301,7 +304,8 @@ impl Fix {
              before you begin the next one or a wait. Hosts are named as in the scenario. An undo command \
              restores the scenario's value, so note the current settings first. To repeat the \
              simulation, run `winstorm run fixed.toml` in this folder. It has one seed, and shortens \
-             long leases and DNS times to live, together with the waits for them.\n\n",
+             long leases and DNS times to live, together with the waits for them. Restarts and moves of \
+             computers are tested only as far as that run has them.\n\n",
         );
         let caveats = self.caveats.iter().map(|caveat| format!("Warning: {caveat}"));
         for line in self.verdict(Detail::Checklist).into_iter().chain(caveats) {
@@ -451,6 +455,7 @@ fn guess_of<'a>(outcome: &Outcome<'a>, change: &Change) -> Option<&'a Alternativ
     let for_guess = &outcome.for_guess;
     if let Change::Host(id, HostChange::Wins(servers)) = change
         && !servers.is_empty()
+        && !for_guess.contains_key(change)
     {
         if let Some(&alternative) = for_guess.get(&Change::Host(id.clone(), HostChange::Exempt)) {
             return Some(alternative);

@@ -8,7 +8,7 @@
 //! because a fix may keep a server or exempt a host. [`overrides`] expects the completed changes.
 
 use super::changes::{
-    Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange, StatementChange,
+    Change, Changes, GLOBAL_NAMES, HostChange, Object, RecordData, ScopeChange, StatementChange,
 };
 use super::schedule::{LEASE_MAX, Phase, Schedule, TTL_MAX};
 use super::site::nbt_key;
@@ -80,6 +80,32 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
     }
     add_host_changes(site, goal, fix, &servers, &mut changes);
     changes
+}
+
+/// Returns the changes that keep hosts working on `other`, the site under a guess, and that the
+/// retirement of `site` lacks. Changes that only take something away are not needed.
+pub(super) fn needed_under_guess(site: &Site, other: &Site, goal: &Goal, fix: &Changes) -> Changes {
+    let printed = complete(site, goal, fix);
+    let repointed = SortedSet::from_iter(printed.iter().filter_map(wins_list).map(|(of, _)| of));
+    let mut needed = complete(other, goal, fix);
+    needed.retain(|change| match change {
+        _ if printed.contains(change) => false,
+        Change::Host(id, _) if !site.hosts.get(id).is_some_and(|host| host.has_netbios) => false,
+        Change::ZoneWins(zone, _) if site.zone(zone).is_none() => false,
+        Change::Host(_, HostChange::HybridNode) | Change::Scope(_, ScopeChange::HybridNode) => true,
+        _ => wins_list(change).is_some_and(|(of, new)| !new.is_empty() && !repointed.contains(&of)),
+    });
+    needed
+}
+
+/// Returns the object whose WINS servers `change` replaces, and the new ones.
+fn wins_list(change: &Change) -> Option<(Object<'_>, &[Ipv4Addr])> {
+    match change {
+        Change::Host(_, HostChange::Wins(new))
+        | Change::Scope(_, ScopeChange::Wins { new, .. })
+        | Change::ZoneWins(_, new) => Some((change.object(), new)),
+        _ => None,
+    }
 }
 
 /// The addresses of the WINS servers, by what becomes of them.
@@ -381,7 +407,8 @@ fn scope_action(scope: &Scope, change: &ScopeChange) -> String {
 
 /// Returns the action that makes `change` on `hosts`, if the change takes a step.
 fn host_action(site: &Site, change: &HostChange, mut hosts: Vec<&str>) -> Option<String> {
-    // The simulator cannot disable NetBIOS on a WINS server, so a stopped server keeps it.
+    // The simulator cannot disable NetBIOS on a WINS server, so a stopped server keeps it. The
+    // verdict says so if that matters (`blind_spots`).
     if *change == HostChange::NetbiosOff {
         hosts.retain(|id| !site.wins_servers.contains_key(*id));
     }
@@ -399,16 +426,22 @@ fn host_action(site: &Site, change: &HostChange, mut hosts: Vec<&str>) -> Option
     })
 }
 
-/// Returns the override that puts `steps` in place of the plan's [`REPLACED_STEPS`].
-fn steps_override(site: &Site, goal: &Goal, schedule: &Schedule, mut steps: Vec<Step>) -> String {
-    let mut entries = Vec::new();
+/// Returns the steps of the scenario that the checklist does not replace.
+pub(super) fn kept_steps<'a>(site: &'a Site, goal: &Goal) -> Vec<&'a Item> {
+    let mut kept = Vec::new();
     for old in site.plan.source.get(ScenarioKeys::STEP).map_or(&[][..], Item::items) {
         let at = StepEntryKeys::read(old.keys()).at.value;
         let precedes_plan = at.is_some_and(|at| at < goal.since);
         if precedes_plan || REPLACED_STEPS.iter().all(|action| old.keys().get(action).is_none()) {
-            entries.push(write_value(old));
+            kept.push(old);
         }
     }
+    kept
+}
+
+/// Returns the override that puts `steps` in place of the plan's [`REPLACED_STEPS`].
+fn steps_override(site: &Site, goal: &Goal, schedule: &Schedule, mut steps: Vec<Step>) -> String {
+    let mut entries = Vec::from_iter(kept_steps(site, goal).into_iter().map(write_value));
     winstorm_base::sort_by_key(&mut steps, |step| step.phase);
     for Step { phase, action } in steps {
         let at = time_text(goal.since + schedule.start_of(phase));

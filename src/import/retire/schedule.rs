@@ -256,15 +256,12 @@ impl NegativeCaches {
 /// Returns the zones in which `changes` create names, by records or by dynamic updates.
 fn zones_with_new_names<'a>(site: &'a Site, changes: &Changes) -> Vec<&'a HostedZone> {
     let mut edited = SortedSet::new();
-    let mut starts_registrations = false;
     for change in changes {
-        match change {
-            Change::Record { zone, .. } => _ = edited.insert(zone.as_str()),
-            Change::Scope(_, ScopeChange::DnsServers(_) | ScopeChange::Domain(_))
-            | Change::Host(_, HostChange::DnsServers(_)) => starts_registrations = true,
-            _ => {}
+        if let Change::Record { zone, .. } = change {
+            edited.insert(zone.as_str());
         }
     }
+    let starts_registrations = changes.iter().any(Change::starts_registrations);
     // A name in GlobalNames is asked for below any zone.
     let has_new_names = |hosted: &&HostedZone| {
         edited.contains(&GLOBAL_NAMES)

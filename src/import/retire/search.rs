@@ -15,7 +15,7 @@ use super::baseline::{Baseline, Pair, Pairs, baseline, fill_gaps, has_gaps};
 use super::changes::{Change, Changes, HostChange};
 use super::handover::{Gap, abandoned, gaps};
 use super::remedies::{Advisor, Remedy};
-use super::rollout::{complete, overrides, time_text};
+use super::rollout::{complete, needed_under_guess, overrides, time_text};
 use super::schedule::Schedule;
 use super::site::guesses_path;
 use super::site::{Goal, Site};
@@ -144,7 +144,7 @@ struct Search<'a> {
 /// Searches for a fix of the scenario `base`, in which no plan is selected. `original` is the
 /// impact of the plan without a fix. The hosts that must keep NetBIOS are added to `goal`.
 ///
-/// The first rounds always run. After that, no further run starts once `runs_max` runs are done.
+/// The first rounds always run. After that, no further trial starts once `runs_max` runs are done.
 ///
 /// # Errors
 ///
@@ -585,7 +585,9 @@ impl Search<'_> {
             fill_gaps(&mut variant.baseline, &unchanged);
         }
         let given = outcome.trial.changes.clone();
-        let start = self.trial(&variant, given.clone())?;
+        // The trials of this variant make these changes in any case, so the checklist must have them.
+        let needed = needed_under_guess(&outcome.variant.site, &variant.site, self.goal, &given);
+        let start = self.trial(&variant, given.iter().chain(&needed).cloned().collect())?;
         let repaired =
             self.repair(&variant, start.clone(), &outcome.variant.baseline, RunLimit::Enforced)?;
         let unproven = self.unproven;
@@ -598,6 +600,9 @@ impl Search<'_> {
         if !likeliest.is_no_worse_than(&outcome.trial) {
             // The added changes are dropped, so they no longer count as unproven.
             self.unproven = unproven;
+            if !needed.is_empty() {
+                return Err("it needs steps that do harm if the guess is right".into());
+            }
             return Ok(Covered { alternative, variant, trial: start });
         }
         for change in likeliest.changes.iter().filter(|change| !given.contains(*change)) {

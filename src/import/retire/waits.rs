@@ -6,7 +6,8 @@ use super::schedule::{NegativeCaches, Phase, Schedule, Wait};
 use winstorm_base::figures::{abbreviate_list, duration};
 
 const WHY_FIRST_LEASES: &str = "A client gets the new options only when it renews its lease. Until \
-                              then, it still needs WINS.";
+    then, it still needs WINS. If a computer that others look up was switched off during this wait, \
+    continue only when it has started again.";
 const WHY_NETBIOS_LEASES: &str = "A client gets the new options only when it renews its lease. \
                                   Until then, it relies on what the next steps take away.";
 const LEASE_NOTE: &str = "To skip the wait, renew every client's lease, on Windows with `ipconfig \
@@ -14,8 +15,9 @@ const LEASE_NOTE: &str = "To skip the wait, renew every client's lease, on Windo
 const AFTER_LEASES: &str = "The time counts from the last renewal, because a client that registers \
                             its name in DNS does so only once it has the new options.";
 const WHY_REPLICATION: &str = "A client that moves sooner can miss a name that was registered shortly \
-    before. To skip the wait, make the servers replicate now, until all have the same records. Do that \
-    also if a name is added or changes its address before all hosts have moved.";
+    before. To skip the wait, make the servers replicate now, until all have the same records.";
+const DURING_THE_MOVE: &str = "Until all hosts have moved, a computer that starts or changes its address \
+    can stay unknown to the other servers for this long. Make them replicate after each such event.";
 const FLUSH_CLIENTS: &str = "the DNS cache of every client (`ipconfig /flushdns`, or `resolvectl \
                              flush-caches` with systemd-resolved)";
 const FLUSH_SERVERS: &str = "`Clear-DnsServerCache -Force` on Windows, `rndc flush` for BIND, or \
@@ -42,7 +44,9 @@ pub(super) fn wait_steps(schedule: &Schedule) -> Vec<Step> {
             }
             Wait::Replication(time) => {
                 let reason = "until the WINS servers have replicated";
-                steps.push(Step::wait(phase, *time, reason, WHY_REPLICATION));
+                let mut step = Step::wait(phase, *time, reason, WHY_REPLICATION);
+                step.notes.push(Note::Warning(DURING_THE_MOVE.into()));
+                steps.push(step);
             }
             Wait::NegativeCaches(caches) => {
                 let mut step = cache_step(phase, caches);

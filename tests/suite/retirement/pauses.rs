@@ -3,7 +3,8 @@
 use super::waits::retire;
 use crate::lab;
 use crate::support::assert_contains;
-use crate::support::files::temp_file;
+use crate::support::files::{arg, temp_file};
+use crate::support::program::output_of;
 use winstorm_scenario::metrics::impact::ImpactKind::{Elsewhere, Interrupted, NotFound};
 
 const STATIC: &str = "nbt.servers = ['old']";
@@ -73,7 +74,9 @@ fn check_move(erp: &str, clients: &str, manual: &[&str]) {
 
     let partners = site(PARTNERS, erp, clients);
     assert!(!breaks(&partners, manual));
-    assert!(!retire(0, &(PLAN.to_string() + &partners)).0.contains("Warning"));
+    let (checklist, _) = retire(0, &(PLAN.to_string() + &partners));
+    assert_eq!(checklist.matches("Warning").count(), 1);
+    assert_contains(&checklist, &["Warning: Until all hosts have moved, a computer that starts"]);
 }
 
 #[test]
@@ -228,4 +231,72 @@ fn a_move_that_relies_on_guessed_partners_is_not_verified() {
                  alternatives.none = { 'host.old.wins.partners' = [], 'host.new.wins.partners' = [] }";
     let (checklist, _) = retire(5, &[PLAN, &site(PARTNERS, STATIC, STATIC), guess].concat());
     assert_contains(&checklist, &["Not fixed if a guess is wrong: ERP"]);
+}
+
+#[test]
+fn settings_that_a_step_of_the_scenario_has_changed_prevent_a_verdict() {
+    for (action, keys) in [
+        ("set_wins_servers", "on = 'erp', servers = ['new', 'old']"),
+        ("set_dhcp_options", "on = 'dhcp', wins = ['old', 'new']"),
+        ("set_partners", "on = 'new', partners = ['old']"),
+    ] {
+        let plan = PLAN.replace("[{", &format!("[{{ at = '90min', {action} = {{ {keys} }} }}, {{"));
+        let (checklist, _) = retire(5, &(plan + &site(PARTNERS, STATIC, LEASED)));
+        assert_contains(&checklist, &["INCONCLUSIVE", action]);
+    }
+}
+
+#[test]
+fn a_step_that_cannot_be_simulated_prevents_a_verdict_on_the_names_of_its_host() {
+    let plan = STOP_BOTH.replace(" }]", " }, { at = '2h', netbios_off = 'erp' }]");
+    let site = site(ALONE, STATIC, STATIC)
+        .replace("'office', profile = 'w10'", "'servers', profile = 'samba', dns = false")
+        .replace("'erp']", "'old']");
+    let (checklist, _) = retire(5, &(plan + &site));
+    assert_contains(&checklist, &["INCONCLUSIVE", "Disabling NetBIOS on old was not simulated"]);
+}
+
+#[test]
+fn the_checklist_has_the_steps_with_which_a_guess_was_simulated() {
+    let stays = "nbt.servers = ['new']";
+    let neighbors = site(ALONE, STATIC, STATIC).replace("on = 'plant'", "on = 'office'");
+    for (plan, site, setting, step) in [
+        (STOP_BOTH, neighbors, "'host.erp.nbt.node_type' = 'P'", "from P to H\n\nOn erp."),
+        (PLAN, site(PARTNERS, stays, stays), "'host.pc-{1..3}.nbt.servers' = ['old']", "pc-3."),
+    ] {
+        let guess = format!(
+            "[[impact.guess]]\nunknown = 'a setting'\nsettled_by = 'ipconfig'\n\
+             alternatives.other = {{ {setting} }}"
+        );
+        let (checklist, fixed) = retire(0, &[plan, &site, &guess].concat());
+        assert_contains(&checklist, &[&format!("{step}\n\nNeeded only if this guess is wrong")]);
+        let (_folder, file) = temp_file("fixed.toml", &fixed);
+        assert!(!output_of(0, &["run", arg(&file)]).contains("uncertain"));
+    }
+}
+
+#[test]
+fn a_second_server_does_not_help_if_the_first_answers_from_a_frozen_replica() {
+    let servers = ["wins.partners = ['new', 'far']", "wins.partners = ['old']"];
+    let site = site(servers, "nbt.servers = ['far']", "nbt.servers = ['new', 'far']")
+        + "far = { on = 'servers', profile = 'w2019', wins.partners = ['old'] }";
+    assert_contains(&retire(1, &(PLAN.to_string() + &site)).0, &["far and new do not replicate"]);
+}
+
+#[test]
+fn a_stale_record_that_its_owner_has_yet_to_replace_prevents_a_verdict() {
+    let hosts = "files = { on = 'servers', profile = 'w2019', nbt.servers = ['old'] }
+        dc = { on = 'servers', profile = 'w2019', dns_server.zones = [
+            { name = 'corp.example', records.erp = '10.3.0.77' },
+        ] }";
+    let lookups = "workload.b.lookups = { hosts = ['erp', 'pc-*'], names = ['files'], \
+                   every = '5min', from = '70min' }\n";
+    let site = site(
+        ALONE,
+        "dhcp = true, dns = true, boot = '35min'",
+        "dhcp = true, dns = true, boot = '10min'",
+    )
+    .replace("nt40", "w10");
+    let (checklist, _) = retire(5, &[STOP_BOTH, lookups, &site, hosts].concat());
+    assert_contains(&checklist, &["DNS has an outdated address for ERP"]);
 }
